@@ -1,6 +1,8 @@
 import type { DefinedService } from "@corosync/service";
 import { checkOptions, expecting, FUNCTION, OBJECT, type OptionSchemas, POSITIVE } from "@corosync/support";
 import { Violation } from "./checkers/violation.ts";
+import { endOf, type Fault } from "./faults/fault.ts";
+import { checkedFault } from "./faults/schedule-file.ts";
 import { PROFILES } from "./profile.ts";
 import { runSimulation, type SimulationOptions } from "./simulation.ts";
 import { type ServiceSimulation, ServiceWorkload } from "./workloads/service-workload.ts";
@@ -20,13 +22,15 @@ const OPTIONS: OptionSchemas<ServiceSimulation<unknown, unknown>> = {
   seeds: expecting("a list of integers", (value) => Array.isArray(value) && value.every(Number.isInteger)),
   nodeCount: POSITIVE,
   durationMs: POSITIVE,
+  faults: expecting("a list of faults", Array.isArray),
   settings: OBJECT,
 };
 
 /**
  * Runs a service of `defineService` on simulated clusters, under partitions, crashes, pauses, packet loss and killed
- * callers.
+ * callers, or under the given `faults`.
  *
+ * @throws Error that names an invalid option or fault, or a fault that begins while its node is down
  * @throws Error that names the seed, when `operate` or a check fails; nodes differ; a query changes the state; the
  *   service throws a TypeError or the like, returns a promise, or uses a clock, a timer or random numbers of its own; a
  *   call is never answered; or no call succeeds
@@ -39,6 +43,7 @@ export async function simulateService<State, Client, Told = undefined>(
     throw new TypeError("The service must be the result of defineService.");
   checkOptions(options, OPTIONS, ["operate"]);
   const { seeds = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10], nodeCount = 5, durationMs = 20_000 } = options;
+  checkFaults(options.faults ?? [], nodeCount, durationMs);
   let successes = 0;
   let lastRejection: unknown;
   for (const seed of seeds) {
@@ -51,17 +56,38 @@ export async function simulateService<State, Client, Told = undefined>(
     throw new Error("No call of operate has succeeded, so nothing was tested.", { cause: lastRejection });
 }
 
+/** Refuses a fault that would not happen as it is written, because the run would pass without testing it. */
+function checkFaults(faults: readonly Fault[], nodeCount: number, durationMs: number): void {
+  for (const [index, item] of faults.entries()) {
+    const where = `faults[${index}]`;
+    const fault = checkedFault(item, where, nodeCount);
+    if (endOf(fault) > durationMs)
+      throw new Error(
+        `${where}: it ends at ${endOf(fault)} ms, but durationMs is ${durationMs}. Raise durationMs.`,
+      );
+    if ("link" in fault && fault.link)
+      throw new Error(`${where}: link must be 0, because the nodes have only one link`);
+  }
+}
+
 /** Makes one run. @throws Error that names the seed */
 export async function runService<State, Client, Told>(
   workload: ServiceWorkload<State, Client, Told>,
   cluster: Pick<SimulationOptions, "nodeCount" | "profile" | "quorum" | "becomesIdle">,
 ): Promise<void> {
-  const { violation } = await runSimulation({
+  const { faults } = workload.options;
+  const { violation, skippedFaults } = await runSimulation({
     ...workload.run,
     ...cluster,
+    ...(faults && { faults, addsFinalFaults: false }),
     workload,
     check: (event) => workload.observe(event),
   });
+  const skipped = faults?.findIndex((fault) => skippedFaults.includes(fault)) ?? -1;
+  if (skipped !== -1)
+    throw new Error(
+      `faults[${skipped}]: its node is already down at that time, because of another fault or the upgrade. Change atMs.`,
+    );
   if (violation === null) return;
   throw new Error(`${describeFailure(violation)}\nTo repeat this run, pass seeds: [${workload.run.seed}].`, {
     cause: violation,

@@ -56,6 +56,8 @@ export interface SimulationOptions {
   readonly limitFactor?: number | undefined;
   /** False if the workload may send for ever, as a service with a repeating timer does. */
   readonly becomesIdle?: boolean;
+  /** False keeps the cluster from being split, and from losing a node, once more while it settles. */
+  readonly addsFinalFaults?: boolean;
   /** An additional workload, whose services run on all nodes. */
   readonly workload?: Workload;
   readonly reader?: TraceReader;
@@ -69,6 +71,8 @@ export interface SimulationResult {
   /** The violation that ended the run, or null if all properties held. */
   readonly violation: Error | null;
   readonly faults: readonly Fault[];
+  /** Those of `faults` that had no effect, because their node was down. */
+  readonly skippedFaults: readonly Fault[];
   readonly virtualMs: number;
   /** The number of events that the scheduler ran. */
   readonly events: number;
@@ -172,7 +176,7 @@ async function simulate(options: SimulationOptions): Promise<SimulationResult> {
     cpg.end();
     flow.end();
     for (const workload of workloads) workload.end();
-    if (settles === "cluster") await settle(cluster, options.becomesIdle);
+    if (settles === "cluster") await settle(cluster, options.becomesIdle, options.addsFinalFaults);
     if (settles === "ring") await settleRing(cluster, Math.max(0, ...faults.map(endOf)), options.limitFactor);
     if (settles !== "nothing") for (const workload of workloads) await workload.settled(cluster);
   } catch (error) {
@@ -182,6 +186,7 @@ async function simulate(options: SimulationOptions): Promise<SimulationResult> {
     traceHash: trace.hash,
     violation,
     faults,
+    skippedFaults: injector.skipped,
     virtualMs: scheduler.nowMs,
     events: scheduler.queue.events,
     deliveries: checks.deliveries,

@@ -150,7 +150,7 @@ describe("simulateService fails with the seed", () => {
     value: number;
     extra?: unknown;
   }
-  interface Mistake extends Pick<ServiceDefinition<Counter>, "merge" | "callerLeft"> {
+  interface Mistake extends Pick<ServiceDefinition<Counter>, "merge" | "callerLeft" | "membersChanged"> {
     inCommand?(state: Counter, context: CommandContext<{ type: string; value?: unknown }>): unknown;
     inQuery?(state: Counter): unknown;
   }
@@ -218,6 +218,26 @@ describe("simulateService fails with the seed", () => {
     ],
     ["a query throws a TypeError", { inQuery: pushToMissing }, "the query read threw TypeError"],
     ["callerLeft throws", { callerLeft: refuse }, "callerLeft failed: refused"],
+    [
+      "membersChanged changes the state and then throws",
+      { membersChanged: (state) => void [state.value++, refuse()] },
+      "membersChanged failed: refused",
+    ],
+    [
+      "membersChanged throws a TypeError",
+      { membersChanged: pushToMissing },
+      "membersChanged threw TypeError",
+    ],
+    [
+      "membersChanged reads the clock",
+      { membersChanged: () => Date.now() },
+      "membersChanged calls Date.now()",
+    ],
+    [
+      "membersChanged uses a variable of its module",
+      { membersChanged: (state) => (state.value = outside++) },
+      "differ after a membership change",
+    ],
     ["merge throws", { merge: refuse }, "in merge or an upgrade: refused"],
     [
       "merge uses a variable of its module",

@@ -26,13 +26,15 @@ const BUSY_INTERVAL_MS = 100;
  * may die. Each component must form a ring (L1), and the rings must merge once the network heals (L2). The final ring
  * must deliver all messages (M7, M8), stay stable (L4) and be quiet when it is idle (L3).
  * @param becomesIdle false leaves out the checks of the final ring, which assume that nothing sends any more
+ * @param addsFaults false leaves out the components and the death of a node
  */
-export async function settle(cluster: Cluster, becomesIdle = true): Promise<void> {
+export async function settle(cluster: Cluster, becomesIdle = true, addsFaults = true): Promise<void> {
   const { scheduler, profile, seed, checks } = cluster.context;
   const random = new SeededRandom(seed ^ 0x5e771e);
   await endFaults(cluster);
   const wasCalm = cluster.isOneRing();
-  if (!wasCalm || profile.crashes + profile.blackouts > 0) await settlePartitioned(cluster, random);
+  if (addsFaults && (!wasCalm || profile.crashes + profile.blackouts > 0))
+    await settlePartitioned(cluster, random);
   if (profile.voting > 0) await voteInPartitions(cluster, random, profile.voting);
   await formedUnderLoad(cluster, [cluster.ids]);
   await scheduler.runUntil(scheduler.nowMs + DRAIN_MS);

@@ -46,7 +46,7 @@ export class ServiceChecker {
    * @param fail ends the run
    */
   constructor(
-    readonly checkState: (state: object) => void,
+    readonly checkState: (state: object, members: readonly number[]) => void,
     readonly fail: (error: unknown) => void,
   ) {}
 
@@ -61,6 +61,7 @@ export class ServiceChecker {
   ): Pick<StateMachine, "run"> {
     const machine = new StateMachine(this.#guarded(definition), settings);
     let epochId = "";
+    let members: readonly number[] = [];
     let applied = 0;
     /** The state then differs from the others until the next round. */
     let wasInterrupted = false;
@@ -73,6 +74,7 @@ export class ServiceChecker {
         const result = machine.run(task);
         if (task.type === "start") {
           epochId = task.view.epochId;
+          members = task.view.members.map(({ nodeId }) => nodeId);
           applied = 0;
           wasInterrupted = false;
         }
@@ -80,7 +82,8 @@ export class ServiceChecker {
         if ("nowMs" in task) applied++;
         try {
           checkResult(task, result);
-          if ("nowMs" in task || task.type === "query") this.#compare(machine, `${epochId}/${applied}`, task);
+          if ("nowMs" in task || task.type === "query")
+            this.#compare(machine, members, `${epochId}/${applied}`, task);
         } catch (error) {
           this.fail(error);
         }
@@ -89,14 +92,14 @@ export class ServiceChecker {
     };
   }
 
-  #compare({ snapshot }: StateMachine, position: string, task: Task): void {
+  #compare({ snapshot }: StateMachine, members: readonly number[], position: string, task: Task): void {
     const text = serialize(snapshot);
     const known = this.#states.get(position);
     if (known === text) return;
     if (known === undefined) {
       this.#states.set(position, text);
       this.latest = snapshot;
-      this.checkState(snapshot.state);
+      this.checkState(snapshot.state, members);
       return;
     }
     // The texts also differ if one node has the same object twice where another has two equal ones.
@@ -109,7 +112,8 @@ export class ServiceChecker {
   }
 
   #guarded(definition: ServiceDefinition): ServiceDefinition {
-    const { commands, timerCommands = {}, queries = {}, upgrades = {}, merge, callerLeft } = definition;
+    const { commands, timerCommands = {}, queries = {}, upgrades = {} } = definition;
+    const { merge, callerLeft, membersChanged } = definition;
     const replicated = <F extends AuthorFunction>(name: string, work: F) =>
       this.#withoutMistakes(name, this.#deterministic(name, work));
     return {
@@ -122,6 +126,7 @@ export class ServiceChecker {
       upgrades: mapValues(upgrades, (version, work) => replicated(`upgrades.${version}`, work)),
       ...(merge && { merge: replicated("merge", merge) }),
       ...(callerLeft && { callerLeft: replicated("callerLeft", callerLeft) }),
+      ...(membersChanged && { membersChanged: replicated("membersChanged", membersChanged) }),
     };
   }
 

@@ -6,6 +6,8 @@ type NodeFault = Extract<Fault, { node: number }>;
 
 /** Applies a fault schedule to a cluster. */
 export class FaultInjector {
+  /** The faults that had no effect, because their node was down. */
+  readonly skipped: Fault[] = [];
   #ended = false;
 
   constructor(readonly cluster: Cluster) {}
@@ -66,7 +68,10 @@ export class FaultInjector {
   }
 
   #applyToNode(fault: NodeFault, node: SimulatedNode): void {
-    if (!node.alive) return;
+    if (!node.alive) {
+      this.skipped.push(fault);
+      return;
+    }
     switch (fault.kind) {
       case "pause":
         node.pause(fault.forMs);

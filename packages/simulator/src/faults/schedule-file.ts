@@ -65,14 +65,15 @@ export function parseSchedule(text: string, from: string, nodeCount: number, dur
   const lastMs = Math.ceil(durationMs);
   return parsed.map((item: unknown, index) => {
     const where = `${from}: fault ${index + 1}`;
-    const fault = checked(item, where, nodeCount);
+    const fault = checkedFault(item, where, nodeCount);
     if (fault.atMs > lastMs)
       throw new Error(`${where}: atMs must be within the run, which takes ${lastMs} ms, not ${fault.atMs}`);
     return fault;
   });
 }
 
-function checked(item: unknown, where: string, nodeCount: number): Fault {
+/** @throws Error that begins with `where`, and names the invalid field */
+export function checkedFault(item: unknown, where: string, nodeCount: number): Fault {
   if (!v.is(v.object({}), item)) throw new Error(`${where}: must be an object`);
   const fields = faultFields(nodeCount);
   const kinds = Object.keys(fields) as FaultKind[];

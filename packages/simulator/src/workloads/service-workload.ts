@@ -20,6 +20,7 @@ import { checkArgument, NOT_NEGATIVE } from "@corosync/support";
 import { ServiceChecker } from "../checkers/service-checker.ts";
 import { Violation } from "../checkers/violation.ts";
 import type { Cluster } from "../cluster.ts";
+import type { Fault } from "../faults/fault.ts";
 import type { SimulatedNode } from "../node/simulated-node.ts";
 import { SeededRandom } from "../runtime/seeded-random.ts";
 import type { TraceEvent } from "../runtime/trace.ts";
@@ -46,8 +47,11 @@ export interface ServiceSimulation<State, Client, Told = undefined> {
    * ones. A new one is made for each run, and whenever the service reports that its state is lost.
    */
   told?(): Told;
-  /** Throws if a state is invalid. It is called after each change of the state. */
-  check?(state: State): void;
+  /**
+   * Throws if a state is invalid. It is called after each change of the state or of its members.
+   * @param members the ids of the nodes that share this state, ascending
+   */
+  check?(state: State, members: readonly number[]): void;
   /** Throws if the state is invalid at the end of a run, when the faults are over and all callers have gone. */
   checkAtEnd?(state: State): void;
   /** An earlier version, with which the nodes start. They are upgraded one by one during each run. */
@@ -58,6 +62,11 @@ export interface ServiceSimulation<State, Client, Told = undefined> {
   readonly nodeCount?: number;
   /** The virtual time with faults in each run. Default: 20 s. */
   readonly durationMs?: number;
+  /**
+   * The faults of each run, instead of random ones. Nodes are numbered from 1, and each fault must end within
+   * `durationMs`. A partition replaces an earlier one. Slight packet loss, clock drift and killed callers remain.
+   */
+  readonly faults?: readonly Fault[];
   /** The keys of the service's section in corosync.conf. */
   readonly settings?: Readonly<Record<string, string>>;
 }
@@ -104,7 +113,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     this.#installed = options.upgradeFrom ?? service;
     this.#history = { told: options.told?.() as Told };
     this.#checker = new ServiceChecker(
-      (state) => options.check?.(state as State),
+      (state, members) => options.check?.(state as State, members),
       (error) => {
         // The first nodes make their initial states before the run has begun.
         if (this.#cluster === undefined) throw error;
