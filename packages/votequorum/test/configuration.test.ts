@@ -110,6 +110,18 @@ describe("the configuration at startup", () => {
     expect(node.client().info()).toMatchObject({ expectedVotes: 7, deviceVotes: 3 });
   });
 
+  it.each<[QuorumKeys, number, boolean]>([
+    [{}, 4, true],
+    [{}, 3, false],
+    [{ expected_votes: 4 }, 4, false],
+    [{ ...device, "device.votes": 2 }, 5, false],
+  ])("with three nodes, %o and %i tracked votes, warns of the file: %s", (quorum, tracked, warns) => {
+    const expectedVotesStore = { load: () => tracked, save: () => undefined };
+    const map = configuration([1, 1, 1], { expected_votes_tracking: 1, ...quorum });
+    const node = new VoteNode(1, map, { expectedVotesStore });
+    expect(node.log.join().includes(`${tracked} votes, from the file ev_tracking`)).toBe(warns);
+  });
+
   it("uses quorum.votes when there is no nodelist", () => {
     const info = start({ expected_votes: 5, votes: 3 }, []).client().info();
     expect(info).toMatchObject({ votes: 3, expectedVotes: 5, quorum: 3 });

@@ -78,6 +78,7 @@ class ConfigurationReader {
     if (!this.#checkTieBreaker()) return;
     this.#checkDevice();
     this.#takeVotes();
+    if (!this.runtime) this.#checkTrackedVotes();
     this.#settleWaitForAll();
   }
 
@@ -224,6 +225,18 @@ class ConfigurationReader {
     else if (this.deviceVotes !== UNSET) device.votes = this.deviceVotes;
     state.setExpectedVotesBarrier(us.expectedVotes);
     state.publishTwoNode();
+  }
+
+  /** The file does not say which cluster it is from, and its number can cost every member its quorum. */
+  #checkTrackedVotes(): void {
+    const { trackedExpectedVotes: tracked, device, host } = this.state;
+    const configured = Math.max(this.expectedVotes, (this.nodeList?.allVotes ?? 0) + device.votes);
+    if (this.nodeList === null || tracked <= configured) return;
+    host.log(
+      "warning",
+      `This node expects ${tracked} votes, from the file ev_tracking in its state directory, but the configuration has only ` +
+        `${configured}. That raises the quorum of every ring that it joins. If the file is from another cluster, remove it while all daemons are stopped`,
+    );
   }
 
   #settleWaitForAll(): void {
