@@ -10,8 +10,11 @@ interface Props {
 
 /** The rings that the node has been in, newest first, with the reason each one formed. */
 export function History({ rings, nodes }: Props) {
-  const name = (id: number) => nodes.find(({ nodeId }) => nodeId === id)?.name ?? `node ${id}`;
-  const change = ({ what, nodeIds, why }: NodesChange) => (
+  const nameIn =
+    ({ former }: PageRing) =>
+    (id: number) =>
+      former?.names[id] ?? nodes.find(({ nodeId }) => nodeId === id)?.name ?? `node ${id}`;
+  const change = ({ what, nodeIds, why }: NodesChange, name: (id: number) => string) => (
     <p key={what + why?.kind}>
       <bdi>
         {nodeIds.map(name).join(", ")} {what}
@@ -30,14 +33,14 @@ export function History({ rings, nodes }: Props) {
           <li key={`${ring.ringId} ${ring.timeMs}`}>
             <time dateTime={new Date(ring.timeMs).toISOString()}>{timeText(ring.timeMs)}</time>
             <div>
-              {ring.changes.map(change)}
+              {ring.changes.map((one) => change(one, nameIn(ring)))}
               {ring.changes.length === 0 && (
                 <p>
-                  <bdi>{ring.members.map(name).join(", ")}</bdi>
+                  <bdi>{ring.members.map(nameIn(ring)).join(", ")}</bdi>
                 </p>
               )}
               {ring.cause !== null && !repeatsDepartures(ring) && (
-                <p class="quiet">because {describeCause(ring.cause, name)}</p>
+                <p class="quiet">because {describeCause(ring.cause, nameIn(ring))}</p>
               )}
               <p class="quiet">{ringText(ring)}</p>
             </div>
@@ -48,10 +51,10 @@ export function History({ rings, nodes }: Props) {
   );
 }
 
-function ringText({ ringId, members, quorate }: PageRing): string {
+function ringText({ ringId, members, quorate, former }: PageRing): string {
   const count = members.length === 1 ? "1 node" : `${members.length} nodes`;
   const verdict = quorate === null ? "" : quorate ? ", quorate" : ", not quorate";
-  return `${count}${verdict}, ring ${ringId}`;
+  return `${count}${verdict}, ring ${ringId}${former?.remark ?? ""}`;
 }
 
 function timeText(timeMs: number): string {

@@ -1,5 +1,7 @@
 import type { LeftKind, MembershipObservation, MembershipRecord } from "@corosync/client";
-import { expect, it } from "vitest";
+import { nodelistOfStatus } from "@corosync/cmap/internal";
+import type { RecordedNodelist } from "@corosync/virtual-synchrony";
+import { describe, expect, it } from "vitest";
 import { parseHistory } from "../src/doctor/ask-daemon.ts";
 import { diagnose } from "../src/doctor/diagnose.ts";
 import { earlierFailures } from "../src/doctor/failure-wording.ts";
@@ -185,8 +187,108 @@ it("has failures and observations in JSON that matches the schema", () => {
   expect(historyJson(UNPLUGGED)).toContain("noCarrier");
 });
 
-it("shows the observations in corosync-quorumtool --history too", async () => {
-  expect(await historyText(UNPLUGGED, { nodelist: async () => new Map() })).toContain(
-    "observed: eth0 had no carrier",
-  );
+it("shows the observations in corosync-quorumtool --history too", () => {
+  expect(historyText(UNPLUGGED, { clusterName: "", nodes: [] })).toContain("observed: eth0 had no carrier");
+});
+
+describe("hosts that have moved", () => {
+  const { daemon } = evidenceOf({});
+  const TODAY = nodelistOfStatus(daemon.state === "answers" ? daemon : expect.unreachable());
+  const except = (hosts: Record<number, { name?: string; address?: string }>): RecordedNodelist => ({
+    ...TODAY,
+    nodes: TODAY.nodes.map((node) => ({ ...node, ...hosts[node.nodeId] })),
+  });
+  /** Gamma was in this cluster, whose other nodes have the names of today's. */
+  const STAGING = except({ 1: { address: "203.0.113.1" }, 2: { address: "203.0.113.2" } });
+  /** Adds a nodelist as the daemon does: to the first record, and to each start. */
+  const under = (nodelist: RecordedNodelist, records: readonly MembershipRecord[], laterMs = 0) =>
+    records.map((one, index) => ({
+      ...one,
+      time: new Date(one.time.getTime() + laterMs),
+      ...((index === 0 || one.reason.cause.kind === "started") && { nodelist }),
+    }));
+  const ALPHA_LOST = [whole(4), ring(8, [2, 3], { silent: [1] })];
+
+  it("does not put another cluster's failure down to today's hosts, although the ring ids are the same", () => {
+    const text = report({
+      1: under(TODAY, [whole(4), ring(8, [1, 2], { shutDown: [3] }), whole(20)]),
+      3: [...under(STAGING, ALPHA_LOST), ...under(TODAY, [start(12, 3, 0), whole(20)])],
+    });
+    expect(text).toContain("  alpha (then at 203.0.113.1) left\n");
+    expect(text).toContain(
+      "alpha (then at 203.0.113.1): no history was received; node id 1 has another name",
+    );
+    expect(text).toContain("gamma: lost alpha (then at 203.0.113.1)");
+  });
+
+  it("keeps clusters apart that differ only in their names, and says which is meant", () => {
+    const staging = under({ ...TODAY, clusterName: "staging" }, ALPHA_LOST, -60_000);
+    expect(headlines({ 1: under(TODAY, SURVIVOR), 3: staging }).sort()).toEqual([
+      "alpha left, in a cluster named staging",
+      "gamma left, and returned at 05:00:20",
+    ]);
+  });
+
+  it("does not take the new owner of an id for the host that has left", () => {
+    const former = except({ 3: { name: "delta", address: "203.0.113.3" } });
+    const text = report({
+      1: [...under(former, SURVIVOR.slice(0, 2)), ...under(TODAY, [whole(20)])],
+      3: under(TODAY, [start(1, 3, 0), whole(20)]),
+    });
+    expect(text).toContain("  delta (then at 203.0.113.3) left\n");
+    expect(text).toContain("delta (then at 203.0.113.3): no history was received");
+  });
+
+  it("does not take the start of a clone for a restart of its original", () => {
+    const original = except({ 3: { name: "delta", address: "203.0.113.3" } });
+    const started = under(TODAY, [start(12, 3)]);
+    expect(headlines({ 3: [...under(original, [whole(4)]), ...started] })).toEqual([]);
+    expect(
+      headlines({ 3: [...under(except({ 3: { name: "delta" } }), [whole(4)]), ...started] }),
+    ).toHaveLength(1);
+  });
+
+  it("names the right host after two have swapped their ids", () => {
+    const [alpha, beta, gamma] = TODAY.nodes;
+    const swapped = { ...TODAY, nodes: [{ ...beta!, nodeId: 1 }, { ...alpha!, nodeId: 2 }, gamma!] };
+    expect(headlines({ 3: under(swapped, ALPHA_LOST) })).toEqual(["beta left"]);
+  });
+
+  it.each<[string, readonly MembershipRecord[]]>([
+    ["already has the cluster's new name", under({ ...TODAY, clusterName: "new" }, UNPLUGGED)],
+    ["runs a version that records no nodelist", UNPLUGGED],
+  ])("lists a failure once if a node %s", (_, records) => {
+    expect(headlines({ 1: under(TODAY, SURVIVOR), 3: records })).toEqual([RETURNED]);
+  });
+
+  it("gives a record of an earlier version the hosts that another member has recorded, and otherwise today's", () => {
+    const former = except({ 3: { name: "delta" } });
+    const lost = SURVIVOR.slice(0, 2);
+    expect(headlines({ 1: lost, 2: under(former, lost) })).toEqual([
+      expect.stringMatching(/^delta .* left$/),
+    ]);
+    expect(report({ 1: [start(1, 1, 0)], 3: under(STAGING, ALPHA_LOST) })).not.toContain("left no record");
+  });
+
+  it("takes the names from the file if no daemon runs", () => {
+    const seen = evidenceOf({ 1: under(TODAY, SURVIVOR.slice(0, 2)) });
+    const absent = { state: "absent" as const, reason: "", exits: [] };
+    const { failures } = earlierFailures(
+      { ...seen, daemon: absent, file: { ...seen.file!, nodelist: TODAY } },
+      Date.now(),
+    );
+    expect(failures).toMatchObject([{ text: "gamma left" }]);
+  });
+
+  it("shows the former hosts in corosync-quorumtool --history, up to a start of an earlier version", () => {
+    const records = [...under({ ...STAGING, clusterName: "staging" }, ALPHA_LOST), start(12, 3), whole(20)];
+    const text = historyText(
+      parseHistory(3, records.map((one) => JSON.stringify(one)).join("\n"))!.records,
+      TODAY,
+    );
+    expect(text).toContain("  beta (then at 203.0.113.2), gamma  (ring 2.8, in a cluster named staging)\n");
+    expect(text).toContain("  alpha, beta, gamma  (ring 1.14)\n");
+    checkLine("corosync-quorumtool", historyJson(records));
+    expect(historyJson(records)).toContain("203.0.113.2");
+  });
 });

@@ -55,6 +55,11 @@ export class RecordedCluster implements QuorumtoolCluster {
 
   quarantines: QuorumtoolCluster["quarantines"] = () => Promise.resolve([]);
 
+  readonly nodelist = async () => ({
+    clusterName: "",
+    nodes: this.#situation.names.map((name, at) => ({ nodeId: at + 1, name, address: `10.66.0.${at + 1}` })),
+  });
+
   readonly names = {
     nodelist: () => Promise.resolve(new Map(this.#situation.names.map((name, at) => [at + 1, name]))),
     addresses: (nodeId: number) =>

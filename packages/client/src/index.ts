@@ -64,7 +64,13 @@ export {
   type SubscriptionEvent,
   TooLargeError,
 } from "@corosync/service";
-export type { MembershipObservation, QuarantineEvent, QuarantineReport } from "@corosync/virtual-synchrony";
+export type {
+  MembershipObservation,
+  QuarantineEvent,
+  QuarantineReport,
+  RecordedHost,
+  RecordedNodelist,
+} from "@corosync/virtual-synchrony";
 export type { Votequorum } from "@corosync/votequorum";
 export type {
   DeviceEvents,

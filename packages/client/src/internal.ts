@@ -1,7 +1,7 @@
 // For the other packages of this project. Any release may change these.
 export type { CmapMapName, NodeStatus } from "@corosync/cmap/internal";
 export { SERVICE_STATUS_PREFIX } from "@corosync/cmap/internal";
-export { parseMembershipRecord } from "@corosync/quorum/internal";
+export { parseMembershipRecord, withNodelists } from "@corosync/quorum/internal";
 export { deviceStateText, voteFlagNames } from "@corosync/votequorum/internal";
 export type { OpenConnection } from "./connections.ts";
 export { CLUSTER_METRICS } from "./monitoring/metrics.ts";
@@ -9,6 +9,7 @@ export {
   nameOrAddress,
   presentQuorum,
   readMaps,
+  readNodelist,
   readNodeStatus,
   readNodes,
   readQuarantines,

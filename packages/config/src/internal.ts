@@ -4,6 +4,8 @@ export { storeConfiguration } from "./config-map.ts";
 export {
   configVersion,
   hasNode,
+  listedHost,
+  nodelistOf,
   nodeNames,
   nodesOf,
   withConfigVersion,

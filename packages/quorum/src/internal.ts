@@ -7,7 +7,7 @@ export type {
   NodesReason,
   Reason,
 } from "@corosync/virtual-synchrony";
-export { type MembershipRecord, parseMembershipRecord } from "./client/membership-record.ts";
+export { type MembershipRecord, parseMembershipRecord, withNodelists } from "./client/membership-record.ts";
 export type { MembersChange, QuorumChange, QuorumEvent } from "./client/quorum.ts";
 export * as protocol from "./protocol/index.ts";
 export { startYkd } from "./ykd/ykd-provider.ts";

@@ -18,3 +18,4 @@ export type {
   TotemGroup,
 } from "./process-group.ts";
 export type { QuarantineEvent, QuarantineReport } from "./quarantine-report.ts";
+export type { RecordedHost, RecordedNodelist } from "./recorded-nodelist.ts";

@@ -11,3 +11,4 @@ export {
   quarantinedUntil,
   quarantineReports,
 } from "./quarantine-report.ts";
+export { clusterRemark, hostOf, isSameHost, maybeSameHost, namesAsRecorded } from "./recorded-nodelist.ts";

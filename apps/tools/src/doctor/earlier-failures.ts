@@ -1,10 +1,14 @@
 /**
  * Joins the nodes' membership histories into failures. A failure is identified by the ring that it ended: all sides have
- * that ring in their histories, whatever their clocks say and whichever rings they formed next.
+ * that ring in their histories, whatever their clocks say and whichever rings they formed next. Other clusters, and hosts
+ * that had the same node ids before, have rings with the same ids, so the recorded nodelists must agree, too.
  */
 import type { MembershipRecord } from "@corosync/client";
-import { isPlanned } from "@corosync/virtual-synchrony/internal";
+import { withNodelists } from "@corosync/client/internal";
+import type { RecordedNodelist } from "@corosync/virtual-synchrony";
+import { hostOf, isPlanned, isSameHost, maybeSameHost } from "@corosync/virtual-synchrony/internal";
 import type { NodeHistory } from "./evidence.ts";
+import { SLACK_MS } from "./history.ts";
 import { distinct } from "./wording.ts";
 
 /** A ring can fall apart in steps. Losses that follow each other within this time on one node are one failure. */
@@ -36,6 +40,9 @@ export interface Failure {
 /** Returns the nodes that left a ring because an administrator had asked for it. */
 type LeftAsPlanned = (ring: MembershipRecord) => ReadonlySet<number>;
 
+/** Returns a value that is the same for all records of one ring. */
+type RingKey = (ring: MembershipRecord) => unknown;
+
 /** Two consecutive records of one node. */
 interface Step {
   readonly nodeId: number;
@@ -44,13 +51,15 @@ interface Step {
 }
 
 /** Returns each failure once, in the order of the rings. */
-export function joinFailures(histories: readonly NodeHistory[]): Failure[] {
+export function joinFailures(received: readonly NodeHistory[], today: RecordedNodelist): Failure[] {
+  const histories = completeNodelists(received, today);
+  const keyOf = ringKeys();
   const steps = histories
     .flatMap(({ nodeId, records }) =>
       records.slice(1).map((to, index) => ({ nodeId, from: records[index]!, to })),
     )
     .sort((a, b) => a.from.ringId.sequence - b.from.ringId.sequence);
-  const leftAsPlanned = plannedDepartures(steps);
+  const leftAsPlanned = plannedDepartures(steps, keyOf);
   const outlived = new Set(steps.filter(({ to }) => !isStart(to)).map(({ from }) => keyOf(from)));
   // If no member outlived a ring, only their next starts show that it failed.
   const isUnwitnessed = ({ from, to }: Step) => hasFailedBefore(to) && !outlived.has(keyOf(from));
@@ -79,12 +88,28 @@ export function joinFailures(histories: readonly NodeHistory[]): Failure[] {
   return failures.sort((a, b) => a.ring.ringId.sequence - b.ring.ringId.sequence);
 }
 
+/** Gives every record a nodelist. One from an earlier version gets that of another member of its ring, or else today's. */
+function completeNodelists(received: readonly NodeHistory[], today: RecordedNodelist): NodeHistory[] {
+  const histories = received.map(({ nodeId, records }) => ({ nodeId, records: withNodelists(records) }));
+  const recorded = new Map(
+    histories.flatMap(({ records }) =>
+      records.flatMap((one) => (one.nodelist ? [[idOf(one), one] as const] : [])),
+    ),
+  );
+  const complete = (record: MembershipRecord): MembershipRecord => {
+    const other = recorded.get(idOf(record));
+    const shared = other && isSimultaneous(other, record) ? other.nodelist : undefined;
+    return { ...record, nodelist: record.nodelist ?? shared ?? today };
+  };
+  return histories.map(({ nodeId, records }) => ({ nodeId, records: records.map(complete) }));
+}
+
 /**
  * A leave message is sent once, so it is enough that one node got it. A clean exit is not enough: if nobody was told,
  * the ring has stalled, and the host may have been fenced.
  */
-function plannedDepartures(steps: readonly Step[]): LeftAsPlanned {
-  const departures = new Map<string, ReadonlySet<number>>();
+function plannedDepartures(steps: readonly Step[], keyOf: RingKey): LeftAsPlanned {
+  const departures = new Map<unknown, ReadonlySet<number>>();
   const leftAsPlanned: LeftAsPlanned = (ring) => departures.get(keyOf(ring)) ?? new Set();
   for (const { from, to } of steps) {
     const { cause, left } = to.reason;
@@ -117,11 +142,10 @@ function positionOf(
   nextShared: MembershipRecord | undefined,
 ): number {
   const { sequence } = ring.ringId;
-  const exact = records.findLastIndex(
-    (one) => one.ringId.sequence === sequence && keyOf(one) === keyOf(ring),
-  );
+  const exact = records.findLastIndex((one) => one.ringId.sequence === sequence && isSameRing(one, ring));
   if (exact >= 0) return exact;
   const before = records.findLastIndex(({ ringId }) => ringId.sequence < sequence);
+  if (before < 0 || !hasSameHosts(records[before]!, ring, ring.members)) return -1;
   const next = records[before + 1];
   return next && nextShared && next.ringId.sequence > nextShared.ringId.sequence ? -1 : before;
 }
@@ -147,7 +171,9 @@ function accountOf(
   // The cluster has continued on a majority, so whatever happens to it later is another failure.
   const hasContinued = losses.length > 0 && isMajority(side, members);
   const next = after.find(({ reason }) => reason.joined.length > 0);
-  const restart = next !== undefined && isStart(next) && !hasContinued ? next : null;
+  // A clone that gets the id of its original continues the original's history.
+  const isOwnStart = next && isStart(next) && everyHost(records[position]!, next, [nodeId], maybeSameHost);
+  const restart = isOwnStart && !hasContinued ? next : null;
   return { nodeId, losses, side, restart, before: records.slice(0, position + 1), after };
 }
 
@@ -170,7 +196,46 @@ function isStart({ reason }: MembershipRecord): boolean {
   return reason.cause.kind === "started";
 }
 
+/** Whether two records have the same cluster name, and the same hosts under these ids, as far as both of them say. */
+export function hasSameHosts(a: MembershipRecord, b: MembershipRecord, nodeIds: readonly number[]): boolean {
+  return a.nodelist?.clusterName === b.nodelist?.clusterName && everyHost(a, b, nodeIds, isSameHost);
+}
+
+function everyHost(
+  a: MembershipRecord,
+  b: MembershipRecord,
+  nodeIds: readonly number[],
+  agree: typeof isSameHost,
+): boolean {
+  return nodeIds.every((nodeId) => {
+    const [one, other] = [hostOf(a.nodelist, nodeId), hostOf(b.nodelist, nodeId)];
+    return one === undefined || other === undefined || agree(one, other);
+  });
+}
+
+/** While a cluster or a host is being renamed, the members differ in the names. Addresses and time then decide. */
+function isSameRing(a: MembershipRecord, b: MembershipRecord): boolean {
+  if (idOf(a) !== idOf(b)) return false;
+  if (hasSameHosts(a, b, a.members)) return true;
+  return isSimultaneous(a, b) && everyHost(a, b, a.members, (one, other) => one.address === other.address);
+}
+
+function isSimultaneous(a: MembershipRecord, b: MembershipRecord): boolean {
+  return Math.abs(a.time.getTime() - b.time.getTime()) <= SLACK_MS;
+}
+
+/** The key of a ring is the first of its records that was asked for. */
+function ringKeys(): RingKey {
+  const known = new Map<string, readonly MembershipRecord[]>();
+  return (ring) => {
+    const candidates = known.get(idOf(ring)) ?? [];
+    const first = candidates.find((one) => isSameRing(one, ring));
+    if (first === undefined) known.set(idOf(ring), [...candidates, ring]);
+    return first ?? ring;
+  };
+}
+
 /** It includes the members, because a reset can lose the last ring id, which is then used again. */
-function keyOf({ ringId, members }: MembershipRecord): string {
+function idOf({ ringId, members }: MembershipRecord): string {
   return `${ringId.representative}.${ringId.sequence} ${members}`;
 }

@@ -2,6 +2,7 @@ import type { MembershipRecord } from "@corosync/client";
 import type { NodeStatus } from "@corosync/client/internal";
 import type { CipherName, HashName } from "@corosync/crypto";
 import type { NetworkInterface, Route } from "@corosync/host-network";
+import type { RecordedNodelist } from "@corosync/virtual-synchrony";
 
 /**
  * The facts that one node can find out about its cluster without changing anything: plain data, so that a diagnosis
@@ -68,6 +69,8 @@ export interface FileEvidence {
   readonly refusal?: { readonly error: string; readonly remedy: string | null };
   /** The links as the file has them. Absent if it is invalid. */
   readonly links?: readonly SettingsLink[];
+  /** Absent if the file is invalid. */
+  readonly nodelist?: RecordedNodelist;
 }
 
 /** The configuration as far as a diagnosis needs it. */

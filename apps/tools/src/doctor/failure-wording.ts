@@ -1,11 +1,21 @@
 import type { LeftKind, MembershipRecord, NodesReason } from "@corosync/client";
-import { describeLeft, describeObservation } from "@corosync/virtual-synchrony/internal";
+import { nodelistOfStatus } from "@corosync/cmap/internal";
+import type { RecordedNodelist } from "@corosync/virtual-synchrony";
+import {
+  clusterRemark,
+  describeLeft,
+  describeObservation,
+  hostOf,
+  isSameHost,
+  namesAsRecorded,
+} from "@corosync/virtual-synchrony/internal";
 import { localTime } from "../quorumtool/history.ts";
 import { ringIdText } from "../quorumtool/report.ts";
 import {
   type Account,
   type Failure,
   hasFailedBefore,
+  hasSameHosts,
   isMajority,
   joinFailures,
   previousExit,
@@ -24,7 +34,12 @@ export interface EarlierFailure {
   readonly ringId: string;
   readonly text: string;
   /** What the nodes saw. Those that saw the same share an entry. */
-  readonly seen: readonly { readonly nodeIds: readonly number[]; readonly text: string }[];
+  readonly seen: readonly {
+    readonly nodeIds: readonly number[];
+    /** The hosts that had these ids then. */
+    readonly names: readonly string[];
+    readonly text: string;
+  }[];
 }
 
 type Name = (nodeId: number) => string;
@@ -32,20 +47,25 @@ type Name = (nodeId: number) => string;
 /** Returns the failures of the week before `nowMs`, the oldest first, and the nodes whose histories are missing. */
 export function earlierFailures(evidence: Evidence, nowMs: number) {
   const { histories = [], daemon, settings } = evidence;
+  const today = todaysNodelist(evidence);
   const asked = histories.map(({ nodeId }) => nodeId);
   const nodes = daemon.state === "answers" ? daemon.nodes : (settings?.links[0]?.members ?? []);
   return {
-    failures: joinFailures(histories)
-      .flatMap((failure) => describe(failure, asked, shortNames(evidence)) ?? [])
+    failures: joinFailures(histories, today)
+      .flatMap((failure) => describe(failure, asked, today) ?? [])
       .filter(({ time }) => nowMs - time.getTime() <= WEEK_MS),
     notAsked: nodes.map(({ nodeId }) => nodeId).filter((nodeId) => !asked.includes(nodeId)),
   };
 }
 
 /** Names nodes as the nodelist does, so that a failure reads the same on every node. */
-export function shortNames({ daemon }: Evidence): Name {
-  const nodes = daemon.state === "answers" ? daemon.nodes : [];
-  return (nodeId) => nodes.find((node) => node.nodeId === nodeId)?.name || `node ${nodeId}`;
+export function shortNames(evidence: Evidence): Name {
+  return namesAsRecorded(undefined, todaysNodelist(evidence));
+}
+
+function todaysNodelist({ daemon, file }: Evidence): RecordedNodelist {
+  if (daemon.state === "answers") return nodelistOfStatus(daemon);
+  return file?.nodelist ?? { clusterName: "", nodes: [] };
 }
 
 /** Formats a local time to the second, without its date if that is the date of `context`. */
@@ -54,8 +74,13 @@ export function timeText(time: Date, context?: Date): string {
   return context !== undefined && localTime(context).startsWith(date) ? clock : `${date} ${clock}`;
 }
 
-function describe(failure: Failure, asked: readonly number[], name: Name): EarlierFailure | null {
+function describe(
+  failure: Failure,
+  asked: readonly number[],
+  today: RecordedNodelist,
+): EarlierFailure | null {
   const { ring, members, accounts } = failure;
+  const name = namesAsRecorded(ring.nodelist, today);
   const witnesses = accounts
     .filter(({ losses }) => losses.length > 0)
     .sort((a, b) => b.side.length - a.side.length);
@@ -65,23 +90,27 @@ function describe(failure: Failure, asked: readonly number[], name: Name): Earli
   const seenBy = new Map<string, number[]>();
   for (const nodeId of members) {
     const account = accounts.find((one) => one.nodeId === nodeId);
-    const gap = asked.includes(nodeId)
-      ? "the history received does not cover that time"
-      : "could not be asked";
+    const [then, now] = [hostOf(ring.nodelist, nodeId), hostOf(today, nodeId)];
+    const gap =
+      then && now && !isSameHost(then, now)
+        ? `no history was received; node id ${nodeId} has another name or address today`
+        : asked.includes(nodeId)
+          ? "the history received does not cover that time"
+          : "could not be asked";
     for (const text of account === undefined ? [gap] : distinct(accountLines(account, reasons, time, name)))
       seenBy.set(text, [...(seenBy.get(text) ?? []), nodeId]);
   }
   return {
     time,
     ringId: ringIdText(ring.ringId),
-    text: headline(failure, witnesses, time, name),
-    seen: [...seenBy].map(([text, nodeIds]) => ({ nodeIds, text })),
+    text: headline(failure, witnesses, time, name) + clusterRemark(ring.nodelist, today),
+    seen: [...seenBy].map(([text, nodeIds]) => ({ nodeIds, names: nodeIds.map(name), text })),
   };
 }
 
 /** @param witnesses the accounts with losses, the largest side first */
 function headline(
-  { members, accounts }: Failure,
+  { ring, members, accounts }: Failure,
   witnesses: readonly Account[],
   time: Date,
   name: Name,
@@ -98,7 +127,7 @@ function headline(
   const lost = members.filter((id) => !side.includes(id));
   const reunion = after
     .slice(losses.length - 1)
-    .find((ring) => lost.every((id) => ring.members.includes(id)));
+    .find((later) => lost.every((id) => later.members.includes(id)) && hasSameHosts(ring, later, lost));
   const at = reunion && timeText(reunion.time, time);
   if (isMajority(side, members)) {
     const how = lost.every((id) => restarted.includes(id)) ? " after a restart" : "";

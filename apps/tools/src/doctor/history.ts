@@ -7,7 +7,7 @@ const RECENT_MS = 120_000;
 /** This many disturbances make it unhealthy for as long as they are in the window. */
 const REPEATED_MIN = 3;
 /** The error of the times that different nodes give for one event. */
-const SLACK_MS = 4000;
+export const SLACK_MS = 4000;
 const SAME_RING_MS = 1000;
 const FAILURE_CAUSES = [
   "tokenLost",

@@ -66,7 +66,7 @@ function failureLines(evidence: Evidence, all: boolean): string[] {
   const shown = all ? failures : failures.slice(-FAILURES_SHOWN);
   const lines = shown.flatMap(({ time, text, seen }) => [
     `${timeText(time)}  ${text}`,
-    ...seen.map((one) => `    ${names(one.nodeIds)}: ${one.text}`),
+    ...seen.map((one) => `    ${listed(one.names)}: ${one.text}`),
   ]);
   if (shown.length < failures.length)
     lines.unshift(

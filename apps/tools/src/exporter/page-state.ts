@@ -96,6 +96,8 @@ export interface PageRing {
   readonly cause: Reason<CauseKind> | null;
   /** Whether the ring was quorate, or null if the exporter did not observe it. */
   readonly quorate: boolean | null;
+  /** Present if the nodelist was another then: the names of the hosts by their ids of that time, and a remark or "". */
+  readonly former?: { readonly names: Readonly<Record<number, string>>; readonly remark: string };
 }
 
 /** Processes that have joined one group. */

@@ -18,6 +18,8 @@ const quorum = (sequence: number, quorate: boolean, view = [1, 2]): QuorumEvent 
   view,
 });
 
+const NO_KEYS = { find: async () => null, keys: async function* () {} };
+
 /** Follows a daemon that reports the given history and events, and then dies. */
 async function watched(history: readonly MembershipRecord[] | null, events: readonly QuorumEvent[]) {
   const watch = new RingWatch(() => 5000);
@@ -26,6 +28,7 @@ async function watched(history: readonly MembershipRecord[] | null, events: read
   }
   const cluster = {
     membershipHistory: async () => history,
+    cmap: NO_KEYS,
     quorum: { track: async () => ({ events: reported }) },
   } as unknown as Cluster;
   await watch.follow(cluster, AbortSignal.timeout(5000));
@@ -36,6 +39,16 @@ async function watched(history: readonly MembershipRecord[] | null, events: read
 }
 
 describe("the rings of a node", () => {
+  it("have the names of the hosts that today's nodelist lacks", async () => {
+    const nodelist = { clusterName: "staging", nodes: [{ nodeId: 3, name: "gamma", address: "192.0.2.3" }] };
+    const before = { time: new Date(1000), ringId: ringId(16), members: [1, 2], reason: REASON, nodelist };
+    const { rings } = await watched([before], [quorum(20, true)]);
+    expect(rings.map(({ former }) => former)).toEqual([
+      undefined,
+      { names: { 3: "gamma (then at 192.0.2.3)" }, remark: ", in a cluster named staging" },
+    ]);
+  });
+
   it("include the daemon's history, with reasons, and later rings", async () => {
     const before = { time: new Date(1000), ringId: ringId(16), members: [1, 2], reason: REASON };
     const next = { ringId: ringId(20), members: [1], joined: [], left: [2], reason: REASON };

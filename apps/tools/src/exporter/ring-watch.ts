@@ -3,11 +3,15 @@ import {
   CsError,
   type MembersChange,
   type MembershipReason,
+  type MembershipRecord,
   type QuorumChange,
   type QuorumEvent,
   type SubscriptionEvent,
 } from "@corosync/client";
+import { readNodelist, withNodelists } from "@corosync/client/internal";
 import { abortable } from "@corosync/service";
+import type { RecordedNodelist } from "@corosync/virtual-synchrony";
+import { clusterRemark, hostOf, isSameHost, namesAsRecorded } from "@corosync/virtual-synchrony/internal";
 import { ringIdText } from "../quorumtool/report.ts";
 import type { NodesChange, PageRing } from "./page-state.ts";
 
@@ -37,12 +41,23 @@ export class RingWatch {
     this.isC = remembered === null;
     for (const { time, ringId, members, reason } of remembered ?? [])
       this.#formed(time.getTime(), { ringId, members, reason, joined: [], left: [] });
+    if (remembered?.some(({ nodelist }) => nodelist !== undefined))
+      this.#nameFormerHosts(remembered, await readNodelist(cluster.cmap, signal));
     const events = (await cluster.quorum.track({ signal })).events();
     while (this.present === null) {
       const { value } = await abortable(events.next(), signal);
       if (value !== undefined) this.#handle(value);
     }
     void this.#consume(events);
+  }
+
+  /** The page would otherwise name the nodes of every ring after today's nodelist. */
+  #nameFormerHosts(history: readonly MembershipRecord[], today: RecordedNodelist): void {
+    const nodelists = new Map(withNodelists(history).map((one) => [ringIdText(one.ringId), one.nodelist]));
+    this.rings = this.rings.map((ring) => {
+      const then = nodelists.get(ring.ringId);
+      return then === undefined ? ring : withFormerHosts(ring, then, today);
+    });
   }
 
   async #consume(events: AsyncIterable<SubscriptionEvent<QuorumEvent>>): Promise<void> {
@@ -89,6 +104,21 @@ export class RingWatch {
     // Sort, because the exporter may have switched to another daemon that remembers older rings.
     this.rings = kept.sort((a, b) => b.timeMs - a.timeMs);
   }
+}
+
+function withFormerHosts(
+  { former: _, ...ring }: PageRing,
+  then: RecordedNodelist,
+  today: RecordedNodelist,
+): PageRing {
+  const name = namesAsRecorded(then, today);
+  const remark = clusterRemark(then, today);
+  const changed = then.nodes.filter((host) => {
+    const now = hostOf(today, host.nodeId);
+    return now === undefined || !isSameHost(host, now);
+  });
+  const names = Object.fromEntries(changed.map(({ nodeId }) => [nodeId, name(nodeId)]));
+  return changed.length === 0 && remark === "" ? ring : { ...ring, former: { names, remark } };
 }
 
 function reportedChanges({ left, joined }: MembershipReason): NodesChange[] {

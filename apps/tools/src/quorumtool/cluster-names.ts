@@ -1,5 +1,5 @@
 import { type Cluster, type ConnectOptions, connect } from "@corosync/client";
-import { readNodes, readQuarantines } from "@corosync/client/internal";
+import { readNodelist, readNodes, readQuarantines } from "@corosync/client/internal";
 import type { QuorumtoolCluster } from "./corosync-quorumtool.ts";
 import type { NodeNaming } from "./node-names.ts";
 
@@ -23,6 +23,7 @@ export async function quorumtoolCluster(
     cfg: cluster.cfg,
     membershipHistory: cluster.membershipHistory,
     quarantines: () => readQuarantines(cluster.cmap),
+    nodelist: () => readNodelist(cluster.cmap),
     names: clusterNames(cluster, lookUp),
     provider: async () => {
       const provider = await cluster.cmap.find("quorum.provider");

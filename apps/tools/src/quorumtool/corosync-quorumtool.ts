@@ -6,6 +6,7 @@ import {
   type VoteInformation,
 } from "@corosync/client";
 import { presentQuorum } from "@corosync/client/internal";
+import type { RecordedNodelist } from "@corosync/virtual-synchrony";
 import { attempt } from "../daemon-call.ts";
 import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
 import { historyJson, historyText } from "./history.ts";
@@ -28,6 +29,8 @@ export type QuorumtoolCluster = Pick<Cluster, "quorum" | "votequorum" | "members
   readonly cfg: Pick<Cluster["cfg"], "localNodeId">;
   /** Looks up the names and addresses of nodes. */
   readonly names: NodeNaming;
+  /** Returns the cluster's name and the hosts of its nodelist, for comparison with those in the history. */
+  nodelist(): Promise<RecordedNodelist>;
   /** Returns the configured quorum provider, or null. */
   provider(): Promise<string | null>;
   /** Returns the quarantines in which this node takes part. */
@@ -186,7 +189,7 @@ class Tool {
     const history = await this.#attempt("Cannot read the history", this.cluster.membershipHistory());
     if (history === null)
       throw new ToolFailure("This daemon does not keep a membership history", "CS_ERR_NOT_SUPPORTED");
-    this.#print(await historyText(history, this.cluster.names), historyJson(history));
+    this.#print(historyText(history, await this.cluster.nodelist()), historyJson(history));
     return 0;
   }
 

@@ -1,30 +1,35 @@
 import type { MembershipRecord } from "@corosync/client";
+import { withNodelists } from "@corosync/client/internal";
+import type { RecordedNodelist } from "@corosync/virtual-synchrony";
 import {
+  clusterRemark,
   describeCause,
   describeLeft,
   describeObservation,
   describeQuarantine,
+  namesAsRecorded,
 } from "@corosync/virtual-synchrony/internal";
-import type { NodeNaming } from "./node-names.ts";
 import { ringIdText } from "./report.ts";
 
-/** Formats the membership changes and their reasons, oldest first, in local time and with nodelist names. */
-export async function historyText(
-  history: readonly MembershipRecord[],
-  naming: Pick<NodeNaming, "nodelist">,
-): Promise<string> {
-  const names = await naming.nodelist();
-  const name = (nodeId: number) => names.get(nodeId) ?? `node ${nodeId}`;
+/** Formats the membership changes and their reasons, oldest first, in local time and with the names of their time. */
+export function historyText(history: readonly MembershipRecord[], today: RecordedNodelist): string {
+  return withNodelists(history)
+    .flatMap((record) => recordLines(record, today))
+    .join("");
+}
+
+function recordLines(record: MembershipRecord, today: RecordedNodelist): string[] {
+  const { time, ringId, members, reason, nodelist, quarantines = [], observations = [] } = record;
+  const name = namesAsRecorded(nodelist, today);
   const nodes = (nodeIds: readonly number[]) => nodeIds.map(name).join(", ");
-  const lines = history.flatMap(({ time, ringId, members, reason, quarantines = [], observations = [] }) => [
-    `${localTime(time)}  ${nodes(members)}  (ring ${ringIdText(ringId)})\n`,
+  return [
+    `${localTime(time)}  ${nodes(members)}  (ring ${ringIdText(ringId)}${clusterRemark(nodelist, today)})\n`,
     ...observations.map((one) => `    observed: ${describeObservation(one, name)}\n`),
     ...reason.left.map((one) => `    left: ${nodes(one.nodeIds)} (${describeLeft(one, name)})\n`),
     ...reason.joined.map((one) => `    joined: ${nodes(one.nodeIds)} (${one.text})\n`),
     `    because ${describeCause(reason.cause, name)}\n`,
     ...quarantines.map((one) => `${localTime(one.time)}  ${describeQuarantine(one, name)}\n`),
-  ]);
-  return lines.join("");
+  ];
 }
 
 /** Formats a time with the year first, so that it sorts, and with milliseconds, for comparing nodes' logs. */
@@ -38,10 +43,11 @@ export function localTime(time: Date): string {
 /** Formats the history as one line of JSON. */
 export function historyJson(history: readonly MembershipRecord[]): string {
   return JSON.stringify({
-    history: history.map(({ time, ringId, members, reason, quarantines, observations }) => ({
+    history: history.map(({ time, ringId, members, nodelist, reason, quarantines, observations }) => ({
       time: time.toISOString(),
       ringId: ringIdText(ringId),
       members,
+      nodelist,
       ...reason,
       quarantines,
       observations,

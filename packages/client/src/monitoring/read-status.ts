@@ -1,6 +1,7 @@
 import type { CfgClient } from "@corosync/cfg";
 import {
   type NodeStatus,
+  nodelistOfStatus,
   nodesFromMap,
   parseQuarantines,
   QUARANTINES_KEY,
@@ -56,6 +57,15 @@ export async function readMaps(cmap: Cmap, prefixes: readonly string[], signal: 
 export async function readNodes(cmap: Cmap, signal?: AbortSignal): Promise<NodeStatus["nodes"]> {
   const keys = await listKeys(cmap, STATUS_KEYS.nodePrefixes, signal);
   return nodesFromMap(await readValues(cmap, keys, signal));
+}
+
+/** Reads the cluster's name and the hosts of its nodelist. @throws CsError */
+export async function readNodelist(
+  cmap: Cmap,
+  signal?: AbortSignal,
+): Promise<ReturnType<typeof nodelistOfStatus>> {
+  const name = await unlessRefused(cmap.find("totem.cluster_name", signal));
+  return nodelistOfStatus({ clusterName: `${name?.value ?? ""}`, nodes: await readNodes(cmap, signal) });
 }
 
 /** Reads the quarantines in which the node takes part, on either side. C has none. @throws CsError */

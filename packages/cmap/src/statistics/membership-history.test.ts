@@ -106,3 +106,24 @@ describe("the history of the membership in the statistics", () => {
     );
   });
 });
+
+describe("the nodelist of the records", () => {
+  const nodelist = { clusterName: "staging", nodes: [{ nodeId: 1, name: "alpha", address: "192.0.2.1" }] };
+  const recorded = ({ lines }: MembershipHistory) => lines.map((line) => JSON.parse(line).nodelist);
+  const ofTwo = () => new MembershipHistory(new StatisticsMap(), () => "", { changes: 2, bytes: 10_000 });
+
+  it("passes to the next record when the oldest is dropped", () => {
+    const history = ofTwo();
+    history.add(change(4), [], nodelist);
+    for (const sequence of [8, 12, 16]) history.add(change(sequence));
+    expect(recorded(history)).toEqual([nodelist, undefined]);
+  });
+
+  it("does not pass to a run of an earlier version", () => {
+    const history = ofTwo();
+    history.add(change(4), [], nodelist);
+    history.add({ ...change(8), reason: { ...reason, cause: { ...reason.cause, kind: "started" } } });
+    history.add(change(12));
+    expect(recorded(history)).toEqual([undefined, undefined]);
+  });
+});

@@ -3,6 +3,7 @@ import type {
   ConfigurationChange,
   MembershipObservation,
   QuarantineEvent,
+  RecordedNodelist,
 } from "@corosync/virtual-synchrony";
 import type { StatisticsMap } from "./statistics-map.ts";
 
@@ -20,6 +21,21 @@ const KEY_DIGITS = 8;
  */
 export function historyFileName(nodeId: number): string {
   return `membership_history_${nodeId}`;
+}
+
+/** Returns the records from an index on. The first gets the nodelist that it has shared with the records before it. */
+export function linesFrom(lines: readonly string[], first: number): string[] {
+  const [line, ...later] = lines.slice(first);
+  if (line === undefined) return [];
+  const source = lines.slice(0, first + 1).findLast(beginsNodelist) ?? line;
+  const nodelist = source === line ? undefined : JSON.parse(source).nodelist;
+  return [nodelist === undefined ? line : JSON.stringify({ ...JSON.parse(line), nodelist }), ...later];
+}
+
+/** A start without a nodelist is from an earlier version, and ends the one before. Few lines need to be parsed. */
+function beginsNodelist(line: string): boolean {
+  if (line.includes('"nodelist":')) return true;
+  return line.includes('"started"') && JSON.parse(line).reason.cause.kind === "started";
 }
 
 type EventList = "quarantines" | "observations";
@@ -54,16 +70,17 @@ export class MembershipHistory {
   /** The records as lines of JSON, the oldest first. */
   get lines(): string[] {
     return Array.from({ length: this.#count - this.#oldest + 1 }, (_, index) =>
-      textOf(this.#statistics.get(keyOf(this.#oldest + index))!),
+      this.#line(this.#oldest + index),
     );
   }
 
-  /** Records a newly formed ring. */
+  /** Records a newly formed ring. @param nodelist only if it is not that of the previous ring of this run */
   add(
     { ringId, members, reason }: ConfigurationChange,
     observations: readonly MembershipObservation[] = [],
+    nodelist?: RecordedNodelist,
   ): void {
-    const line = JSON.stringify({ time: this.#time(), ringId, members, reason });
+    const line = JSON.stringify({ time: this.#time(), ringId, members, reason, nodelist });
     this.#append(this.#withEvents(line, "observations", observations), { silent: false });
     for (const event of this.#early.splice(0)) this.addQuarantine(event);
   }
@@ -96,16 +113,23 @@ export class MembershipHistory {
     const value = stringValue(line);
     this.#count++;
     this.#bytes += value.bytes.length;
-    this.#forget();
     this.#statistics.add(keyOf(this.#count), { type: "str", read: () => value }, silent);
+    this.#forget();
   }
 
   #amend(list: EventList, events: readonly object[]): void {
-    const key = keyOf(this.#count);
-    const before = this.#statistics.get(key)!;
-    const value = stringValue(this.#withEvents(textOf(before), list, events));
-    this.#bytes += value.bytes.length - before.bytes.length;
+    this.#replace(this.#count, this.#withEvents(this.#line(this.#count), list, events));
     this.#forget();
+  }
+
+  #line(number: number): string {
+    return textOf(this.#statistics.get(keyOf(number))!);
+  }
+
+  #replace(number: number, line: string): void {
+    const key = keyOf(number);
+    const value = stringValue(line);
+    this.#bytes += value.bytes.length - this.#statistics.get(key)!.bytes.length;
     this.#statistics.add(key, { type: "str", read: () => value }, true);
   }
 
@@ -120,7 +144,9 @@ export class MembershipHistory {
   #forget(): void {
     const { changes, bytes } = this.#bounds;
     while (this.#oldest < this.#count && (this.#count - this.#oldest >= changes || this.#bytes > bytes)) {
+      const [next] = linesFrom([this.#line(this.#oldest), this.#line(this.#oldest + 1)], 1);
       const key = keyOf(this.#oldest++);
+      this.#replace(this.#oldest, next!);
       this.#bytes -= this.#statistics.get(key)!.bytes.length;
       this.#statistics.remove(key);
     }

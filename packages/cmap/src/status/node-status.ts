@@ -1,3 +1,5 @@
+import type { RecordedHost, RecordedNodelist } from "@corosync/virtual-synchrony";
+import { maybeSameHost } from "@corosync/virtual-synchrony/internal";
 import * as v from "valibot";
 import { SERVICE_STATES, type ServiceStatus } from "./service-status.ts";
 
@@ -204,6 +206,37 @@ export function parseNodeStatus(json: string): NodeStatus | null {
 export function parseQuarantines(json: string | undefined): Pick<NodeStatus, "quarantines"> {
   const result = v.safeParse(v.pipe(v.string(), v.parseJson(), v.array(QUARANTINE_REPORT)), json);
   return result.success ? { quarantines: result.output } : {};
+}
+
+/** Returns the listed nodes of a status in the form in which the membership history records them. */
+export function nodelistOfStatus({
+  clusterName,
+  nodes,
+}: Pick<NodeStatus, "clusterName" | "nodes">): RecordedNodelist {
+  return {
+    clusterName,
+    nodes: nodes
+      .filter(({ listedVotes }) => listedVotes !== null)
+      .map(({ nodeId, name, addresses }) => ({ nodeId, name, address: addresses[0]?.configured ?? "" })),
+  };
+}
+
+const EXITS_HEADER = v.pipe(
+  v.string(),
+  v.transform((line) => line.replace(/^# /, "")),
+  v.parseJson(),
+  v.object({ nodeId: number, name: text, address: text }),
+);
+
+/** Returns the first line of the file `last_exits`, which says whose runs follow. Earlier versions skip it. */
+export function exitsHeader({ nodeId, name, address }: RecordedHost): string {
+  return `# ${JSON.stringify({ nodeId, name, address })}`;
+}
+
+/** Returns the host that wrote these lines of `last_exits`, if it has neither the name nor the address of `own`. */
+export function otherHostOfExits(lines: readonly string[], own: RecordedHost): RecordedHost | null {
+  const { success, output: writer } = v.safeParse(EXITS_HEADER, lines[0]);
+  return success && !maybeSameHost(writer, own) ? writer : null;
 }
 
 /** Parses the lines of the daemon's file `last_exits`. @param now the time of day, in ms since 1970 */

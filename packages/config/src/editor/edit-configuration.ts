@@ -47,6 +47,21 @@ export function nodesOf(keys: ReadonlyConfigMap): readonly ListedNode[] {
   }));
 }
 
+/** Returns the cluster's name, and the name and first address of each node that has an id. What is not set is "". */
+export function nodelistOf(keys: ReadonlyConfigMap) {
+  return {
+    clusterName: keys.string("totem.cluster_name") ?? "",
+    nodes: nodesOf(keys).flatMap(({ nodeId, name, addresses }) =>
+      nodeId === null ? [] : { nodeId, name: name ?? "", address: addresses[0] ?? "" },
+    ),
+  };
+}
+
+/** Returns a node's entry in `nodelistOf`, or one with only its id if it is not listed. */
+export function listedHost(keys: ReadonlyConfigMap, nodeId: number) {
+  return nodelistOf(keys).nodes.find((node) => node.nodeId === nodeId) ?? { nodeId, name: "", address: "" };
+}
+
 /** Returns the names of the nodes, for a message. */
 export function nodeNames(text: string): string {
   return listNodes(text)

@@ -1,4 +1,5 @@
 import { StatisticsMap } from "@corosync/cmap/internal";
+import { parseConfiguration } from "@corosync/config/internal";
 import { SYSTEM_LOOP } from "@corosync/totem/internal";
 import type { LeftKind } from "@corosync/virtual-synchrony";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
@@ -11,6 +12,20 @@ const NO_CARRIER = { link: 0, name: null, mtuBytes: 0, fault: "no-carrier", devi
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
+const STORE: HistoryStore = { earlier: new Promise(() => undefined), save: () => undefined };
+
+/** A configuration whose nodes have these names, and ids from 1. */
+function fileWith(names: readonly string[]) {
+  const nodes = names.map(
+    (name, at) => `node {\nnodeid: ${at + 1}\nname: ${name}\nring0_addr: 192.0.2.${at + 1}\n}`,
+  );
+  const content = new TextEncoder().encode(
+    `totem {\ncluster_name: demo\n}\nnodelist {\n${nodes.join("\n")}\n}\n`,
+  );
+  const files = { main: { path: "corosync.conf", content }, uidgid: [] };
+  return { cmap: parseConfiguration(files, { userId: () => 0, groupId: () => 0 }) };
+}
+
 /** Node 1, a day after its first ring. */
 function setUp(measured: Partial<ReturnType<HostObserver["measure"]>> = {}, history?: HistoryStore) {
   const node = {
@@ -21,11 +36,12 @@ function setUp(measured: Partial<ReturnType<HostObserver["measure"]>> = {}, hist
     },
     ringConfig: { tokenTimeoutMs: 3000, consensusMs: 3600 },
     host: { measure: () => ({ interfaces: [], pauses: [], ...measured }) },
-  } as unknown as RecordedNode;
+    file: fileWith(["alpha", "beta"]),
+  };
   const log = vi.fn();
   const loop = { ...SYSTEM_LOOP, now: () => Date.now() };
   const platform = { loop, log, time: () => new Date().toISOString(), ...(history && { history }) };
-  const recorder = new HistoryRecorder(1, node, new StatisticsMap(), platform);
+  const recorder = new HistoryRecorder(1, node as unknown as RecordedNode, new StatisticsMap(), platform);
   const records = (bytesMax = 60_000) =>
     new TextDecoder()
       .decode(recorder.encodeRecent(bytesMax))
@@ -43,7 +59,7 @@ function setUp(measured: Partial<ReturnType<HostObserver["measure"]>> = {}, hist
   };
   form();
   vi.advanceTimersByTime(DAY_MS);
-  return { recorder, form, records, log };
+  return { node, recorder, form, records, log };
 }
 
 it("adds the interface, the pause and the closed port to a loss, and logs the interface", () => {
@@ -109,4 +125,39 @@ it("gives a survey the recent records and the one before them, as far as they fi
   form("silent");
   expect(records()).toHaveLength(2);
   expect(records(300)).toEqual(records().slice(-1));
+});
+
+it("records the nodelist at the start and when it changes, and a removed node until it has left", () => {
+  const { node, form, records } = setUp({}, STORE);
+  form();
+  node.file = fileWith(["alpha"]);
+  form("unlisted");
+  form();
+  node.file = fileWith(["alpha", "gamma"]);
+  form();
+  const [alpha, beta] = ["alpha", "beta"].map((name, at) => ({
+    nodeId: at + 1,
+    name,
+    address: `192.0.2.${at + 1}`,
+  }));
+  expect(records().map(({ nodelist }) => nodelist)).toEqual([
+    { clusterName: "demo", nodes: [alpha, beta] },
+    undefined,
+    undefined,
+    { clusterName: "demo", nodes: [alpha] },
+    { clusterName: "demo", nodes: [alpha, { ...beta, name: "gamma" }] },
+  ]);
+});
+
+it("records no nodelist in a history that is not stored", () => {
+  expect(setUp().records()[0].nodelist).toBeUndefined();
+});
+
+it("gives a survey the nodelist of its first record, within its limit", () => {
+  const { recorder, form, records } = setUp({}, STORE);
+  for (let ring = 0; ring < 10; ring++) form();
+  for (let bytesMax = 400; bytesMax < 1000; bytesMax += 50) {
+    expect(recorder.encodeRecent(bytesMax).length).toBeLessThanOrEqual(bytesMax);
+    expect(records(bytesMax)[0].nodelist.clusterName).toBe("demo");
+  }
 });

@@ -1,11 +1,14 @@
-import { MembershipHistory, type StatisticsMap } from "@corosync/cmap/internal";
+import { linesFrom, MembershipHistory, type StatisticsMap } from "@corosync/cmap/internal";
+import type { Configuration } from "@corosync/config";
+import { nodelistOf } from "@corosync/config/internal";
 import type { TotemConfig, TotemDriver } from "@corosync/totem";
 import type {
   ConfigurationChange,
   MembershipObservation,
   QuarantineEvent,
+  RecordedNodelist,
 } from "@corosync/virtual-synchrony";
-import { describeObservation, isPlanned } from "@corosync/virtual-synchrony/internal";
+import { describeObservation, hostOf, isPlanned } from "@corosync/virtual-synchrony/internal";
 import { delayObservations, hostObservations } from "./loss-observations.ts";
 import { asciiJson, parseTime } from "./own-status.ts";
 import type { HistoryStore, HostObserver, NodePlatform } from "./platform.ts";
@@ -21,6 +24,7 @@ export interface RecordedNode {
   readonly ring: TotemDriver;
   readonly ringConfig: TotemConfig;
   readonly host: HostObserver | null;
+  readonly file: Configuration | null;
 }
 
 type Platform = Pick<NodePlatform, "loop" | "time" | "log" | "history">;
@@ -37,6 +41,8 @@ export class HistoryRecorder {
   #formedMs: number | null = null;
   /** Null until the earlier records are restored, because saving would overwrite them. */
   #store: HistoryStore | null = null;
+  /** The one that was last recorded in this run. */
+  #nodelist: RecordedNodelist | undefined;
   #isQuorate = false;
   #cancelDelayCheck: () => void = () => undefined;
 
@@ -52,7 +58,7 @@ export class HistoryRecorder {
     this.#cancelDelayCheck();
     const left = change.reason?.left ?? [];
     const lost = left.flatMap(({ kind, nodeIds }) => (isPlanned(kind) ? [] : nodeIds));
-    if (this.#formedMs === null || lost.length === 0) this.#history.add(change);
+    if (this.#formedMs === null || lost.length === 0) this.#addRecord(change, []);
     else this.#addLoss(change, lost, this.#formedMs);
     if (this.#formedMs === null && this.#platform.history) void this.#restore(this.#platform.history);
     this.#formedMs = this.#platform.loop.now();
@@ -81,18 +87,39 @@ export class HistoryRecorder {
   /** Returns the records for a survey as lines of ASCII: those of the last week and the one before, as far as they fit. */
   encodeRecent(bytesMax: number): Uint8Array {
     const oldest = parseTime(this.#platform.time()) - SURVEYED_MS;
-    let text = "";
-    for (const line of this.#history.lines.reverse()) {
-      const longer = `${asciiJson(line)}\n${text}`;
-      if (longer.length > bytesMax) break;
-      text = longer;
+    const { lines } = this.#history;
+    let first = lines.length;
+    for (let bytes = 0; first > 0 && bytes < bytesMax; ) {
+      const line = lines[--first]!;
+      bytes += asciiJson(line).length + 1;
       if (parseTime(JSON.parse(line).time) < oldest) break;
     }
-    return new TextEncoder().encode(text);
+    // The first record grows by its nodelist, so a few more may have to go.
+    for (; first < lines.length; first++) {
+      const text = `${linesFrom(lines, first).map(asciiJson).join("\n")}\n`;
+      if (text.length <= bytesMax) return new TextEncoder().encode(text);
+    }
+    return new Uint8Array();
   }
 
   close(): void {
     this.#cancelDelayCheck();
+  }
+
+  /** Only a stored history can move to another host or cluster, so only that needs the nodelist. */
+  #addRecord(change: ConfigurationChange, seen: readonly MembershipObservation[]): void {
+    const { file } = this.#node;
+    const before = this.#nodelist;
+    if (this.#platform.history && file !== null) {
+      const listed = nodelistOf(file.cmap);
+      // A node that a reload has removed leaves the ring afterwards.
+      const removed = (change.reason?.left ?? [])
+        .flatMap(({ nodeIds }) => nodeIds)
+        .flatMap((id) => (hostOf(listed, id) ? [] : (hostOf(before, id) ?? [])));
+      this.#nodelist = { ...listed, nodes: [...listed.nodes, ...removed] };
+    }
+    const isNew = JSON.stringify(this.#nodelist) !== JSON.stringify(before);
+    this.#history.add(change, seen, isNew ? this.#nodelist : undefined);
   }
 
   #addLoss(change: ConfigurationChange, lost: readonly number[], previousRingMs: number): void {
@@ -104,7 +131,7 @@ export class HistoryRecorder {
     const closed = [...this.#portClosedMs].flatMap(([id, atMs]) => (atMs >= sinceMs ? id : []));
     const nodeIds = lost.filter((id) => closed.includes(id));
     if (nodeIds.length > 0) seen.push({ kind: "portClosed", nodeIds });
-    this.#history.add(change, seen);
+    this.#addRecord(change, seen);
     this.#logLinkFaults(seen);
     this.#checkDelay(lost, sinceMs, nowMs + windowMs);
   }

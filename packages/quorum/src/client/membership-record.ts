@@ -2,6 +2,7 @@ import type {
   MembershipObservation,
   MembershipReason,
   QuarantineEvent,
+  RecordedNodelist,
   RingId,
 } from "@corosync/virtual-synchrony";
 import * as v from "valibot";
@@ -14,6 +15,11 @@ export interface MembershipRecord {
   readonly ringId: RingId;
   readonly members: readonly number[];
   readonly reason: MembershipReason;
+  /**
+   * The hosts that the node ids stood for, in this record and the following ones, up to the next start or the next record
+   * that has this field. Embedded nodes and earlier versions do not record them.
+   */
+  readonly nodelist?: RecordedNodelist;
   /** The latest quarantines that began or ended before the next ring, the oldest first. Absent if there were none. */
   readonly quarantines?: readonly (QuarantineEvent & {
     /** When it happened. */
@@ -60,6 +66,11 @@ const OBSERVATIONS = v.pipe(
   v.transform((all) => all.filter((one) => one !== null)),
 );
 
+const NODELIST = v.object({
+  clusterName: v.string(),
+  nodes: v.array(v.object({ nodeId: number, name: v.string(), address: v.string() })),
+});
+
 const RECORD = v.pipe(
   v.string(),
   // A record may come from another machine, and is printed on a terminal.
@@ -71,6 +82,7 @@ const RECORD = v.pipe(
     ringId: v.object({ representative: number, sequence: number }),
     members: IDS,
     reason: MEMBERSHIP_REASON,
+    nodelist: v.exactOptional(NODELIST),
     quarantines: v.exactOptional(v.array(QUARANTINE)),
     observations: v.exactOptional(OBSERVATIONS),
   }),
@@ -80,4 +92,13 @@ const RECORD = v.pipe(
 export function parseMembershipRecord(line: string): MembershipRecord | null {
   const { success, output } = v.safeParse(RECORD, line);
   return success ? output : null;
+}
+
+/** Gives each record of a history the nodelist that applies to it, if that is known. */
+export function withNodelists(records: readonly MembershipRecord[]): MembershipRecord[] {
+  let nodelist: RecordedNodelist | undefined;
+  return records.map((record) => {
+    if (record.nodelist !== undefined || record.reason.cause.kind === "started") nodelist = record.nodelist;
+    return nodelist === undefined ? record : { ...record, nodelist };
+  });
 }
