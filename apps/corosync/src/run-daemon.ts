@@ -3,7 +3,7 @@ import { isAbsolute, resolve } from "node:path";
 import { chdir } from "node:process";
 import { historyFileName } from "@corosync/cmap/internal";
 import { type ConfigError, type Configuration, type LoadConfigOptions, loadConfig } from "@corosync/config";
-import { libqbWarnings } from "@corosync/config/internal";
+import { libqbWarnings, listedHost } from "@corosync/config/internal";
 import { type ClusterNode, StateDirectory } from "@corosync/executive/internal";
 import { systemSearchPath } from "@corosync/host-network";
 import { loadNative, type Native } from "@corosync/native";
@@ -34,6 +34,7 @@ import { type ExitReason, handleSignals, handleStopSignals, StopRequest } from "
 import { runsInRealtime, setNice } from "./process/startup-priority.ts";
 import { isStderrJournal, systemdReady } from "./process/systemd.ts";
 import { openTestControl, testHostName } from "./process/test-control.ts";
+import { unusedFilesNotice } from "./process/unused-files.ts";
 import { announceBindAddress } from "./startup/bind-address.ts";
 import { ConfigurationFile } from "./startup/configuration-file.ts";
 import { fileComparison } from "./startup/file-state.ts";
@@ -194,9 +195,12 @@ class Daemon {
       native === null
         ? PidFile.acquire(pidPath, process.pid, isCorosyncProcess)
         : lockPidFile(pidPath, process.pid, native);
-    const exits = new ExitRecord(directory);
+    const unused = unusedFilesNotice(process.cwd(), settings.nodeId);
+    if (unused !== null) this.#log("notice", unused);
+    const warn = (text: string) => this.#log("warning", text);
+    const exits = new ExitRecord(directory, listedHost(settings.file.cmap, settings.nodeId), warn);
     const historyPath = resolve(historyFileName(settings.nodeId));
-    const history = new HistoryFile(historyPath, exits, (text) => this.#log("warning", text));
+    const history = new HistoryFile(historyPath, exits, warn);
     const recordExit = (exitCode: number, reason: string) => {
       history.close(directory);
       return exits.end(exitCode, reason);

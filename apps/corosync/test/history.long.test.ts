@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
@@ -28,4 +28,25 @@ it("keeps the history across a restart, and adds how the previous run ended", as
       { observations: [{ kind: "previousExit", code: 0 }] },
     ]),
   );
+});
+
+it("does not take the files of the host that it was cloned from for its own, and names and keeps them", async () => {
+  const sandbox = new Sandbox();
+  onTestFinished(() => sandbox.remove());
+  const file = (name: string) => join(sandbox.stateDirectory, name);
+  const original = `# {"nodeId":2,"name":"original","address":"192.0.2.2"}\n2027-01-02T03:12:07.000Z running as process 9\n`;
+  for (const name of ["last_exits", "membership_history_2", "ringid_2", "ringid_1"])
+    writeFileSync(file(name), name === "last_exits" ? original : "");
+  const daemon = new DaemonProcess(["-f", ...sandbox.args]);
+  onTestFinished(async () => void (await daemon.kill("SIGKILL")));
+  await daemon.logged(READY);
+  await daemon.kill("SIGTERM");
+
+  const log = readFileSync(sandbox.logPath, "utf8");
+  expect(log).toMatch(/does not use these files in \S+: membership_history_2, ringid_2\./);
+  expect(log).toMatch(/last_exits is not used, .*node 2, original, 192\.0\.2\.2.* kept as last_exits\.other/);
+  expect(readFileSync(file("last_exits.other"), "utf8")).toBe(original);
+  expect(existsSync(file("membership_history_2"))).toBe(true);
+  expect(readFileSync(file("last_exits"), "utf8")).toMatch(/^# {"nodeId":1,.*\n\S+ 0 .*\n$/);
+  expect(readFileSync(file("membership_history_1"), "utf8")).toContain(`"address":"${sandbox.address}"`);
 });

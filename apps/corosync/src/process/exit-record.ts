@@ -1,26 +1,40 @@
-import { readFile } from "node:fs/promises";
+import { readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
-import { type NodeStatus, parseExits } from "@corosync/cmap/internal";
+import {
+  exitsHeader,
+  type NodeStatus,
+  otherHostOfExits,
+  parseExits,
+  type RecordedHost,
+} from "@corosync/cmap/internal";
 import type { StateDirectory } from "@corosync/executive/internal";
+import { strerror } from "@corosync/support";
 import { replaceFile } from "@corosync/support/system";
 
 const FILE_NAME = "last_exits";
+/** The ending under which the file of another host is kept. */
+const OTHER_HOST = ".other";
 const RUNS_MAX = 10;
 const LINE_CHARACTERS_MAX = 400;
 
 /**
- * Keeps in the state directory how the daemon's last runs ended, for `corosync-doctor`. The file has a line for each
- * run, the oldest first: `TIME STATUS REASON`. The status is the exit code, or `running` for a run that has not recorded
- * its end. The next start changes that to `lost`. No failure to read or write the file affects the daemon.
+ * Keeps in the state directory how the daemon's last runs ended, for `corosync-doctor`. The file names its host, and
+ * then has a line for each run, the oldest first: `TIME STATUS REASON`. The status is the exit code, or `running` for a run
+ * that has not recorded its end. The next start changes that to `lost`. No failure to read or write the file affects the
+ * daemon.
  */
 export class ExitRecord {
   readonly #directory: StateDirectory;
   readonly #path: string;
+  readonly #host: RecordedHost;
+  readonly #warn: (text: string) => void;
   #earlier: readonly string[] = [];
   #written: Promise<void>;
 
   /** Records that the daemon runs. Create it only while holding the lock that keeps a second daemon out. */
-  constructor(directory: StateDirectory) {
+  constructor(directory: StateDirectory, host: RecordedHost, warn: (text: string) => void) {
+    this.#host = host;
+    this.#warn = warn;
     this.#directory = directory;
     // The daemon has changed into the directory, whose path may be relative.
     this.#path = join(process.cwd(), FILE_NAME);
@@ -49,9 +63,7 @@ export class ExitRecord {
   }
 
   async #begin(): Promise<void> {
-    const text = await readFile(this.#path, "utf8").catch(() => "");
-    this.#earlier = text
-      .split("\n")
+    this.#earlier = (await this.#readOwn())
       .filter((one) => /^\S+ (\d+|running|lost) /.test(one))
       .slice(1 - RUNS_MAX)
       .map((one) =>
@@ -62,9 +74,29 @@ export class ExitRecord {
     await this.#write(line("running", `as process ${process.pid}`));
   }
 
+  /** The clone of a running host would otherwise report that its own daemon was killed. */
+  async #readOwn(): Promise<string[]> {
+    const lines = (await readFile(this.#path, "utf8").catch(() => "")).split("\n");
+    const other = otherHostOfExits(lines, this.#host);
+    if (other === null) return lines;
+    const kept = await rename(this.#path, this.#path + OTHER_HOST).then(
+      () => `It is kept as ${FILE_NAME}${OTHER_HOST}`,
+      (error: unknown) => `It cannot be kept: ${strerror(error)}`,
+    );
+    const writer = [`node ${other.nodeId}`, other.name, other.address].filter((part) => part !== "");
+    this.#warn(
+      `${this.#path} is not used, because it was written under another name and address (${writer.join(", ")}). ${kept}.`,
+    );
+    return [];
+  }
+
   async #write(last: string): Promise<void> {
     try {
-      await replaceFile(this.#path, `${[...this.#earlier, last].join("\n")}\n`, 0o640);
+      await replaceFile(
+        this.#path,
+        `${[exitsHeader(this.#host), ...this.#earlier, last].join("\n")}\n`,
+        0o640,
+      );
     } catch {
       // The ring id is stored in the same directory, and its errors are reported.
     }

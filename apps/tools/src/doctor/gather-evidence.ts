@@ -1,9 +1,9 @@
 import { readFile } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { env, geteuid } from "node:process";
-import { historyFileName, parseExits } from "@corosync/cmap/internal";
+import { historyFileName, otherHostOfExits, parseExits } from "@corosync/cmap/internal";
 import { type Configuration, checkFile, type Finding, loadConfig, readAuthkey } from "@corosync/config";
-import { inlineKey, inlineKeyWarning, isLoopback } from "@corosync/config/internal";
+import { inlineKey, inlineKeyWarning, isLoopback, listedHost, nodelistOf } from "@corosync/config/internal";
 import type { Authkey } from "@corosync/crypto";
 import { AuthkeyError } from "@corosync/crypto";
 import { authkeyFromConfig } from "@corosync/crypto/internal";
@@ -123,6 +123,7 @@ export async function gatherEvidence(
     isProxmox: filePath === DEFAULT_PATHS.configFile && (await unlessStalled(isProxmoxHost(), true)),
     ...(configuration && answers && (await compareQnetd(configuration, unknown))),
     ...(written && { links: written.links }),
+    ...(configuration && { nodelist: nodelistOf(configuration.cmap) }),
     ...(configuration && keys
       ? await compareFile(configuration, keys, answers?.isC === true)
       : { notLoaded: [] }),
@@ -143,7 +144,7 @@ export async function gatherEvidence(
   ]);
   const daemon =
     asked.state === "absent" && hasFile
-      ? { ...asked, exits: await readExits(stateDirectory) }
+      ? { ...asked, exits: await readExits(stateDirectory, configuration) }
       : withLogEvents(asked, log, process, windowMs);
   // Many hosts do not start the daemon after a fencing.
   const stored =
@@ -257,10 +258,12 @@ function keyOf(
   }
 }
 
-/** Reads how our daemon's last runs ended. */
-async function readExits(stateDirectory: string) {
-  const text = await readStateFile(stateDirectory, "last_exits");
-  return parseExits(text.split("\n"), Date.now());
+/** Reads how our daemon's last runs on this host ended. */
+async function readExits(stateDirectory: string, configuration: Configuration | null) {
+  const lines = (await readStateFile(stateDirectory, "last_exits")).split("\n");
+  const other =
+    configuration && otherHostOfExits(lines, listedHost(configuration.cmap, configuration.nodeId));
+  return other === null ? parseExits(lines, Date.now()) : [];
 }
 
 /** Returns an empty text for a file that cannot be read. */

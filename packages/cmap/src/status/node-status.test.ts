@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { parseNodeStatus } from "./node-status.ts";
+import { exitsHeader, otherHostOfExits, parseNodeStatus } from "./node-status.ts";
 import { statusFromMaps } from "./status-from-maps.ts";
 
 const MAPS = {
@@ -84,4 +84,20 @@ it.each([
   ["an infinite number", JSON.stringify(statusOf()).replace('"tokenMs":3000', '"tokenMs":1e999')],
 ])("is not parsed from %s", (_, json) => {
   expect(parseNodeStatus(json)).toBeNull();
+});
+
+it.each([
+  ["another id", { nodeId: 7 }, false],
+  ["another name", { name: "gamma" }, false],
+  ["another address", { address: "192.0.2.3" }, false],
+  ["another name and address", { name: "gamma", address: "192.0.2.3" }, true],
+  ["its id and no nodelist", { name: "", address: "" }, false],
+  ["another id and no nodelist", { nodeId: 7, name: "", address: "" }, true],
+])("a host with %s takes last_exits for that of another host: %o, %s", (_, change, isOther) => {
+  const writer = { nodeId: 2, name: "beta", address: "192.0.2.2" };
+  const run = "2027-01-02T03:12:07.000Z 0 Stopped";
+  const own = { ...writer, ...change };
+  expect(otherHostOfExits([exitsHeader(writer), run], own)).toEqual(isOther ? writer : null);
+  // Earlier versions write no header.
+  expect(otherHostOfExits([run], own)).toBeNull();
 });
