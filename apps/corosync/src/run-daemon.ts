@@ -195,7 +195,7 @@ class Daemon {
       native === null
         ? PidFile.acquire(pidPath, process.pid, isCorosyncProcess)
         : lockPidFile(pidPath, process.pid, native);
-    const unused = unusedFilesNotice(process.cwd(), settings.nodeId);
+    const unused = unusedFilesNotice(directory, settings.nodeId);
     if (unused !== null) this.#log("notice", unused);
     const warn = (text: string) => this.#log("warning", text);
     const exits = new ExitRecord(directory, listedHost(settings.file.cmap, settings.nodeId), warn);

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { serviceFile } from "./service-file.ts";
-import type { StateDirectory } from "./state-directory.ts";
+import { StateDirectory } from "./state-directory.ts";
 
 it("finds the other nodes that have files of the service in the directory", () => {
   const path = mkdtempSync(join(tmpdir(), "service-file-"));
@@ -18,12 +18,14 @@ it("finds the other nodes that have files of the service in the directory", () =
     "mail_7",
   ];
   for (const name of names) writeFileSync(join(path, `service_${name}`), "");
-  expect(serviceFile({ path } as StateDirectory, "jobs", 1).inspect().otherNodeIds).toEqual([2, 30]);
+  expect(serviceFile(new StateDirectory(path, () => undefined), "jobs", 1).inspect().otherNodeIds).toEqual([
+    2, 30,
+  ]);
 });
 
 it("loads all lines of a file that does not begin with its identity", () => {
   const path = mkdtempSync(join(tmpdir(), "service-file-"));
   onTestFinished(() => rmSync(path, { recursive: true }));
   writeFileSync(join(path, "service_jobs_1"), "one\ntwo");
-  expect(serviceFile({ path } as StateDirectory, "jobs", 1).load()).toBe("one\ntwo");
+  expect(serviceFile(new StateDirectory(path, () => undefined), "jobs", 1).load()).toBe("one\ntwo");
 });

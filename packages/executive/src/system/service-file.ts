@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { type FileHandle, rename } from "node:fs/promises";
 import { join } from "node:path";
 import type { ServiceStorage } from "@corosync/service";
@@ -39,7 +39,7 @@ export function serviceFile(directory: StateDirectory, service: string, nodeId: 
     inspect: () => ({
       isCopied: unlessMissing(isCopied) ?? false,
       snapshotHeader: unlessMissing(() => readSnapshotHeader(snapshotPath)),
-      otherNodeIds: nodeIdsWithFiles(directory.path, prefix).filter((other) => other !== nodeId),
+      otherNodeIds: nodeIdsWithFiles(directory.fileNames(), prefix).filter((other) => other !== nodeId),
     }),
     save(text, done) {
       const write = () => replaceFile(path, withIdentity(text), FILE_MODE);
@@ -55,8 +55,7 @@ export function serviceFile(directory: StateDirectory, service: string, nodeId: 
   };
 }
 
-function nodeIdsWithFiles(directory: string, prefix: string): number[] {
-  const names = unlessMissing(() => readdirSync(directory)) ?? [];
+function nodeIdsWithFiles(names: readonly string[], prefix: string): number[] {
   const suffixes = names.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length));
   const nodeIds = suffixes.flatMap((suffix) => suffix.match(/^\d+(?=(\.snapshot)?$)/)?.[0] ?? []).map(Number);
   return [...new Set(nodeIds)];

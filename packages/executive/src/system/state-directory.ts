@@ -1,4 +1,4 @@
-import { readFileSync, realpathSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Icmap } from "@corosync/icmap";
@@ -49,6 +49,11 @@ export class StateDirectory {
   /** Whether a write has been outstanding for more than a second. */
   get stalled(): boolean {
     return this.#stalled.size > 0;
+  }
+
+  /** Lists the directory, or returns none if it cannot, because a node needs no permission for that. It blocks. */
+  fileNames(): string[] {
+    return orNull(() => readdirSync(this.#realPath ?? this.path)) ?? [];
   }
 
   /** Resolves when no write is outstanding, or one has stalled. */
