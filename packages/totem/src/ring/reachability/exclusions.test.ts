@@ -61,6 +61,10 @@ describe("a false accuser (spec totem 6.7 and 6.8)", () => {
     expect(excluded({ 2: failing([3, 4]), 4: SILENT }, unstable(2))).toEqual([2]);
   });
 
+  it("is such a node even if its list also has one that has failed here", () => {
+    expect(excludesUnstable2({ 2: failing([3, 4]) }, { gather: { failed: [4] } })).toBe(true);
+  });
+
   it("is any node whose failed list leaves it without a majority", () => {
     expect(excluded({ 2: failing([3, 4]) })).toEqual([]);
     expect(excluded({ 2: failing([3, 4, 5]) })).toEqual([2]);
@@ -230,6 +234,10 @@ describe("nodes that are a majority and all reach each other (spec totem 6.7)", 
 
 describe("a failed list from another ring (spec totem 6.7)", () => {
   const inPair = { members: [1, 2] };
+
+  it("is adopted although this node has a part of it already", () => {
+    expect(excluded({ 3: failing([4, 5]) }, { members: [1, 2], gather: { failed: [5] } })).toEqual([4]);
+  });
 
   it("is not adopted if it has this node, or its author has fallen silent", () => {
     expect(excluded({ 3: failing([1, 4]) }, inPair)).toEqual([]);
