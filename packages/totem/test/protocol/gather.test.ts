@@ -423,6 +423,12 @@ describe("admission (spec totem 6.7)", () => {
     expect(ring.receive(mergeDetectOf(3)).gatherReasons).toEqual(reasons);
   });
 
+  it("keeps out a newcomer that is heard, but has not answered by the consensus timeout", () => {
+    const ring = regathering().receive(joinOf(9, { processors: [9] }));
+    expect(ring.pass(CONSENSUS_MS - 1).ring.excluded.has(9)).toBe(false);
+    expect(ring.pass(1).ring.excluded.has(9)).toBe(true);
+  });
+
   it("does not blame the path to a newcomer that has answered, but not agreed", () => {
     const processors = [1, 2, 3, 9];
     const ring = regathering().receive(joinOf(9, { processors })).pass(10).receive(joinOf(2, { processors }));
