@@ -257,7 +257,11 @@ describe("nothing is lost silently", () => {
     group.isStrict = false;
     await writes(on(1));
     node(3).disk = moved;
+    // One of the others meets it first.
+    form([1, 3], [2]);
     group.start(node(3));
+    await group.run(5000);
+    form([1, 2, 3]);
     await group.run(2000);
     expect(group.failed).toMatchObject([{ node: { nodeId: 3 }, error: { code: "CS_ERR_EXIST" } }]);
     expect(await writes(on(2))).toBe(true);

@@ -6,7 +6,7 @@
 import type { Mode, TermEntry } from "./log.ts";
 import type { Status } from "./messages.ts";
 import { because, type ReadOnlyCause } from "./read-only-reason.ts";
-import { allVotes, firstVoters, isQuorum, type Voters } from "./voters.ts";
+import { allVotes, firstVoters, isQuorum, type Voters, type Votes } from "./voters.ts";
 
 /** A status, and the node that it came from. */
 export interface Report extends Status {
@@ -43,14 +43,17 @@ export interface Blocked {
 
 export function elect(input: ElectionInput): Plan | Blocked {
   const { reports, isComplete } = input;
-  const holders = reports.filter(({ lastTerm }) => lastTerm !== null).sort(byPreference);
+  const logs = reports.filter(({ lastTerm }) => lastTerm !== null);
+  const holders = logs
+    .filter((log) => !logs.some((other) => givesWay(log, other, reports)))
+    .sort(byPreference);
   const [best] = holders;
   if (best === undefined) return create(input);
   for (const base of holders) {
     // A state that nobody has written must not displace one that was written, even if that one has no quorum.
     if (best.hasWrites && !base.hasWrites && base.lastTerm!.epoch !== best.lastTerm!.epoch) continue;
     const electors = electorsOf(base, reports);
-    if (electors !== null && !isForeign(base, reports)) return continueEpoch(input, base, electors);
+    if (electors !== null) return continueEpoch(input, base, electors);
   }
   if (!isComplete || !input.isForced) return lackOfQuorum(input, best);
   return beginEpoch(input, best, best.lastTerm!.mode);
@@ -69,20 +72,23 @@ function termOf({ lastTerm }: Status): number {
 }
 
 /**
- * Whether a log gives way to one that it does not descend from, and that more nodes have. The host of a cluster of one
- * brings its own quorum when it moves to another cluster, and the terms of two clusters cannot be compared.
+ * Whether a log is of another cluster than one with writes, whose voters may be on more nodes. The host of a cluster of
+ * one brings its own quorum when it moves, and the terms of two clusters cannot be compared.
  */
-function isForeign(log: Report, reports: readonly Report[]): boolean {
-  const nodeCount = ({ lastTerm }: Report) =>
-    new Set(reports.filter((each) => each.lastTerm?.epoch === lastTerm?.epoch).map(({ nodeId }) => nodeId))
-      .size;
-  return reports.some(
-    (other) =>
-      other.hasWrites &&
-      other.lastTerm !== null &&
-      log.epochs?.includes(other.lastTerm.epoch) === false &&
-      nodeCount(other) > nodeCount(log) &&
-      electorsOf(other, reports) !== null,
+function givesWay(log: Report, other: Report, reports: readonly Report[]): boolean {
+  const isUnrelated = log.epochs?.includes(other.lastTerm!.epoch) === false;
+  if (!isUnrelated || !other.hasWrites) return false;
+  const votes = possibleVotes(other, reports);
+  const mayHaveQuorum = isQuorum(other.lastTerm!.voters, (id) => votes.some((vote) => vote[1] === id));
+  const nodeCount = (some: Votes) => new Set(some.map(([nodeId]) => nodeId)).size;
+  return mayHaveQuorum && nodeCount(votes) > nodeCount(possibleVotes(log, reports));
+}
+
+/** Returns the votes of a log whose holders are present, or are on listed nodes that have yet to report. */
+function possibleVotes({ lastTerm, nodes }: Report, reports: readonly Report[]): Votes {
+  const mayCome = (node: number) => nodes.includes(node) && !reports.some(({ nodeId }) => nodeId === node);
+  return allVotes(lastTerm!.voters).filter(
+    ([node, id]) => reports.some((report) => report.id === id) || (id !== "" && mayCome(node)),
   );
 }
 

@@ -77,22 +77,43 @@ describe("the base", () => {
     );
   });
 
-  it("is not of another cluster, if a quorum with writes is on more nodes", () => {
+  describe("if a member comes from a cluster of one", () => {
     const alone = term(9, { epoch: 8, voters: voters({ 3: "x" }) });
     const moved = (changes?: Partial<Report>) =>
       holder("x", log("tx"), alone, { nodeId: 3, hasWrites: true, epochs: [8], ...changes });
-    const local = (changes?: Partial<Report>) =>
-      [..."ab"].map((id) => holder(id, log("u"), term(5), { hasWrites: true, epochs: [7], ...changes }));
+    const local = (ids: string, changes?: Partial<Report>) =>
+      [...ids].map((id) => holder(id, log("u"), term(5), { hasWrites: true, epochs: [7], ...changes }));
     const baseOf = (...reports: Report[]) => planOf(reports).base.id;
-    expect(baseOf(...local(), moved())).toBe("a");
-    expect(baseOf(report("y", { hasWrites: true }), ...local(), moved())).toBe("a");
-    expect(baseOf(...local(), moved({ epochs: [7, 8] }))).toBe("x");
-    expect(baseOf(...local(), moved({ epochs: undefined }))).toBe("x");
-    expect(baseOf(...local({ hasWrites: false }), moved())).toBe("x");
-    expect(baseOf(...local({ nodeId: 1 }), moved())).toBe("x");
-    expect(
-      baseOf(...local({ lastTerm: term(5, { voters: voters({ 1: "a", 3: "c", 4: "d" }) }) }), moved()),
-    ).toBe("x");
+
+    it("is the log of the others", () => {
+      expect(baseOf(...local("ab"), moved())).toBe("a");
+    });
+
+    it("is not chosen while the others may yet get their quorum", () => {
+      expect(outcome([...local("a"), moved()])).toEqual(refused("noMajority", [2, 3]));
+    });
+
+    it.each<[string, Report[]]>([
+      ["descends from the others'", [...local("ab"), moved({ epochs: [7, 8] })]],
+      ["is of an earlier build", [...local("ab"), moved({ epochs: undefined })]],
+      ["alone has writes", [...local("ab", { hasWrites: false }), moved()]],
+      [
+        "is on as many nodes",
+        [...local("a", { lastTerm: term(5, { voters: voters({ 1: "a", 2: NOBODY }) }) }), moved()],
+      ],
+      ["meets one whose other voters are not listed", [...local("a", { nodes: [1, 3] }), moved()]],
+      ["meets one whose other voters are replaced", [...local("a"), report("y", { nodeId: 2 }), moved()]],
+      [
+        "meets one without a quorum",
+        [...local("ab", { lastTerm: term(5, { voters: voters({ ...ABC, 4: "d" }) }) }), moved()],
+      ],
+      [
+        "meets one of a single voter",
+        [...local("a", { lastTerm: term(5, { voters: voters({ 1: "a" }) }) }), moved()],
+      ],
+    ])("is its log if that %s", (_, reports) => {
+      expect(baseOf(...reports)).toBe("x");
+    });
   });
 
   it("has writes if a member reports writes of another epoch", () => {
