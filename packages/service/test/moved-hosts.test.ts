@@ -134,6 +134,33 @@ describe.each(KINDS)("$kind, a host from another cluster", ({ service }) => {
     expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
   });
 
+  it("gives way in a tie if it has never run a command", async () => {
+    const ring = await production(service, [2], [1, 2]);
+    const unused = JournalRing.formed(service, [1]);
+    await unused.stop(1);
+    await moveIn(ring, unused);
+    await ring.formWithDisks(1, 2);
+    expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
+  });
+
+  it("does not win against a node whose commands were lost in a crash", async () => {
+    const ring = await production(service, [2], [1, 2]);
+    ring.start(2);
+    ring.form(2);
+    await moveIn(ring, await staging(service, [1]));
+    await ring.formWithDisks(1, 2);
+    expect(ring.status(2, "reason")).toContain("different clusters");
+  });
+
+  it("does not win against a node that has missed the commands of an absent one", async () => {
+    const ring = JournalRing.formed(service);
+    await ring.stop(1);
+    ring.start(1);
+    await moveIn(ring, await staging(service, [3]));
+    await ring.formWithDisks(1, 3);
+    expect(ring.status(1, "reason")).toContain("different clusters");
+  });
+
   it("does not displace a state in use together with others", async () => {
     const ring = await production(service, [1], [1, 2, 3]);
     await moveIn(ring, await staging(service, [2, 3]));
@@ -186,6 +213,16 @@ describe("without requireQuorum", () => {
     ring.start(1);
     await ring.formWithDisks(1, 2, 3);
     expect((await ring.on(1).all()).sort()).toEqual(["new", "old"]);
+  });
+
+  it("a moved host that has crashed does not make the cluster's own nodes foreign", async () => {
+    const ring = await production(service, [2, 3], [1, 2, 3]);
+    await ring.stop(3);
+    await moveIn(ring, JournalRing.formed(service, [1]));
+    ring.form(1, 2);
+    ring.start(3);
+    await ring.formWithDisks(1, 2, 3);
+    expect([await ring.on(3).all(), ring.errors(3)]).toEqual([["production"], []]);
   });
 
   it("running clusters are merged when their nodelists are joined", async () => {
@@ -299,6 +336,20 @@ describe("a state directory with the files of another node id", () => {
     ring.form(1, 2, 3);
     expect([await ring.on(3).all(), ring.errors(3)]).toEqual([["production"], []]);
     expect(ring.node(3).log.join()).toContain("It does not use the files service_journal_1*");
+  });
+
+  it("is a problem without requireQuorum if the node begins anew", () => {
+    const ring = new JournalRing(KINDS[1]!.service);
+    startWithFilesOf(ring, 1, 2);
+    expect(ring.status(1, "problem")).toContain("It does not use the files service_journal_2*");
+  });
+
+  it("does not keep the service from reporting a loss if those nodes have their records", async () => {
+    const ring = await production(journal(), [1, 2], [1, 2, 3]);
+    for (const nodeId of [1, 2]) ring.start(nodeId);
+    startWithFilesOf(ring, 3, 1);
+    ring.form(1, 2, 3);
+    expect(ring.states).toEqual(["serving", "serving", "serving"]);
   });
 
   it("changes nothing once the nodes that share it have their own", async () => {

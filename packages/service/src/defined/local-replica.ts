@@ -47,8 +47,8 @@ export class LocalReplica {
   /** Describes the copy on the disk. Undefined if there is none, its header is damaged, or it is another cluster's. */
   savedHeader: Announcement["saved"];
   savedUse: SavedUse = "ordinary";
-  /** Whether the state directory had the service's files under another node id at the start. */
-  hasFilesOfOtherNodes = false;
+  /** The other node ids under which the state directory had files of the service at the start. */
+  otherNodeIds: readonly number[] = [];
   /** The entries of the copy's round that the state machine has completed before any interruption. */
   completedEntries = 0;
   /** By node, how far its last state machine had got when it ended. */

@@ -88,8 +88,10 @@ const announcement = v.object({
   copy: v.nullable(copy),
   record: v.nullable(recordSchema),
   saved: v.optional(savedHeaderSchema),
-  /** Set if this node has no record, and its state directory has the service's files under another node id. */
-  mayBeRenumbered: v.optional(v.literal(true)),
+  /** Earlier builds do not send it. */
+  knowsOrigins: v.optional(v.literal(true)),
+  /** If this node has no record: the other node ids under which its state directory has files of the service. */
+  otherNodeIds: v.optional(v.array(u32)),
   /** Its own, and what it has heard in withdrawals. */
   finalProgress: v.array(progress),
   /** The agreed time by this node's clock, or its time of day if it has no copy. */

@@ -4,15 +4,18 @@
  * The *origin* of a state is the id of the epoch in which a cluster took it for its own, like etcd's cluster id. Every
  * later copy and record has it too. A cluster's name or key would not do, because they can change or be shared.
  *
- * An origin is given only in a round that has all nodes, or that creates the one state of a service with `requireQuorum`.
- * So nodes that merely started apart have none yet, and no round gives a second one while a node still knows the first.
- * A state without an origin is taken to belong to any cluster.
+ * A state without an origin is taken to belong to any cluster. So nodes that merely started apart must have none, and no
+ * round may give a second one while a node still knows the first; see `mayGiveOrigin`.
  */
 import type { ServiceOutline } from "./definition.ts";
-import type { Announcement } from "./messages.ts";
+import type { Announcement, Voters } from "./messages.ts";
 import { describeNodes, leadOf } from "./voters.ts";
 
-type Witness = Pick<Announcement, "copy" | "record" | "saved" | "voters"> & { readonly nodeId: number };
+type Witness = Pick<Announcement, "copy" | "record" | "saved" | "voters" | "knowsOrigins"> & {
+  readonly nodeId: number;
+};
+/** The members that have one origin. */
+type Side = readonly Witness[];
 
 export type OriginVerdict =
   | { readonly type: "agreed"; readonly origin: string | undefined }
@@ -28,24 +31,53 @@ export function judgeOrigins(outline: ServiceOutline, members: readonly Witness[
     if (origin !== undefined) byOrigin.set(origin, [...(byOrigin.get(origin) ?? []), member]);
   }
   const sides = [...byOrigin.values()];
-  // Without `requireQuorum`, states that have never been on a disk have not moved, and are merged like any others.
-  const mayHaveMoved = outline.requireQuorum || members.some(({ saved }) => saved?.copy.origin !== undefined);
-  if (sides.length <= 1 || !mayHaveMoved) return { type: "agreed", origin: [...byOrigin.keys()][0] };
-
+  if (sides.length <= 1) return { type: "agreed", origin: [...byOrigin.keys()][0] };
   // A tie is not broken by node ids, which say nothing about who has moved.
-  const majority = sides.find((side) => members.every(({ voters }) => leadOf(voters, idsOf(side)) > 0));
-  const strangers = sides.filter((side) => side !== majority).flat();
+  const winner =
+    sides.find((side) => members.every(({ voters }) => leadOf(voters, idsOf(side)) > 0)) ??
+    onlyUsedSide(members, sides);
+  // Without `requireQuorum`, states that have never been on a disk have not moved, and are merged like any others.
+  if (!outline.requireQuorum && members.every(({ saved }) => saved?.copy.origin === undefined))
+    return { type: "agreed", origin: winner?.map(originOf)[0] };
+
+  const strangers = sides.filter((side) => side !== winner).flat();
   const running = strangers.filter(hasUnsavedCommands);
   // Several hosts that move in at once can be a majority. They must not displace a state that is in use.
-  if (majority === undefined || (running.length > 0 && !majority.some(hasUnsavedCommands))) {
+  if (winner === undefined || (running.length > 0 && !winner.some(hasUnsavedCommands))) {
     const names = sides.map((side) => describeNodes(idsOf(side))).join("; ");
     const reason = `It waits, because these nodes have the states of different clusters: ${names}. Start any absent nodes, so that a majority can decide. Or choose one state, and ${discardAdvice(outline, "each node that has another")}`;
     return { type: "wait", reason, isInactive: false };
   }
   if (running.length === 0) return { type: "foreign", nodeIds: idsOf(strangers) };
   const nodes = describeNodes(idsOf(running));
-  const reason = `The state on ${nodes} belongs to another cluster than that on ${describeNodes(idsOf(majority))}. To continue with the latter, ${discardAdvice(outline, nodes)}`;
+  const reason = `The state on ${nodes} belongs to another cluster than that on ${describeNodes(idsOf(winner))}. To continue with the latter, ${discardAdvice(outline, nodes)}`;
   return { type: "exclude", nodeIds: idsOf(running), reason };
+}
+
+/**
+ * Whether a round whose members have no origin gives one. A minority must not, because the nodes without the service may
+ * keep its files from an earlier time. Nor must a round with an earlier build, which does not report the origin of its files.
+ * @param isOnlyState whether no node is absent, or this is the first state of a service with `requireQuorum`
+ */
+export function mayGiveOrigin(members: readonly Witness[], voters: Voters, isOnlyState: boolean): boolean {
+  return (
+    isOnlyState && members.every(({ knowsOrigins }) => knowsOrigins) && leadOf(voters, idsOf(members)) > 0
+  );
+}
+
+/** If all nodes are present, a side that has never run a command has nothing to lose. */
+function onlyUsedSide(members: readonly Witness[], sides: readonly Side[]): Side | undefined {
+  const present = idsOf(members);
+  if (!members.every(({ voters }) => voters.every(({ nodeId }) => present.includes(nodeId))))
+    return undefined;
+  const used = sides.filter((side) => !side.every(isUnused));
+  return used.length > 1 ? undefined : (used[0] ?? sides[0]);
+}
+
+function isUnused({ copy, record, saved }: Witness): boolean {
+  const newest = copy ?? (saved?.copy.epoch.id === record?.epoch.id ? saved?.copy : undefined);
+  // A state that was begun anew after a crash does not show what the one before had.
+  return newest?.history.length === 0 && newest.loss === null && newest.lostCopies.length === 0;
 }
 
 function originOf({ copy, record, saved }: Witness): string | undefined {

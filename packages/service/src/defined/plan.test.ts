@@ -527,3 +527,21 @@ describe("the release", () => {
     expect(decision([member(1), upgraded], MERGING)).toMatchObject({ type: "exclude", nodeIds: [2] });
   });
 });
+
+it("gives no origin while a member has an earlier build, whose files may have one", () => {
+  const originWith = (third: Partial<Announced>) =>
+    plan([1, 2, 3].map((nodeId) => member(nodeId, {}, nodeId === 3 ? third : { knowsOrigins: true }))).copy
+      .origin;
+  expect([originWith({}), originWith({ knowsOrigins: true })]).toEqual([undefined, epochOf(100).id]);
+});
+
+it("gives no origin unless most nodes have the service, because the others may keep its files", () => {
+  const originWithout = (...withoutService: number[]) => {
+    const nodeIds = [1, 2, 3, 4].filter((nodeId) => !withoutService.includes(nodeId));
+    const members = nodeIds.map((nodeId) =>
+      blank(nodeId, { knowsOrigins: true, voters: votersOf(1, 2, 3, 4) }),
+    );
+    return plan(members, { ...MERGING, withoutService }).copy.origin;
+  };
+  expect([originWithout(3, 4), originWithout(4)]).toEqual([undefined, epochOf(100).id]);
+});

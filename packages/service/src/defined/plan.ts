@@ -35,8 +35,8 @@ import {
   type Release,
   type Voters,
 } from "./messages.ts";
-import { judgeOrigins } from "./origin.ts";
-import { describeNodes, isMajority, namesAllNodes } from "./voters.ts";
+import { judgeOrigins, mayGiveOrigin } from "./origin.ts";
+import { describeNodes, isMajority } from "./voters.ts";
 
 /** An administrator writes to this key, followed by a service's name, to make it go on without the absent nodes. */
 export const FORCE_PREFIX = "runtime.force_service.";
@@ -154,9 +154,9 @@ export function decide(announced: RoundFacts): Decision {
   const served = outline.requireQuorum ? chosen : [...chosen, ...holders.filter(hasCommands)];
   const result = resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss);
   const isRestored = !isComplete && chosen.length > 0 && chosen.every(({ copy }) => copy.isRestored);
-  const isClustersOwn =
-    (isComplete && namesAllNodes(voters)) || (outline.requireQuorum && chosen.length === 0);
-  const origin = origins.origin ?? (isClustersOwn ? result.epoch.id : undefined);
+  const isOnlyState = isComplete || (outline.requireQuorum && chosen.length === 0);
+  const origin =
+    origins.origin ?? (mayGiveOrigin(members, voters, isOnlyState) ? result.epoch.id : undefined);
   return {
     type: "serve",
     parts: [first, ...others],
@@ -318,7 +318,11 @@ function judgeHistory(
   const isForced = members.some((member) => member.isForced);
   const remainder = describeRemainder(newest !== null);
   const command = forceCommand(outline);
-  const renumbered = idsOf(members.filter(({ mayBeRenumbered }) => mayBeRenumbered));
+  // The files of a node that has its own record are not missed. That node shares the directory, or this one is its clone.
+  const recorded = idsOf(members.filter(({ record }) => record !== null));
+  const renumbered = idsOf(
+    members.filter(({ otherNodeIds = [] }) => otherNodeIds.some((id) => !recorded.includes(id))),
+  );
   const lost = (cause: string) => {
     if (!isForced && renumbered.length > 0)
       return {

@@ -31,10 +31,12 @@ function areForeign(origin: string | undefined, other: string | undefined): bool
 /** The files are never taken over, because the nodes of one machine may share a directory. */
 function noteOtherNodes({ replica, host, status, outline }: ServiceParts, nodeIds: readonly number[]): void {
   const listed = votersOf(host.map, []).map(({ nodeId }) => nodeId);
-  replica.hasFilesOfOtherNodes = nodeIds.length > 0;
+  replica.otherNodeIds = nodeIds;
+  // With `requireQuorum`, a round finds out whether the files are needed. Without it, this node simply begins anew.
+  const beginsAnew = replica.record === null && !outline.requireQuorum;
   for (const nodeId of nodeIds) {
     const text = `It does not use the files service_${outline.name}_${nodeId}* in the state directory, because this is node ${host.nodeId}. If the service lacks their data, restore them as a backup under the present id. Otherwise move them out of the directory, unless another node uses it.`;
-    if (!listed.includes(nodeId)) status.reportIncident("files", text);
+    if (beginsAnew || !listed.includes(nodeId)) status.reportIncident("files", text);
     else if (replica.record === null) status.log("warning", text);
   }
 }
