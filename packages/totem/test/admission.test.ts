@@ -115,6 +115,12 @@ describe("the evidence on which candidates are chosen (spec totem 6.7)", () => {
     expect(node.joins(2, { failed: [3] }).lastJoin?.unheard).toEqual([3]);
   });
 
+  it("is not used by a node that has declared itself failed", () => {
+    const node = new ProbedRing({ settings: { failRecvConst: 3 } });
+    for (let i = 0; i < 4; i++) node.token({ seq: 1, aru: 0, aruAddr: 1 });
+    expect(node.lastJoin?.failed).toEqual([1]);
+  });
+
   it("leaves out this node's own message of another ring", () => {
     expect(() => new ProbedRing().receive(mcast(1, OTHER_RING, 1, "m"))).not.toThrow();
   });
@@ -141,6 +147,13 @@ describe("hellos", () => {
     const node = withoutNode3({ behaviour: { ...WITH_C_NODES, awaitInstallation: true } });
     expect(hellosIn(node, HELLO_MS)).toEqual([]);
     expect(hellosIn(node.token(), NEWS_MS)).toEqual(["unheard"]);
+  });
+
+  it("do not wait in a ring of one, which no other member has to install", () => {
+    const node = new ProbedRing({ behaviour: { ...WITH_C_NODES, awaitInstallation: true } });
+    node.pass(FAILOVER_MS).agree([1]).recover().install();
+    expect(hellosIn(hello(node, 2, { 4: "unheard" }), 0)).toHaveLength(1);
+    expect([node.ring.state, node.ring.members]).toEqual(["operational", [1]]);
   });
 
   it("are sent while another member keeps a node out, but not in GATHER, or as C", () => {

@@ -245,6 +245,12 @@ describe("a quarantine", () => {
     expect([node.probes.length, node.answers.length]).toEqual([5, 0]);
   });
 
+  it("is kept up by probes although this node is behind", () => {
+    const node = new ProbedRing();
+    for (let i = 0; i < 2; i++) node.ring["core"].health.timersRan(1000, node.nowMs);
+    expect(node.says(2, 3, OPPOSED).probes).toHaveLength(1);
+  });
+
   it("ends the ring only when the node has said that it ignores this one, and is given as the cause", () => {
     const node = new ProbedRing().says(2, 3, OPPOSED);
     expect(node.ring.state).toBe("operational");
