@@ -88,7 +88,7 @@ function givesWay(log: Report, other: Report, reports: readonly Report[]): boole
 function possibleVotes({ lastTerm, nodes }: Report, reports: readonly Report[]): Votes {
   const mayCome = (node: number) => nodes.includes(node) && !reports.some(({ nodeId }) => nodeId === node);
   return allVotes(lastTerm!.voters).filter(
-    ([node, id]) => reports.some((report) => report.id === id) || (id !== "" && mayCome(node)),
+    ([node, id]) => reports.some((report) => report.id === id) || mayCome(node),
   );
 }
 

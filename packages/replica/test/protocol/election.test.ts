@@ -97,10 +97,6 @@ describe("the base", () => {
       ["descends from the others'", [...local("ab"), moved({ epochs: [7, 8] })]],
       ["is of an earlier build", [...local("ab"), moved({ epochs: undefined })]],
       ["alone has writes", [...local("ab", { hasWrites: false }), moved()]],
-      [
-        "is on as many nodes",
-        [...local("a", { lastTerm: term(5, { voters: voters({ 1: "a", 2: NOBODY }) }) }), moved()],
-      ],
       ["meets one whose other voters are not listed", [...local("a", { nodes: [1, 3] }), moved()]],
       ["meets one whose other voters are replaced", [...local("a"), report("y", { nodeId: 2 }), moved()]],
       [
