@@ -1,3 +1,4 @@
+import { Readable } from "node:stream";
 import { describe, expect, it } from "vitest";
 import type { ServiceStorage } from "../src/index.ts";
 import { memoryStorage } from "../src/internal.ts";
@@ -49,6 +50,13 @@ async function textsOf(storage: ServiceStorage): Promise<string[]> {
   const texts: string[] = [];
   for await (const text of storage.readSnapshot()) texts.push(text);
   return texts;
+}
+
+async function removeOrigin(storage: ServiceStorage): Promise<void> {
+  const withoutOrigin = (text: string) => text.replace(/"origin":"[^"]*",?/, "").replace(",}", "}");
+  const texts = await textsOf(storage);
+  storage.save(withoutOrigin(storage.load()!), () => undefined);
+  await storage.writeSnapshot(Readable.from(texts.map(withoutOrigin)));
 }
 
 const linesOf = (ring: JournalRing) => Promise.all(ring.nodeIds.map((nodeId) => ring.on(nodeId).all()));
@@ -255,19 +263,6 @@ it("a cluster whose first start was forced keeps its state when the missing host
 });
 
 describe.each(KINDS)("$kind, files without an origin", ({ service }) => {
-  const withoutOrigin = (text: string) =>
-    text.replace(/"origin":"[^"]*",?|,"origin":"[^"]*"/, "").replace(",}", "}");
-
-  async function removeOrigin(storage: ServiceStorage): Promise<void> {
-    const texts = await textsOf(storage);
-    storage.save(withoutOrigin(storage.load()!), () => undefined);
-    await storage.writeSnapshot(
-      (async function* () {
-        yield* texts.map(withoutOrigin);
-      })(),
-    );
-  }
-
   it("are used as any others, and get one when all nodes have met", async () => {
     const ring = JournalRing.formed(service);
     await ring.on(1).add("production");
@@ -282,6 +277,19 @@ describe.each(KINDS)("$kind, files without an origin", ({ service }) => {
     expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
     expect(ring.errors(1)).toEqual([]);
   });
+});
+
+it.each(["record", "saved copy"])("a saved copy is used if only the %s has an origin", async (kept) => {
+  const ring = JournalRing.formed(journal(), [1]);
+  await ring.on(1).add("production");
+  await ring.stop(1);
+  const storage = ring.node(1).storage("journal");
+  const [record, texts] = [storage.load()!, await textsOf(storage)];
+  await removeOrigin(storage);
+  if (kept === "record") storage.save(record, () => undefined);
+  else await storage.writeSnapshot(Readable.from(texts));
+  await startAgain(ring, [1]);
+  expect([await ring.on(1).all(), ring.errors(1)]).toEqual([["production"], []]);
 });
 
 describe("a state directory with the files of another node id", () => {
@@ -342,6 +350,12 @@ describe("a state directory with the files of another node id", () => {
     const ring = new JournalRing(KINDS[1]!.service);
     startWithFilesOf(ring, 1, 2);
     expect(ring.status(1, "problem")).toContain("It does not use the files service_journal_2*");
+  });
+
+  it("is none for a node that has its own record", () => {
+    const ring = JournalRing.formed(KINDS[1]!.service);
+    startWithFilesOf(ring, 1, 2, false);
+    expect(ring.errors(1)).toEqual([]);
   });
 
   it("does not keep the service from reporting a loss if those nodes have their records", async () => {

@@ -13,7 +13,12 @@ const FILE_MODE = 0o600;
  * The storage of a service: the files `service_NAME_NODEID` and `service_NAME_NODEID.snapshot` in the state directory.
  * The first begins with a line that holds its own inode and birth time.
  */
-export function serviceFile(directory: StateDirectory, service: string, nodeId: number): ServiceStorage {
+export function serviceFile(
+  directory: StateDirectory,
+  service: string,
+  nodeId: number,
+  mayBeShared = false,
+): ServiceStorage {
   const prefix = `service_${encodeURIComponent(service)}_`;
   const path = join(directory.path, `${prefix}${nodeId}`);
   const snapshotPath = `${path}.snapshot`;
@@ -40,6 +45,7 @@ export function serviceFile(directory: StateDirectory, service: string, nodeId: 
       isCopied: unlessMissing(isCopied) ?? false,
       snapshotHeader: unlessMissing(() => readSnapshotHeader(snapshotPath)),
       otherNodeIds: nodeIdsWithFiles(directory.fileNames(), prefix).filter((other) => other !== nodeId),
+      mayBeShared,
     }),
     save(text, done) {
       const write = () => replaceFile(path, withIdentity(text), FILE_MODE);

@@ -545,3 +545,54 @@ it("gives no origin unless most nodes have the service, because the others may k
   };
   expect([originWithout(3, 4), originWithout(4)]).toEqual([undefined, epochOf(100).id]);
 });
+
+describe("of two origins", () => {
+  const UNUSED = { history: [] };
+  const pair = { voters: votersOf(1, 2) };
+  const from = (origin: string, nodeId: number, copy: Partial<Copy> | null, fields?: Partial<Announced>) =>
+    member(nodeId, copy && { ...copy, origin }, { record: recordOf({ origin }), ...fields });
+  const savedCopy = (origin: string, copy: Partial<Copy>) => ({
+    copy: from(origin, 0, copy).copy!,
+    nowMs: 0,
+  });
+  const DIFFERENT = waiting("different clusters");
+
+  it("none decides that has a majority of only one member's nodelist", () => {
+    expect(decision([from("a", 1, null, { voters: votersOf(1) }), from("b", 2, null, pair)])).toMatchObject(
+      DIFFERENT,
+    );
+  });
+
+  it("the majority's excludes a running one, if any of its nodes has the state", () => {
+    expect(decision([from("a", 1, {}), from("a", 2, null), from("b", 3, {})])).toMatchObject({
+      type: "exclude",
+      nodeIds: [3],
+      reason: expect.stringContaining("stop node 3, move the files"),
+    });
+  });
+
+  it("the only one with commands decides, if no member lists an absent node", () => {
+    expect(decision([from("a", 1, UNUSED, pair), from("b", 2, {}, pair)])).toEqual({
+      type: "foreign",
+      nodeIds: [1],
+    });
+    expect(decision([from("a", 1, UNUSED), from("b", 2, {}, pair)])).toMatchObject(DIFFERENT);
+  });
+
+  it.each<[string, Partial<Copy> | null, Partial<Announced>]>([
+    ["has served since it saved", null, { saved: savedCopy("a", { ...UNUSED, epoch: epochOf(2) }) }],
+    ["has no record", null, { saved: savedCopy("a", UNUSED), record: null }],
+    ["has only a record", null, {}],
+    ["has lost a copy", { ...UNUSED, lostCopies: [{ epochId: "2.1", otherNodeIds: [9] }] }, {}],
+  ])("one may have had commands if a node %s", (_, copy, fields) => {
+    const four = { voters: votersOf(1, 2, 3, 4) };
+    const others = [from("a", 2, UNUSED, four), from("b", 3, {}, four), from("b", 4, {}, four)];
+    expect(decision([from("a", 1, copy, { ...four, ...fields }), ...others])).toMatchObject(DIFFERENT);
+  });
+});
+
+it("does not wait for the files of another node id if it has a state and no loss", () => {
+  const served = member(1, {}, { record: recordOf({ voterLists: [] }), voters: votersOf(1, 2, 3) });
+  const added = [2, 3].map((nodeId) => blank(nodeId, { otherNodeIds: [9] }));
+  expect(plan([{ ...served, copy: { ...served.copy!, members: [1] } }, ...added]).copy.loss).toBeNull();
+});
