@@ -269,6 +269,59 @@ describe("nothing is lost silently", () => {
     expect(group.start(node(3)).application.items).toHaveLength(10);
   });
 
+  it("does not hold up a cluster of one for the absent voters of a host that has moved in", async () => {
+    await begin(3, [1, 2, 3], "disk");
+    await writes(on(1));
+    for (const program of group.programs) group.kill(program);
+    const moved = node(2).disk;
+    group = new SimulatedGroup(3, 2, "disk");
+    group.isStrict = false;
+    group.reload([1]);
+    expect(await writes(group.start(node(1)))).toBe(true);
+    group.reload([1, 2, 3]);
+    form([1, 2], [3]);
+    node(2).disk = moved;
+    group.start(node(2));
+    await group.run(5000);
+    expect(group.failed).toMatchObject([{ node: { nodeId: 2 }, error: { code: "CS_ERR_EXIST" } }]);
+    expect(await writes(on(1))).toBe(true);
+  });
+
+  it("keeps the writes on a restored backup, when members return that have recovered since it was made", async () => {
+    await begin(3, [1, 2, 3], "disk");
+    await writes(on(1));
+    group.kill(on(1));
+    const backup = node(1).disk.backUp();
+    group.start(node(1));
+    await group.run(2000);
+    for (const nodeId of [2, 3]) {
+      group.kill(on(nodeId));
+      node(nodeId).disk = new SimulatedDisk();
+      group.start(node(nodeId));
+    }
+    await group.run(10_000);
+    on(1).replica.setRecovering(true);
+    await group.run(5000);
+    for (const program of group.programs) group.kill(program);
+
+    group.isStrict = false;
+    node(1).disk = backup;
+    group.reload([1]);
+    group.start(node(1)).replica.recovers = true;
+    await group.run(6000);
+    // Its terms overtake those of the others.
+    for (let rings = 0; rings < 20; rings++) {
+      form([1, 2, 3]);
+      await group.run(300);
+    }
+    expect(await writes(on(1))).toBe(true);
+    group.reload([1, 2, 3]);
+    for (const nodeId of [2, 3]) group.start(node(nodeId));
+    await group.run(5000);
+    expect(group.failed).toEqual([]);
+    expectAllWrites(...group.programs);
+  });
+
   it("keeps the writes of a lone member that has recovered, when the former majority returns", async () => {
     await begin(3, [1, 2, 3], "disk");
     await writes(on(1));

@@ -76,17 +76,21 @@ function termOf({ lastTerm }: Status): number {
  * one brings its own quorum when it moves, and the terms of two clusters cannot be compared.
  */
 function givesWay(log: Report, other: Report, reports: readonly Report[]): boolean {
-  const isUnrelated = log.epochs?.includes(other.lastTerm!.epoch) === false;
-  if (!isUnrelated || !other.hasWrites) return false;
+  const origins = [log.lastTerm!.origin, other.lastTerm!.origin];
+  if (origins.includes(undefined) || origins[0] === origins[1] || !other.hasWrites) return false;
   const votes = possibleVotes(other, reports);
   const mayHaveQuorum = isQuorum(other.lastTerm!.voters, (id) => votes.some((vote) => vote[1] === id));
   const nodeCount = (some: Votes) => new Set(some.map(([nodeId]) => nodeId)).size;
   return mayHaveQuorum && nodeCount(votes) > nodeCount(possibleVotes(log, reports));
 }
 
-/** Returns the votes of a log whose holders are present, or are on listed nodes that have yet to report. */
-function possibleVotes({ lastTerm, nodes }: Report, reports: readonly Report[]): Votes {
-  const mayCome = (node: number) => nodes.includes(node) && !reports.some(({ nodeId }) => nodeId === node);
+/**
+ * Returns the votes of a log whose holders are present, or are on listed nodes that have yet to report. The latter count
+ * only if the member has served since its start. A moved host has not, and its voters will never come.
+ */
+function possibleVotes({ lastTerm, nodes, hasServed = false }: Report, reports: readonly Report[]): Votes {
+  const mayCome = (node: number) =>
+    hasServed && nodes.includes(node) && !reports.some(({ nodeId }) => nodeId === node);
   return allVotes(lastTerm!.voters).filter(
     ([node, id]) => reports.some((report) => report.id === id) || mayCome(node),
   );
@@ -203,7 +207,8 @@ function termEntry(input: ElectionInput, base: Report, epoch: number, mode: Mode
   const limitBytes = base.lastTerm?.limitBytes ?? Math.min(...founders.map((report) => report.limitBytes));
   const timeMs = startTimeMs(reports, base);
   const format = formatOf(input, base, voters);
-  return { kind: "term", term, id: base.nonce, epoch, mode, voters, limitBytes, format, timeMs };
+  const origin = base.lastTerm === null ? epoch : base.lastTerm.origin;
+  return { kind: "term", term, id: base.nonce, epoch, origin, mode, voters, limitBytes, format, timeMs };
 }
 
 /**

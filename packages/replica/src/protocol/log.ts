@@ -12,6 +12,8 @@ export interface TermEntry {
   readonly id: number;
   /** The id of the term that created the state, or that last went on without a quorum. */
   readonly epoch: number;
+  /** The id of the term that created the state. It tells clusters apart. Earlier builds neither write nor keep it. */
+  readonly origin?: number | undefined;
   readonly mode: Mode;
   readonly voters: Voters;
   /** The size limit with which the state was created. Only a command to the state can change its limit. */
@@ -107,11 +109,6 @@ export class Log {
   /** The term of the last entry, or null if the log has never had one. */
   get lastTerm(): TermStart | null {
     return this.#terms.at(-1) ?? null;
-  }
-
-  /** The epochs of the terms that are remembered, the oldest first. */
-  get epochs(): number[] {
-    return [...new Set(this.#terms.map(({ epoch }) => epoch))];
   }
 
   /** The digests from `certainIndex` to `lastIndex`. */

@@ -24,6 +24,7 @@ const TERM = v.object({
   term: COUNT,
   id: COUNT,
   epoch: COUNT,
+  origin: v.optional(COUNT),
   mode: MODE,
   voters: VOTERS,
   limitBytes: COUNT,
@@ -58,10 +59,10 @@ const STATUS = v.object({
   timeMs: COUNT,
   hasSharedTime: FLAG,
   lastTerm: v.nullable<v.GenericSchema<unknown, TermEntry>>(TERM),
-  /** The epochs of the terms that the log remembers. Earlier builds do not send them. */
-  epochs: v.optional(v.pipe(v.array(COUNT), v.readonly())),
   /** Whether a quorum is known to have `lastTerm`. */
   isEstablished: FLAG,
+  /** Whether the member has been in sync with a quorum since its program started. Earlier builds do not send it. */
+  hasServed: v.optional(FLAG),
   hasWrites: FLAG,
   lastIndex: COUNT,
   /** The digests from the last certain index to `lastIndex`. */

@@ -401,9 +401,9 @@ export class Replica {
         : Math.max(0, Math.floor(this.#host.wallClockMs() + clockOffsetMs)),
       hasSharedTime: this.#clock.isSet,
       lastTerm,
-      epochs: log.epochs,
       isEstablished:
         lastTerm !== null && (lastTerm.id === this.#establishedTermId || lastTerm.index <= log.commitIndex),
+      hasServed: this.#establishedTermId !== null,
       hasWrites,
       lastIndex,
       digests,

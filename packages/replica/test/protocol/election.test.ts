@@ -78,15 +78,18 @@ describe("the base", () => {
   });
 
   describe("if a member comes from a cluster of one", () => {
-    const alone = term(9, { epoch: 8, voters: voters({ 3: "x" }) });
-    const moved = (changes?: Partial<Report>) =>
-      holder("x", log("tx"), alone, { nodeId: 3, hasWrites: true, epochs: [8], ...changes });
-    const local = (ids: string, changes?: Partial<Report>) =>
-      [...ids].map((id) => holder(id, log("u"), term(5), { hasWrites: true, epochs: [7], ...changes }));
+    const moved = (changes?: Partial<TermEntry>) => {
+      const alone = term(9, { epoch: 8, origin: 8, voters: voters({ 3: "x" }), ...changes });
+      return holder("x", log("tx"), alone, { nodeId: 3, hasWrites: true });
+    };
+    const local = (ids: string, changes?: Partial<Report>, ofTerm?: Partial<TermEntry>) => {
+      const fields = { hasWrites: true, hasServed: true, ...changes };
+      return [...ids].map((id) => holder(id, log("u"), term(5, { origin: 7, ...ofTerm }), fields));
+    };
     const baseOf = (...reports: Report[]) => planOf(reports).base.id;
 
-    it("is the log of the others", () => {
-      expect(baseOf(...local("ab"), moved())).toBe("a");
+    it.each([true, false])("is the log of the others; they have served: %s", (hasServed) => {
+      expect(baseOf(...local("ab", { hasServed }), moved())).toBe("a");
     });
 
     it("is not chosen while the others may yet get their quorum", () => {
@@ -94,19 +97,15 @@ describe("the base", () => {
     });
 
     it.each<[string, Report[]]>([
-      ["descends from the others'", [...local("ab"), moved({ epochs: [7, 8] })]],
-      ["is of an earlier build", [...local("ab"), moved({ epochs: undefined })]],
+      ["has the origin of the others'", [...local("ab"), moved({ origin: 7 })]],
+      ["is of an earlier build", [...local("ab"), moved({ origin: undefined })]],
+      ["meets one of an earlier build", [...local("ab", {}, { origin: undefined }), moved()]],
       ["alone has writes", [...local("ab", { hasWrites: false }), moved()]],
+      ["meets one that has just started alone", [...local("a", { hasServed: false }), moved()]],
       ["meets one whose other voters are not listed", [...local("a", { nodes: [1, 3] }), moved()]],
       ["meets one whose other voters are replaced", [...local("a"), report("y", { nodeId: 2 }), moved()]],
-      [
-        "meets one without a quorum",
-        [...local("ab", { lastTerm: term(5, { voters: voters({ ...ABC, 4: "d" }) }) }), moved()],
-      ],
-      [
-        "meets one of a single voter",
-        [...local("a", { lastTerm: term(5, { voters: voters({ 1: "a" }) }) }), moved()],
-      ],
+      ["meets one without a quorum", [...local("ab", {}, { voters: voters({ ...ABC, 4: "d" }) }), moved()]],
+      ["meets one of a single voter", [...local("a", {}, { voters: voters({ 1: "a" }) }), moved()]],
     ])("is its log if that %s", (_, reports) => {
       expect(baseOf(...reports)).toBe("x");
     });
