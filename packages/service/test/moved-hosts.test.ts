@@ -169,6 +169,17 @@ describe.each(KINDS)("$kind, a host from another cluster", ({ service }) => {
     expect(ring.status(1, "reason")).toContain("different clusters");
   });
 
+  it("does not displace a saved state together with others, if theirs has never run a command", async () => {
+    const ring = await production(service, [1], [1, 2, 3]);
+    await ring.stop(1);
+    const unused = JournalRing.formed(service, [2, 3]);
+    await unused.stop(2, 3);
+    await moveIn(ring, unused);
+    ring.start(1);
+    await ring.formWithDisks(1, 2, 3);
+    expect(ring.states).toEqual(["waiting", "waiting", "waiting"]);
+  });
+
   it("does not displace a state in use together with others", async () => {
     const ring = await production(service, [1], [1, 2, 3]);
     await moveIn(ring, await staging(service, [2, 3]));
@@ -252,14 +263,97 @@ describe("without requireQuorum", () => {
   });
 });
 
-it("a cluster whose first start was forced keeps its state when the missing host comes from another", async () => {
-  const ring = new JournalRing();
-  ring.form(1, 2);
-  force(ring, 1);
-  await ring.on(1).add("production");
-  await moveIn(ring, await staging(journal(), [3]));
-  await ring.formWithDisks(1, 2, 3);
-  expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
+describe("a state whose start was forced", () => {
+  /** All nodes but the last lose their disks, and begin anew without it. */
+  async function begunAnew(nodeIds: number[], stopsLast = true): Promise<JournalRing> {
+    const ring = JournalRing.formed(journal(), nodeIds);
+    const [others, last] = [nodeIds.slice(0, -1), nodeIds.at(-1)!];
+    await ring.on(1).add("old");
+    if (stopsLast) await ring.stop(last);
+    else ring.form(last);
+    ring.isQuorate = (members) => members.includes(1);
+    for (const nodeId of others) ring.start(nodeId, { hasLostDisk: true });
+    ring.form(...others);
+    force(ring, 1);
+    return ring;
+  }
+
+  it.each([[[1, 2]], [[1, 2, 3]]])(
+    "stays when the last of %j comes from another cluster",
+    async (nodeIds) => {
+      const ring = new JournalRing(journal(), nodeIds);
+      ring.isQuorate = () => true;
+      ring.form(...nodeIds.slice(0, -1));
+      force(ring, 1);
+      await ring.on(1).add("production");
+      await moveIn(ring, await staging(journal(), nodeIds.slice(-1)));
+      await ring.formWithDisks(...nodeIds);
+      expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
+    },
+  );
+
+  it.each(["is running", "has restarted"])("wins a tie against the absent node, if it %s", async (how) => {
+    const ring = await begunAnew([1, 2]);
+    await ring.on(1).add("new");
+    ring.form(1);
+    if (how === "has restarted") {
+      await ring.stop(1);
+      ring.start(1);
+    }
+    ring.start(2);
+    await ring.formWithDisks(1, 2);
+    expect(await linesOf(ring)).toEqual(onAll(ring, "new"));
+    expect(ring.status(2, "problem")).toContain(FOREIGN);
+  });
+
+  it("does not win a tie against a node that has joined it, and then comes from another cluster", async () => {
+    const ring = await begunAnew([1, 2]);
+    ring.start(2);
+    await ring.formWithDisks(1, 2);
+    await moveIn(ring, await staging(journal(), [2]));
+    await ring.formWithDisks(1, 2);
+    expect(ring.status(1, "reason")).toContain("different clusters");
+  });
+
+  it("does not displace a state in use when its host moves to another cluster", async () => {
+    const other = await begunAnew([1, 2]);
+    await other.on(1).add("staging");
+    await other.stop(1);
+    const ring = await production(journal(), [2], [1, 2]);
+    ring.node(1).storage = other.node(1).storage;
+    ring.start(1);
+    await ring.formWithDisks(1, 2);
+    expect([ring.states, ring.linesOf(2)]).toEqual([["waiting", "waiting"], ["production"]]);
+  });
+
+  it("is not stopped by the absent node if that is still running, which joins after a restart", async () => {
+    const ring = await begunAnew([1, 2, 3], false);
+    await ring.formWithDisks(1, 2, 3);
+    expect([ring.states, ring.linesOf(3)]).toEqual([["serving", "serving", "stopped"], ["old"]]);
+    await ring.stop(3);
+    ring.start(3);
+    await ring.formWithDisks(1, 2, 3);
+    expect(await linesOf(ring)).toEqual(onAll(ring));
+  });
+});
+
+describe.each(KINDS)("$kind, a backup", ({ service }) => {
+  it("is restored on new hosts, which then keep a moved host's state out", async () => {
+    const former = JournalRing.formed(service);
+    await former.on(1).add("production");
+    await former.stop(1, 2, 3);
+    const ring = new JournalRing(service);
+    const backup = former.node(1).storage("journal");
+    ring.node(1).storage = () => ({ ...backup, inspect: () => ({ ...backup.inspect(), isCopied: true }) });
+    ring.start(1);
+    await ring.formWithDisks(1, 2, 3);
+    force(ring, 1);
+    await ring.settleWithDisks();
+    expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
+    await moveIn(ring, await staging(service, [3]));
+    await ring.formWithDisks(1, 2, 3);
+    expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
+  });
 });
 
 describe.each(KINDS)("$kind, files without an origin", ({ service }) => {

@@ -5,11 +5,12 @@
  * later copy and record has it too. A cluster's name or key would not do, because they can change or be shared.
  *
  * A state without an origin is taken to belong to any cluster. So nodes that merely started apart must have none, and no
- * round may give a second one while a node still knows the first; see `mayGiveOrigin`.
+ * round may give a second one while a node still knows the first; see `mayGiveOrigin`. Only a forced start cannot know
+ * that. Its state names the nodes that were absent, and prevails over whatever they bring.
  */
 import type { ServiceOutline } from "./definition.ts";
-import type { Announcement, Voters } from "./messages.ts";
-import { describeNodes, leadOf } from "./voters.ts";
+import type { Announcement, Copy, Voters } from "./messages.ts";
+import { describeNodes, isMajority, leadOf } from "./voters.ts";
 
 type Witness = Pick<Announcement, "copy" | "record" | "saved" | "voters" | "knowsOrigins"> & {
   readonly nodeId: number;
@@ -35,34 +36,74 @@ export function judgeOrigins(outline: ServiceOutline, members: readonly Witness[
   // A tie is not broken by node ids, which say nothing about who has moved.
   const winner =
     sides.find((side) => members.every(({ voters }) => leadOf(voters, idsOf(side)) > 0)) ??
+    onlyForcedSide(sides) ??
     onlyUsedSide(members, sides);
   // Without `requireQuorum`, states that have never been on a disk have not moved, and are merged like any others.
   if (!outline.requireQuorum && members.every(({ saved }) => saved?.copy.origin === undefined))
     return { type: "agreed", origin: winner?.map(originOf)[0] };
 
-  const strangers = sides.filter((side) => side !== winner).flat();
-  const running = strangers.filter(hasUnsavedCommands);
-  // Several hosts that move in at once can be a majority. They must not displace a state that is in use.
-  if (winner === undefined || (running.length > 0 && !winner.some(hasUnsavedCommands))) {
+  const strangers = othersThan(winner, sides);
+  if (winner === undefined || !mayDisplace(winner, strangers)) {
     const names = sides.map((side) => describeNodes(idsOf(side))).join("; ");
     const reason = `It waits, because these nodes have the states of different clusters: ${names}. Start any absent nodes, so that a majority can decide. Or choose one state, and ${discardAdvice(outline, "each node that has another")}`;
     return { type: "wait", reason, isInactive: false };
   }
+  const running = strangers.filter(hasUnsavedCommands);
   if (running.length === 0) return { type: "foreign", nodeIds: idsOf(strangers) };
   const nodes = describeNodes(idsOf(running));
   const reason = `The state on ${nodes} belongs to another cluster than that on ${describeNodes(idsOf(winner))}. To continue with the latter, ${discardAdvice(outline, nodes)}`;
   return { type: "exclude", nodeIds: idsOf(running), reason };
 }
 
+/** A round that is about to serve. */
+interface ServingRound {
+  readonly outline: ServiceOutline;
+  readonly members: readonly Witness[];
+  readonly voters: Voters;
+  readonly absent: readonly number[];
+  readonly epochId: string;
+  /** The copy from which it starts. Undefined for the initial state. */
+  readonly base: Copy | undefined;
+}
+
+/** Returns the fields that tie a round's state to its cluster. @param agreed the origin of its members, if any has one */
+export function tieToCluster(
+  round: ServingRound,
+  agreed: string | undefined,
+): Pick<Copy, "origin" | "waivedNodeIds"> {
+  if (agreed === undefined && !mayGiveOrigin(round)) return {};
+  const formerlyWaived = agreed === undefined ? round.absent : (round.base?.waivedNodeIds ?? []);
+  const waivedNodeIds = formerlyWaived.filter((nodeId) => !idsOf(round.members).includes(nodeId));
+  return { origin: agreed ?? round.epochId, ...(waivedNodeIds.length > 0 && { waivedNodeIds }) };
+}
+
 /**
- * Whether a round whose members have no origin gives one. A minority must not, because the nodes without the service may
- * keep its files from an earlier time. Nor must a round with an earlier build, which does not report the origin of its files.
- * @param isOnlyState whether no node is absent, or this is the first state of a service with `requireQuorum`
+ * A minority must not give an origin, because the nodes without the service may keep its files from an earlier time. Nor
+ * must a round with an earlier build, which does not report the origin of its files.
  */
-export function mayGiveOrigin(members: readonly Witness[], voters: Voters, isOnlyState: boolean): boolean {
-  return (
-    isOnlyState && members.every(({ knowsOrigins }) => knowsOrigins) && leadOf(voters, idsOf(members)) > 0
-  );
+function mayGiveOrigin({ outline, members, voters, absent, base }: ServingRound): boolean {
+  if (!members.every(({ knowsOrigins }) => knowsOrigins)) return false;
+  if (absent.length === 0) return leadOf(voters, idsOf(members)) > 0;
+  const isForcedStart = outline.requireQuorum && base === undefined;
+  return isForcedStart && isMajority(voters, idsOf(members));
+}
+
+/** Several hosts that move in at once can be a majority. They must not displace a state that is more in use than theirs. */
+function mayDisplace(winner: Side, strangers: Side): boolean {
+  const isInUse = (member: Witness) => hasUnsavedCommands(member) || member.copy?.waivedNodeIds !== undefined;
+  if (strangers.some(hasUnsavedCommands)) return winner.some(isInUse);
+  const hasCommands = (member: Witness) => (newestCopy(member)?.history.length ?? 0) > 0;
+  return !winner.every(isUnused) || !strangers.some(hasCommands);
+}
+
+/** Returns the side whose start was forced without all nodes of the other sides. */
+function onlyForcedSide(sides: readonly Side[]): Side | undefined {
+  const forced = sides.filter((side) => {
+    const copies = side.flatMap((member) => newestCopy(member) ?? []);
+    const isWaived = ({ nodeId }: Witness) => copies.every((copy) => copy.waivedNodeIds?.includes(nodeId));
+    return copies.length > 0 && othersThan(side, sides).every(isWaived);
+  });
+  return forced.length === 1 ? forced[0] : undefined;
 }
 
 /** If all nodes are present, a side that has never run a command has nothing to lose. */
@@ -74,8 +115,17 @@ function onlyUsedSide(members: readonly Witness[], sides: readonly Side[]): Side
   return used.length > 1 ? undefined : (used[0] ?? sides[0]);
 }
 
-function isUnused({ copy, record, saved }: Witness): boolean {
-  const newest = copy ?? (saved?.copy.epoch.id === record?.epoch.id ? saved?.copy : undefined);
+function othersThan(side: Side | undefined, sides: readonly Side[]): Side {
+  return sides.filter((other) => other !== side).flat();
+}
+
+/** Returns undefined if the node has lost the state with which it served last. */
+function newestCopy({ copy, record, saved }: Witness): Copy | undefined {
+  return copy ?? (saved?.copy.epoch.id === record?.epoch.id ? saved?.copy : undefined);
+}
+
+function isUnused(member: Witness): boolean {
+  const newest = newestCopy(member);
   // A state that was begun anew after a crash does not show what the one before had.
   return newest?.history.length === 0 && newest.loss === null && newest.lostCopies.length === 0;
 }

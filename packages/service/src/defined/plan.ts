@@ -35,7 +35,7 @@ import {
   type Release,
   type Voters,
 } from "./messages.ts";
-import { judgeOrigins, mayGiveOrigin } from "./origin.ts";
+import { judgeOrigins, tieToCluster } from "./origin.ts";
 import { describeNodes, isMajority } from "./voters.ts";
 
 /** An administrator writes to this key, followed by a service's name, to make it go on without the absent nodes. */
@@ -119,7 +119,8 @@ export function decide(announced: RoundFacts): Decision {
   const formerVoters = recordedVoters(members).filter(
     (list) => JSON.stringify(list) !== JSON.stringify(voters),
   );
-  const isComplete = absentOf(facts, voters).length === 0;
+  const absent = absentOf(facts, voters);
+  const isComplete = absent.length === 0;
 
   let loss: string | null = null;
   let lostCopies: LostCopies = [];
@@ -154,13 +155,11 @@ export function decide(announced: RoundFacts): Decision {
   const served = outline.requireQuorum ? chosen : [...chosen, ...holders.filter(hasCommands)];
   const result = resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss);
   const isRestored = !isComplete && chosen.length > 0 && chosen.every(({ copy }) => copy.isRestored);
-  const isOnlyState = isComplete || (outline.requireQuorum && chosen.length === 0);
-  const origin =
-    origins.origin ?? (mayGiveOrigin(members, voters, isOnlyState) ? result.epoch.id : undefined);
+  const round = { outline, members, voters, absent, epochId: result.epoch.id, base: chosen[0]?.copy };
   return {
     type: "serve",
     parts: [first, ...others],
-    copy: { ...result, origin, lostCopies, isRestored, isProvisional },
+    copy: { ...result, ...tieToCluster(round, origins.origin), lostCopies, isRestored, isProvisional },
     nowMs: startTimeMs(members, served, voters),
     voters,
     formerVoters,
