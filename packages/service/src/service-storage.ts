@@ -7,16 +7,14 @@ export interface ServiceStorage {
   load(): string | null;
   /**
    * Tells whether the text was copied here, as from a backup, and returns the first text of the snapshot, or null if
-   * there is none. `otherNodeIds` are the nodes for which the same directory has files of this service, as after a
-   * change of this node's id. `mayBeShared` says that those nodes may be using it too. It may block, so call it only
-   * during `start`.
+   * there is none. `otherNodes` are those for which the same directory has files of this service, as after a
+   * change of this node's id. It may block, so call it only during `start`.
    * @throws when one of them exists but cannot be read
    */
   inspect(): {
     readonly isCopied: boolean;
     readonly snapshotHeader: string | null;
-    readonly otherNodeIds?: readonly number[];
-    readonly mayBeShared?: boolean;
+    readonly otherNodes?: readonly { readonly nodeId: number; readonly hasSnapshot: boolean }[];
   };
   /** Replaces the text. `done` is called when it would survive a power cut, or with the error. Saves keep their order. */
   save(text: string, done: (error: Error | null) => void): void;

@@ -390,18 +390,23 @@ describe("a state directory with the files of another node id", () => {
   const UNUSED =
     "It does not use the files service_journal_7* in the state directory, because this is node 1.";
 
-  function startWithFilesOf(ring: JournalRing, nodeId: number, otherNodeId: number, isEmpty = true): void {
+  function startWithFilesOf(
+    ring: JournalRing,
+    nodeId: number,
+    otherNodeId: number,
+    { isEmpty = true, hasSnapshot = true } = {},
+  ): void {
     const real = isEmpty ? memoryStorage()("journal") : ring.node(nodeId).storage("journal");
     ring.node(nodeId).storage = () => ({
       ...real,
-      inspect: () => ({ ...real.inspect(), otherNodeIds: [otherNodeId] }),
+      inspect: () => ({ ...real.inspect(), otherNodes: [{ nodeId: otherNodeId, hasSnapshot }] }),
     });
     ring.start(nodeId);
   }
 
   it.each(KINDS)("is a problem $kind if that node is not in the nodelist", ({ service }) => {
     const ring = JournalRing.formed(service);
-    startWithFilesOf(ring, 1, 7, false);
+    startWithFilesOf(ring, 1, 7, { isEmpty: false });
     ring.form(1, 2, 3);
     expect([ring.status(1, "state"), ring.status(1, "problem")]).toEqual([
       "serving",
@@ -446,9 +451,16 @@ describe("a state directory with the files of another node id", () => {
     expect(ring.status(1, "problem")).toContain("It does not use the files service_journal_2*");
   });
 
+  it("is only logged if a listed node has saved nothing there, as when the two share a new directory", () => {
+    const ring = new JournalRing(KINDS[1]!.service);
+    startWithFilesOf(ring, 1, 2, { hasSnapshot: false });
+    expect(ring.errors(1)).toEqual([]);
+    expect(ring.node(1).log.join()).toContain("It does not use the files service_journal_2*");
+  });
+
   it("is none for a node that has its own record", () => {
     const ring = JournalRing.formed(KINDS[1]!.service);
-    startWithFilesOf(ring, 1, 2, false);
+    startWithFilesOf(ring, 1, 2, { isEmpty: false });
     expect(ring.errors(1)).toEqual([]);
   });
 
@@ -462,7 +474,7 @@ describe("a state directory with the files of another node id", () => {
 
   it("changes nothing once the nodes that share it have their own", async () => {
     const ring = JournalRing.formed();
-    for (const nodeId of ring.nodeIds) startWithFilesOf(ring, nodeId, (nodeId % 3) + 1, false);
+    for (const nodeId of ring.nodeIds) startWithFilesOf(ring, nodeId, (nodeId % 3) + 1, { isEmpty: false });
     ring.form(1, 2, 3);
     expect(ring.states).toEqual(["serving", "serving", "serving"]);
     expect(ring.node(1).log.join()).not.toContain("does not use");

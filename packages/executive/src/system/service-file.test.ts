@@ -15,11 +15,14 @@ it("finds the other nodes that have files of the service in the directory", () =
     "jobs_30.snapshot",
     "jobs_4.snapshot.unused-1",
     "jobs_5_6",
+    "jobs_8",
     "mail_7",
   ];
   for (const name of names) writeFileSync(join(path, `service_${name}`), "");
-  expect(serviceFile(new StateDirectory(path, () => undefined), "jobs", 1).inspect().otherNodeIds).toEqual([
-    2, 30,
+  expect(serviceFile(new StateDirectory(path, () => undefined), "jobs", 1).inspect().otherNodes).toEqual([
+    { nodeId: 2, hasSnapshot: true },
+    { nodeId: 30, hasSnapshot: true },
+    { nodeId: 8, hasSnapshot: false },
   ]);
 });
 

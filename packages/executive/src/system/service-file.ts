@@ -13,12 +13,7 @@ const FILE_MODE = 0o600;
  * The storage of a service: the files `service_NAME_NODEID` and `service_NAME_NODEID.snapshot` in the state directory.
  * The first begins with a line that holds its own inode and birth time.
  */
-export function serviceFile(
-  directory: StateDirectory,
-  service: string,
-  nodeId: number,
-  mayBeShared = false,
-): ServiceStorage {
+export function serviceFile(directory: StateDirectory, service: string, nodeId: number): ServiceStorage {
   const prefix = `service_${encodeURIComponent(service)}_`;
   const path = join(directory.path, `${prefix}${nodeId}`);
   const snapshotPath = `${path}.snapshot`;
@@ -44,8 +39,7 @@ export function serviceFile(
     inspect: () => ({
       isCopied: unlessMissing(isCopied) ?? false,
       snapshotHeader: unlessMissing(() => readSnapshotHeader(snapshotPath)),
-      otherNodeIds: nodeIdsWithFiles(directory.fileNames(), prefix).filter((other) => other !== nodeId),
-      mayBeShared,
+      otherNodes: nodesWithFiles(directory.fileNames(), prefix).filter((other) => other.nodeId !== nodeId),
     }),
     save(text, done) {
       const write = () => replaceFile(path, withIdentity(text), FILE_MODE);
@@ -61,10 +55,13 @@ export function serviceFile(
   };
 }
 
-function nodeIdsWithFiles(names: readonly string[], prefix: string): number[] {
+function nodesWithFiles(names: readonly string[], prefix: string) {
   const suffixes = names.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length));
   const nodeIds = suffixes.flatMap((suffix) => suffix.match(/^\d+(?=(\.snapshot)?$)/)?.[0] ?? []).map(Number);
-  return [...new Set(nodeIds)];
+  return [...new Set(nodeIds)].map((nodeId) => ({
+    nodeId,
+    hasSnapshot: suffixes.includes(`${nodeId}.snapshot`),
+  }));
 }
 
 function unlessMissing<Result>(read: () => Result): Result | null {

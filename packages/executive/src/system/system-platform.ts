@@ -13,7 +13,7 @@ import { StateDirectory } from "./state-directory.ts";
 
 /**
  * The parts of a platform that all nodes on a real machine share: clock, randomness, the resolver, files and `/proc`.
- * @param directory holds the node's files: a daemon's own, or the path of one that several embedded nodes may share
+ * @param directory holds the ring id and the tracked expected votes
  */
 export function systemPlatform(
   nodeId: number,
@@ -39,7 +39,7 @@ export function systemPlatform(
       };
     },
     expectedVotes: new ExpectedVotesFile(stateDirectory, (text) => log("VOTEQ", "warning", text)),
-    serviceStorage: (service) => serviceFile(stateDirectory, service, nodeId, typeof directory === "string"),
+    serviceStorage: (service) => serviceFile(stateDirectory, service, nodeId),
     processName,
     observeHost,
     machine: machineLoad,

@@ -13,8 +13,8 @@ import { votersOf } from "./voters.ts";
 /** Tells the replica what is on the disk. @throws Error if that cannot be read */
 export function inspectStorage(parts: ServiceParts): void {
   const { replica, host } = parts;
-  const { isCopied, snapshotHeader, otherNodeIds = [], mayBeShared = false } = host.storage.inspect();
-  noteOtherNodes(parts, otherNodeIds, mayBeShared);
+  const { isCopied, snapshotHeader, otherNodes = [] } = host.storage.inspect();
+  noteOtherNodes(parts, otherNodes);
   if (isCopied && replica.record !== null) replica.record.isCopied = true;
   if (snapshotHeader === null) return;
   const header = v.safeParse(v.pipe(v.string(), v.parseJson(), savedHeaderSchema), snapshotHeader);
@@ -31,16 +31,16 @@ function areForeign(origin: string | undefined, other: string | undefined): bool
 /** The files are never taken over, because the nodes of one machine may share a directory. */
 function noteOtherNodes(
   { replica, host, status, outline }: ServiceParts,
-  nodeIds: readonly number[],
-  mayBeShared: boolean,
+  nodes: readonly { readonly nodeId: number; readonly hasSnapshot: boolean }[],
 ): void {
   const listed = votersOf(host.map, []).map(({ nodeId }) => nodeId);
-  replica.otherNodeIds = nodeIds;
-  // With `requireQuorum`, a round finds out whether the files are needed. Without it, this node simply begins anew.
+  replica.otherNodeIds = nodes.map(({ nodeId }) => nodeId);
+  // With `requireQuorum`, a round finds out whether the files are needed. Without it, this node simply begins anew,
+  // which leaves data unused only if there is a saved copy.
   const beginsAnew = replica.record === null && !outline.requireQuorum;
-  for (const nodeId of nodeIds) {
+  for (const { nodeId, hasSnapshot } of nodes) {
     const text = `It does not use the files service_${outline.name}_${nodeId}* in the state directory, because this is node ${host.nodeId}. If the service lacks their data, restore them as a backup under the present id. Otherwise move them out of the directory, unless another node uses it.`;
-    if ((beginsAnew && !mayBeShared) || !listed.includes(nodeId)) status.reportIncident("files", text);
+    if ((beginsAnew && hasSnapshot) || !listed.includes(nodeId)) status.reportIncident("files", text);
     else if (replica.record === null) status.log("warning", text);
   }
 }
