@@ -245,29 +245,36 @@ describe("nothing is lost silently", () => {
     expect(group.start(node(1)).application.items).toEqual([lost]);
   });
 
-  it("stops only the member whose directory comes from another cluster, although that has later terms", async () => {
-    group = new SimulatedGroup(3, 1, "disk");
-    group.reload([3]);
-    for (let restarts = 0; restarts < 10; restarts++) {
-      expect(await writes(group.start(node(3)))).toBe(true);
-      group.kill(on(3));
-    }
-    const moved = node(3).disk;
-    await begin(3, [1, 2], "disk");
-    group.isStrict = false;
-    await writes(on(1));
-    node(3).disk = moved;
-    // One of the others meets it first.
-    form([1, 3], [2]);
-    group.start(node(3));
-    await group.run(5000);
-    form([1, 2, 3]);
-    await group.run(2000);
-    expect(group.failed).toMatchObject([{ node: { nodeId: 3 }, error: { code: "CS_ERR_EXIST" } }]);
-    expect(await writes(on(2))).toBe(true);
-    expectAllWrites(on(1), on(2));
-    expect(group.start(node(3)).application.items).toHaveLength(10);
-  });
+  it.each(["running", "starting"])(
+    "stops only the member whose directory comes from another cluster, if the others are %s",
+    async (others) => {
+      group = new SimulatedGroup(3, 1, "disk");
+      group.reload([3]);
+      for (let restarts = 0; restarts < 10; restarts++) {
+        expect(await writes(group.start(node(3)))).toBe(true);
+        group.kill(on(3));
+      }
+      const moved = node(3).disk;
+      await begin(3, [1, 2], "disk");
+      group.isStrict = false;
+      await writes(on(1));
+      node(3).disk = moved;
+      // One of the others meets it first.
+      form([1, 3], [2]);
+      if (others === "starting") {
+        group.kill(on(1));
+        group.start(node(1));
+      }
+      group.start(node(3));
+      await group.run(5000);
+      form([1, 2, 3]);
+      await group.run(2000);
+      expect(group.failed).toMatchObject([{ node: { nodeId: 3 }, error: { code: "CS_ERR_EXIST" } }]);
+      expect(await writes(on(2))).toBe(true);
+      expectAllWrites(on(1), on(2));
+      expect(group.start(node(3)).application.items).toHaveLength(10);
+    },
+  );
 
   it("does not hold up a cluster of one for the absent voters of a host that has moved in", async () => {
     await begin(3, [1, 2, 3], "disk");

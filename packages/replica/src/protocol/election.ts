@@ -44,9 +44,7 @@ export interface Blocked {
 export function elect(input: ElectionInput): Plan | Blocked {
   const { reports, isComplete } = input;
   const logs = reports.filter(({ lastTerm }) => lastTerm !== null);
-  const holders = logs
-    .filter((log) => !logs.some((other) => givesWay(log, other, reports)))
-    .sort(byPreference);
+  const holders = logs.filter((log) => !logs.some((other) => givesWay(log, other, input))).sort(byPreference);
   const [best] = holders;
   if (best === undefined) return create(input);
   for (const base of holders) {
@@ -55,8 +53,15 @@ export function elect(input: ElectionInput): Plan | Blocked {
     const electors = electorsOf(base, reports);
     if (electors !== null) return continueEpoch(input, base, electors);
   }
-  if (!isComplete || !input.isForced) return lackOfQuorum(input, best);
-  return beginEpoch(input, best, best.lastTerm!.mode);
+  if (isComplete && input.isForced) return beginEpoch(input, best, best.lastTerm!.mode);
+  if (holders.length === logs.length) return lackOfQuorum(input, best);
+  return {
+    reason: because(
+      "differentClusters",
+      logs.map(({ nodeId }) => nodeId),
+    ),
+    lost: null,
+  };
 }
 
 export function isSameLog(one: Status, other: Status): boolean {
@@ -75,24 +80,24 @@ function termOf({ lastTerm }: Status): number {
  * Whether a log is of another cluster than one with writes, whose voters may be on more nodes. The host of a cluster of
  * one brings its own quorum when it moves, and the terms of two clusters cannot be compared.
  */
-function givesWay(log: Report, other: Report, reports: readonly Report[]): boolean {
+function givesWay(log: Report, other: Report, input: ElectionInput): boolean {
   const origins = [log.lastTerm!.origin, other.lastTerm!.origin];
   if (origins.includes(undefined) || origins[0] === origins[1] || !other.hasWrites) return false;
-  const votes = possibleVotes(other, reports);
+  const votes = possibleVotes(other, input);
   const mayHaveQuorum = isQuorum(other.lastTerm!.voters, (id) => votes.some((vote) => vote[1] === id));
   const nodeCount = (some: Votes) => new Set(some.map(([nodeId]) => nodeId)).size;
-  return mayHaveQuorum && nodeCount(votes) > nodeCount(possibleVotes(log, reports));
+  return mayHaveQuorum && nodeCount(votes) > nodeCount(possibleVotes(log, input));
 }
 
 /**
- * Returns the votes of a log whose holders are present, or are on listed nodes that have yet to report. The latter count
- * only if the member has served since its start. A moved host has not, and its voters will never come.
+ * Returns the votes of a log whose holders are present, or are on listed nodes that have yet to report. The absent voters
+ * of a moved host never come. So those of a member that has just started hold up neither a log in use nor a recovery.
  */
-function possibleVotes({ lastTerm, nodes, hasServed = false }: Report, reports: readonly Report[]): Votes {
-  const mayCome = (node: number) =>
-    hasServed && nodes.includes(node) && !reports.some(({ nodeId }) => nodeId === node);
+function possibleVotes({ lastTerm, nodes, hasServed }: Report, { reports, isForced }: ElectionInput): Votes {
+  const waitsForAbsent = hasServed || !(isForced || reports.some((report) => report.hasServed));
+  const mayCome = (node: number) => nodes.includes(node) && !reports.some(({ nodeId }) => nodeId === node);
   return allVotes(lastTerm!.voters).filter(
-    ([node, id]) => reports.some((report) => report.id === id) || mayCome(node),
+    ([node, id]) => reports.some((report) => report.id === id) || (waitsForAbsent && mayCome(node)),
   );
 }
 

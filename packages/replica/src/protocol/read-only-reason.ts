@@ -15,6 +15,8 @@ const SENTENCES = {
   noProgram: (nodes) => `there is no majority; waiting for a program on ${nodes}`,
   otherOptions: (nodes) =>
     `there is no majority; waiting for a program on ${nodes}, with the same options nodes and storage`,
+  differentClusters: (nodes) =>
+    `${nodes} have the stores of different clusters; start the absent voters, or stop the programs that have the wrong store`,
   logsConflict: () => "the logs of the voters conflict; see recover()",
   copiesGone: (nodes) => `the copies on ${nodes} are gone, and may have had later writes; see recover()`,
   noState: () => "no program has the state",

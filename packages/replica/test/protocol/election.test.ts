@@ -92,8 +92,24 @@ describe("the base", () => {
       expect(baseOf(...local("ab", { hasServed }), moved())).toBe("a");
     });
 
-    it("is not chosen while the others may yet get their quorum", () => {
-      expect(outcome([...local("a"), moved()])).toEqual(refused("noMajority", [2, 3]));
+    it.each([true, false])(
+      "is not chosen while the others may yet get their quorum; they have served: %s",
+      (hasServed) => {
+        const reports = [...local("a", { hasServed }), { ...moved(), hasServed }];
+        expect(outcome(reports)).toEqual(refused("differentClusters", [1, 3]));
+      },
+    );
+
+    it("is recovered unless one of the others has served", () => {
+      const recovered = (hasServed: boolean) =>
+        planOf([...local("a", { hasServed }), moved()], FORCED).base.id;
+      expect([recovered(true), recovered(false)]).toEqual(["a", "x"]);
+    });
+
+    it("is inherited with its origin, which a new state takes from its first term", () => {
+      expect(planOf([moved({ origin: 3 })]).entry.origin).toBe(3);
+      const { entry } = planOf([report("a"), report("b")]);
+      expect(entry.origin).toBe(entry.id);
     });
 
     it.each<[string, Report[]]>([
@@ -101,7 +117,10 @@ describe("the base", () => {
       ["is of an earlier build", [...local("ab"), moved({ origin: undefined })]],
       ["meets one of an earlier build", [...local("ab", {}, { origin: undefined }), moved()]],
       ["alone has writes", [...local("ab", { hasWrites: false }), moved()]],
-      ["meets one that has just started alone", [...local("a", { hasServed: false }), moved()]],
+      [
+        "is in use, and meets one that has just started",
+        [...local("a", { hasServed: false }), { ...moved(), hasServed: true }],
+      ],
       ["meets one whose other voters are not listed", [...local("a", { nodes: [1, 3] }), moved()]],
       ["meets one whose other voters are replaced", [...local("a"), report("y", { nodeId: 2 }), moved()]],
       ["meets one without a quorum", [...local("ab", {}, { voters: voters({ ...ABC, 4: "d" }) }), moved()]],
