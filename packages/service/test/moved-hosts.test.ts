@@ -278,19 +278,32 @@ describe("a state whose start was forced", () => {
     return ring;
   }
 
-  it.each([[[1, 2]], [[1, 2, 3]]])(
-    "stays when the last of %j comes from another cluster",
-    async (nodeIds) => {
-      const ring = new JournalRing(journal(), nodeIds);
-      ring.isQuorate = () => true;
-      ring.form(...nodeIds.slice(0, -1));
-      force(ring, 1);
-      await ring.on(1).add("production");
-      await moveIn(ring, await staging(journal(), nodeIds.slice(-1)));
-      await ring.formWithDisks(...nodeIds);
-      expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
-    },
-  );
+  it.each([
+    { nodeIds: [1, 2, 3], state: "serving" },
+    { nodeIds: [1, 2], state: "waiting" },
+  ])("stays when the last of $nodeIds comes from another cluster", async ({ nodeIds, state }) => {
+    const ring = new JournalRing(journal(), nodeIds);
+    ring.isQuorate = () => true;
+    ring.form(...nodeIds.slice(0, -1));
+    force(ring, 1);
+    await ring.on(1).add("production");
+    await moveIn(ring, await staging(journal(), nodeIds.slice(-1)));
+    await ring.formWithDisks(...nodeIds);
+    expect([ring.status(1, "state"), ring.linesOf(1)]).toEqual([state, ["production"]]);
+  });
+
+  it("does not win a tie against a node that was forced to continue later", async () => {
+    const ring = await begunAnew([1, 2]);
+    await ring.stop(1);
+    ring.isQuorate = () => true;
+    ring.start(2);
+    await ring.formWithDisks(2);
+    force(ring, 2);
+    await ring.settleWithDisks();
+    await ring.on(2).add("later");
+    await ring.stop(2);
+    await startAgain(ring, [1, 2], "waiting");
+  });
 
   it.each(["is running", "has restarted"])("wins a tie against the absent node, if it %s", async (how) => {
     const ring = await begunAnew([1, 2]);
@@ -321,7 +334,9 @@ describe("a state whose start was forced", () => {
     await other.stop(1);
     const ring = await production(journal(), [2], [1, 2]);
     ring.node(1).storage = other.node(1).storage;
+    ring.isQuorate = () => true;
     ring.start(1);
+    await ring.formWithDisks(1);
     await ring.formWithDisks(1, 2);
     expect([ring.states, ring.linesOf(2)]).toEqual([["waiting", "waiting"], ["production"]]);
   });

@@ -45,8 +45,8 @@ const lostCopies = v.array(v.object({ epochId: v.string(), otherNodeIds: v.array
 
 const copy = v.object({
   origin,
-  /** The nodes without which an administrator has made this state begin, and that have not joined it since. */
-  waivedNodeIds: v.optional(v.array(u32)),
+  /** If an administrator has made this state begin without some nodes: that epoch's sequence, and those yet to join. */
+  forcedStart: v.optional(v.object({ sequence: count, absent: v.array(u32) })),
   /** The last round in which the node accepted this state. */
   epoch,
   /** The number of entries of that round that have been applied. */

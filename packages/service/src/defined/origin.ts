@@ -6,10 +6,10 @@
  *
  * A state without an origin is taken to belong to any cluster. So nodes that merely started apart must have none, and no
  * round may give a second one while a node still knows the first; see `mayGiveOrigin`. Only a forced start cannot know
- * that. Its state names the nodes that were absent, and prevails over whatever they bring.
+ * that. Its state names the nodes that were absent, and prevails over the older states that they bring.
  */
 import type { ServiceOutline } from "./definition.ts";
-import type { Announcement, Copy, Voters } from "./messages.ts";
+import type { Announcement, Copy, Epoch, Voters } from "./messages.ts";
 import { describeNodes, isMajority, leadOf } from "./voters.ts";
 
 type Witness = Pick<Announcement, "copy" | "record" | "saved" | "voters" | "knowsOrigins"> & {
@@ -36,7 +36,7 @@ export function judgeOrigins(outline: ServiceOutline, members: readonly Witness[
   // A tie is not broken by node ids, which say nothing about who has moved.
   const winner =
     sides.find((side) => members.every(({ voters }) => leadOf(voters, idsOf(side)) > 0)) ??
-    onlyForcedSide(sides) ??
+    sides.find((side) => side.some((member) => wasForcedWithout(member, othersThan(side, sides)))) ??
     onlyUsedSide(members, sides);
   // Without `requireQuorum`, states that have never been on a disk have not moved, and are merged like any others.
   if (!outline.requireQuorum && members.every(({ saved }) => saved?.copy.origin === undefined))
@@ -61,7 +61,7 @@ interface ServingRound {
   readonly members: readonly Witness[];
   readonly voters: Voters;
   readonly absent: readonly number[];
-  readonly epochId: string;
+  readonly epoch: Epoch;
   /** The copy from which it starts. Undefined for the initial state. */
   readonly base: Copy | undefined;
 }
@@ -70,11 +70,14 @@ interface ServingRound {
 export function tieToCluster(
   round: ServingRound,
   agreed: string | undefined,
-): Pick<Copy, "origin" | "waivedNodeIds"> {
+): Pick<Copy, "origin" | "forcedStart"> {
   if (agreed === undefined && !mayGiveOrigin(round)) return {};
-  const formerlyWaived = agreed === undefined ? round.absent : (round.base?.waivedNodeIds ?? []);
-  const waivedNodeIds = formerlyWaived.filter((nodeId) => !idsOf(round.members).includes(nodeId));
-  return { origin: agreed ?? round.epochId, ...(waivedNodeIds.length > 0 && { waivedNodeIds }) };
+  const origin = agreed ?? round.epoch.id;
+  const start =
+    agreed === undefined ? { sequence: round.epoch.sequence, absent: round.absent } : round.base?.forcedStart;
+  if (start === undefined) return { origin };
+  const absent = start.absent.filter((nodeId) => !idsOf(round.members).includes(nodeId));
+  return absent.length > 0 ? { origin, forcedStart: { ...start, absent } } : { origin };
 }
 
 /**
@@ -90,20 +93,20 @@ function mayGiveOrigin({ outline, members, voters, absent, base }: ServingRound)
 
 /** Several hosts that move in at once can be a majority. They must not displace a state that is more in use than theirs. */
 function mayDisplace(winner: Side, strangers: Side): boolean {
-  const isInUse = (member: Witness) => hasUnsavedCommands(member) || member.copy?.waivedNodeIds !== undefined;
+  const isInUse = (member: Witness) => hasUnsavedCommands(member) || member.copy?.forcedStart !== undefined;
   if (strangers.some(hasUnsavedCommands)) return winner.some(isInUse);
-  const hasCommands = (member: Witness) => (newestCopy(member)?.history.length ?? 0) > 0;
-  return !winner.every(isUnused) || !strangers.some(hasCommands);
+  const hasSavedCommands = ({ saved }: Witness) => saved !== undefined && saved.copy.history.length > 0;
+  return !winner.every(isUnused) || !strangers.some(hasSavedCommands);
 }
 
-/** Returns the side whose start was forced without all nodes of the other sides. */
-function onlyForcedSide(sides: readonly Side[]): Side | undefined {
-  const forced = sides.filter((side) => {
-    const copies = side.flatMap((member) => newestCopy(member) ?? []);
-    const isWaived = ({ nodeId }: Witness) => copies.every((copy) => copy.waivedNodeIds?.includes(nodeId));
-    return copies.length > 0 && othersThan(side, sides).every(isWaived);
-  });
-  return forced.length === 1 ? forced[0] : undefined;
+/** Whether these nodes were left out of the forced start of a member's state, and have not been in use since. */
+function wasForcedWithout(member: Witness, others: Side): boolean {
+  const start = newestCopy(member)?.forcedStart;
+  if (start === undefined || others.some(hasUnsavedCommands)) return false;
+  return others.every(
+    ({ nodeId, record }) =>
+      start.absent.includes(nodeId) && record !== null && record.epoch.sequence < start.sequence,
+  );
 }
 
 /** If all nodes are present, a side that has never run a command has nothing to lose. */

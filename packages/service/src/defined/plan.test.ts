@@ -571,6 +571,45 @@ describe("of two origins", () => {
     });
   });
 
+  it("a majority without commands does not decide against a saved copy that has some, however old", () => {
+    const five = { voters: votersOf(1, 2, 3, 4, 5) };
+    const against = (third: Partial<Copy> | null, fields: Partial<Announced>) =>
+      decision([
+        from("a", 1, UNUSED, five),
+        from("a", 2, UNUSED, five),
+        from("a", 3, third, five),
+        from("b", 4, null, { ...five, ...fields }),
+        from("b", 5, null, five),
+      ]);
+    const outdated = { saved: savedCopy("b", { epoch: epochOf(2) }) };
+    const FOREIGN = { type: "foreign", nodeIds: [4, 5] };
+    expect(against(UNUSED, outdated)).toMatchObject(DIFFERENT);
+    expect(against(UNUSED, { saved: savedCopy("b", UNUSED) })).toEqual(FOREIGN);
+    expect(against(null, outdated)).toEqual(FOREIGN);
+  });
+
+  it("a majority that is not in use does not decide if any other node is", () => {
+    const five = { voters: votersOf(1, 2, 3, 4, 5) };
+    const moved = [1, 2, 3].map((nodeId) => from("a", nodeId, null, five));
+    expect(decision([...moved, from("b", 4, {}, five), from("b", 5, null, five)])).toMatchObject(DIFFERENT);
+  });
+
+  it("one whose start was forced decides only against nodes that were absent then, and have not served since", () => {
+    const four = { voters: votersOf(1, 2, 3, 4) };
+    const against = (absent: number[], record: Announced["record"]) =>
+      decision([
+        from("a", 1, { forcedStart: { sequence: 50, absent } }, four),
+        from("a", 2, null, four),
+        from("b", 3, null, four),
+        from("b", 4, null, { ...four, record, saved: savedCopy("b", {}) }),
+      ]);
+    const servedIn = (sequence: number) => recordOf({ origin: "b", epoch: epochOf(sequence) });
+    expect(against([3, 4], servedIn(49))).toEqual({ type: "foreign", nodeIds: [3, 4] });
+    expect(against([3, 4], servedIn(50))).toMatchObject(DIFFERENT);
+    expect(against([3, 4], null)).toMatchObject(DIFFERENT);
+    expect(against([3], servedIn(49))).toMatchObject(DIFFERENT);
+  });
+
   it("the only one with commands decides, if no member lists an absent node", () => {
     expect(decision([from("a", 1, UNUSED, pair), from("b", 2, {}, pair)])).toEqual({
       type: "foreign",

@@ -155,7 +155,7 @@ export function decide(announced: RoundFacts): Decision {
   const served = outline.requireQuorum ? chosen : [...chosen, ...holders.filter(hasCommands)];
   const result = resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss);
   const isRestored = !isComplete && chosen.length > 0 && chosen.every(({ copy }) => copy.isRestored);
-  const round = { outline, members, voters, absent, epochId: result.epoch.id, base: chosen[0]?.copy };
+  const round = { outline, members, voters, absent, epoch: result.epoch, base: chosen[0]?.copy };
   return {
     type: "serve",
     parts: [first, ...others],
