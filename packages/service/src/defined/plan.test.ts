@@ -610,6 +610,20 @@ describe("of two origins", () => {
     expect(against([3], servedIn(49))).toMatchObject(DIFFERENT);
   });
 
+  it("one whose start was forced does not decide if any of those nodes is in use", () => {
+    const four = { voters: votersOf(1, 2, 3, 4) };
+    const forced = from("a", 1, { forcedStart: { sequence: 50, absent: [3, 4] } }, four);
+    const others = [from("b", 3, {}, four), from("b", 4, null, four)];
+    expect(decision([forced, from("a", 2, null, four), ...others])).toMatchObject(DIFFERENT);
+  });
+
+  it("a forced start is remembered until the absent nodes have joined", () => {
+    const after = (absent: number[]) =>
+      plan([1, 2].map((nodeId) => from("a", nodeId, { forcedStart: { sequence: 2, absent } }))).copy
+        .forcedStart;
+    expect([after([2, 3]), after([2])]).toEqual([{ sequence: 2, absent: [3] }, undefined]);
+  });
+
   it("the only one with commands decides, if no member lists an absent node", () => {
     expect(decision([from("a", 1, UNUSED, pair), from("b", 2, {}, pair)])).toEqual({
       type: "foreign",
