@@ -487,6 +487,13 @@ describe("a state directory with the files of another node id", () => {
     expect(ring.states).toEqual(["serving", "serving", "serving"]);
   });
 
+  it("does not keep the service from reporting a loss if the node has its own record too", () => {
+    const ring = JournalRing.formed();
+    for (const nodeId of ring.nodeIds) startWithFilesOf(ring, nodeId, 7, { isEmpty: false });
+    ring.form(1, 2, 3);
+    expect(ring.states).toEqual(["serving", "serving", "serving"]);
+  });
+
   it("changes nothing once the nodes that share it have their own", async () => {
     const ring = JournalRing.formed();
     for (const nodeId of ring.nodeIds) startWithFilesOf(ring, nodeId, (nodeId % 3) + 1, { isEmpty: false });
