@@ -81,3 +81,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The daemon on {{ $labels.instance }} was paused for most of a token timeout, or longer. Look for snapshots or overload."
+      # A daemon that is restarted at once may break no ring, so CorosyncRingBroke does not cover this.
+      - alert: CorosyncUncleanRestart
+        expr: corosync_unclean_restart_age_seconds < 3600
+        labels: { severity: warning }
+        annotations:
+          summary: "The daemon on {{ $labels.instance }} has started again without having been shut down. Run corosync-doctor."

@@ -54,6 +54,21 @@ describe("corosync-exporter", () => {
     pauses.add(pausedMs, 3000);
     expect(await age()).toBeGreaterThanOrEqual(60);
     expect(await age()).toBeLessThanOrEqual((Date.now() - pausedMs) / 1000);
+    // The clock has been set back since this one.
+    pauses.add(Date.now() + 3_600_000, 3000);
+    expect(await age()).toBeNull();
+  });
+
+  it("has the age of an unclean restart, if there was one", async () => {
+    const statistics = new StatisticsMap();
+    await using node = await startNode(statistics);
+    const age = await metricReader(node, "corosync_unclean_restart_age_seconds");
+    expect(await age()).toBeNull();
+    statistics.add(
+      "stats.unclean_restart_age",
+      count("u64", () => 90_000),
+    );
+    expect(await age()).toBe(90);
   });
 
   it("counts the packets that could not be reassembled", async () => {

@@ -1,4 +1,4 @@
-import type { LeftKind, MembershipObservation, MembershipRecord } from "@corosync/client";
+import type { MembershipRecord } from "@corosync/client";
 import { nodelistOfStatus } from "@corosync/cmap/internal";
 import type { RecordedNodelist } from "@corosync/virtual-synchrony";
 import { describe, expect, it } from "vitest";
@@ -7,62 +7,69 @@ import { diagnose } from "../src/doctor/diagnose.ts";
 import { earlierFailures } from "../src/doctor/failure-wording.ts";
 import { reportJson, reportText } from "../src/doctor/report.ts";
 import { historyJson, historyText } from "../src/quorumtool/history.ts";
-import { evidence } from "./doctor-evidence.ts";
+import {
+  DAY_MS,
+  evidenceOf,
+  type Histories,
+  NIGHT_MS,
+  NO_CARRIER,
+  noting,
+  ring,
+  SURVIVOR,
+  shifted,
+  start,
+  whole,
+} from "./doctor-histories.ts";
 import { checkLine } from "./json-lines.ts";
 
-const DAY_MS = 86_400_000;
-const NIGHT_MS = new Date(Date.now() - DAY_MS).setHours(5, 0, 0, 0);
-const FACTS = { by: [], ms: 8100, text: "" };
-const NO_CARRIER = { kind: "noCarrier", link: 0, address: "192.0.2.3", device: "eth0" } as const;
-
-interface Change extends Partial<Record<LeftKind | "joined", number[]>> {
-  readonly seen?: MembershipObservation;
-}
-
-/** A ring whose sequence is also its time, in seconds after 05:00 yesterday. */
-function ring(sequence: number, members: number[], { seen, joined, ...left }: Change): MembershipRecord {
-  const time = new Date(NIGHT_MS + 1000 * sequence);
-  const reason = {
-    cause: { ...FACTS, kind: members.length === 1 && joined ? "started" : "tokenLost" },
-    left: Object.entries(left).map(([kind, nodeIds]) => ({ ...FACTS, kind: kind as LeftKind, nodeIds })),
-    joined: joined ? [{ ...FACTS, kind: "merged" as const, nodeIds: joined }] : [],
-  } as const;
-  const ringId = { representative: members[0]!, sequence };
-  return { time, ringId, members, reason, ...(seen && { observations: [{ time, ...seen }] }) };
-}
-const whole = (sequence: number) => ring(sequence, [1, 2, 3], { joined: [3] });
-const start = (sequence: number, nodeId: number, code: number | null = null) =>
-  ring(sequence, [nodeId], { joined: [nodeId], seen: { kind: "previousExit", code } });
-
-type Histories = Readonly<Record<number, readonly MembershipRecord[]>>;
-
-function evidenceOf(histories: Histories) {
-  return {
-    ...evidence({ nodes: { 1: { name: "alpha" }, 2: { name: "beta" }, 3: { name: "gamma" } } }),
-    histories: Object.entries(histories).map(([id, records]) => ({ nodeId: Number(id), records })),
-  };
-}
 const headlines = (histories: Histories, nowMs = Date.now()) =>
   earlierFailures(evidenceOf(histories), nowMs).failures.map(({ text }) => text);
-function report(histories: Histories, all = false): string {
+function fullReport(histories: Histories, all = false): string {
   const seen = evidenceOf(histories);
   return reportText(diagnose(seen), seen, { all });
 }
+/** The report without the column of times in the evidence. */
+const report = (histories: Histories, all = false) =>
+  fullReport(histories, all).replace(/: +(\S+:\d\d {2})?/g, ": ");
 
-const SURVIVOR = [whole(4), ring(8, [1, 2], { silent: [3] }), whole(20)];
 const UNPLUGGED = [whole(4), ring(8, [3], { silent: [1, 2], seen: NO_CARRIER }), start(12, 3), whole(20)];
 const RETURNED = "gamma left, and returned after a restart at 05:00:20";
 
-it("lists a failure with what both sides saw, and still calls the cluster healthy", () => {
-  const text = report({ 1: SURVIVOR, 2: SURVIVOR, 3: UNPLUGGED });
-  expect(text.replace(/\d{4}-\d\d-\d\d/, "DATE")).toBe(`${report({})}
-Earlier failures:
-  DATE 05:00:08  ${RETURNED}
-      alpha and beta: lost gamma (not heard for 8.1 s)
-      gamma: eth0 had no carrier (link 0)
-      gamma: lost alpha and beta (not heard for 8.1 s)
-      gamma: started at 05:00:12; the previous daemon was killed, or its host went down
+it("lists a failure with its cause first and then what both sides saw, and still calls the cluster healthy", () => {
+  const text = fullReport({ 1: SURVIVOR, 2: SURVIVOR, 3: UNPLUGGED });
+  expect(text.replace(/\d{4}-\d\d-\d\d/, "DATE")).toBe(`${fullReport({})}
+Earlier failures (times in ${Intl.DateTimeFormat().resolvedOptions().timeZone}):
+  DATE 05:00:08  Likely cause: eth0 on gamma had no carrier.
+      ${RETURNED}.
+      alpha and beta: 05:00:08  lost gamma (not heard for 8.1 s)
+      gamma:          05:00:08  eth0 had no carrier (link 0)
+      gamma:          05:00:08  lost alpha and beta (not heard for 8.1 s)
+      gamma:          05:00:12  started; the previous daemon was killed, or its host went down
 `);
+});
+
+it("puts the evidence in the order of time, but a start with a wrong clock still after the loss", () => {
+  const carrierLost = { kind: "carrierLost", link: 0, device: "eth0", ms: 6000 } as const;
+  const own = [
+    whole(4),
+    ring(9, [3], { silent: [1, 2], seen: carrierLost }),
+    ...shifted([start(12, 3)], -99 * DAY_MS),
+  ];
+  const [failure] = earlierFailures(evidenceOf({ 1: SURVIVOR, 3: own }), Date.now()).failures;
+  expect(failure?.seen.map(({ names, text }) => `${names}: ${text.slice(0, 7)}`)).toEqual([
+    "gamma: eth0 lo",
+    "alpha: lost ga",
+    "gamma: lost al",
+    "gamma: started",
+    "beta: could n",
+  ]);
+});
+
+it("lists a failure whose time lies in the future, until a later one is a week old", () => {
+  const future = shifted(SURVIVOR, 400 * DAY_MS);
+  expect(headlines({ 1: future })).toHaveLength(1);
+  const later = [...future, ring(24, [1, 3], { silent: [2] })];
+  expect(headlines({ 1: later }, NIGHT_MS + 8 * DAY_MS)).toEqual([]);
 });
 
 it("lists it once although the clocks differ", () => {
@@ -94,8 +101,8 @@ it.each<[string, Histories]>([
 });
 
 it.each([
-  { code: 0, text: "gamma: was shut down, but no other node has recorded its leave message" },
-  { code: 255, text: "gamma: the daemon exited; its log" },
+  { code: 0, text: "the daemon on gamma was shut down, but no other node has recorded its leave message" },
+  { code: 255, text: "the daemon on gamma exited with status 255; its log" },
 ])("lists an exit with status $code of which no node was told", ({ code, text }) => {
   expect(report({ 1: SURVIVOR, 3: [whole(4), start(12, 3, code)] })).toContain(text);
 });
@@ -127,7 +134,7 @@ it("says who was stopped before a node lost quorum, unless that node was stopped
     ring(12, [3], { shutDown: [2], seen: { kind: "quorumLost" } }),
   ];
   expect(report({ 3: [...before, start(40, 3)] })).toContain(
-    "gamma: alpha was stopped at 05:00:08 and beta was stopped at 05:00:12; quorum was lost at 05:00:12",
+    "gamma: alpha shut down\n      gamma: beta shut down\n      gamma: quorum was lost",
   );
   expect(headlines({ 3: [...before, start(40, 3, 0)] })).toEqual([]);
 });
@@ -147,28 +154,49 @@ it("lists a power cut of all hosts once", () => {
 });
 
 it("tells a node without a record from one without a history, and from one that was not asked", () => {
-  expect(report({ 1: SURVIVOR, 3: [whole(4), start(12, 3)] })).toMatch(
-    /gamma: left no record.*journalctl -b -1/,
+  expect(report({ 1: SURVIVOR, 3: [whole(4), ring(12, [3], { joined: [3] })] })).toContain(
+    "gamma: left no record",
   );
   expect(report({ 1: SURVIVOR, 3: [start(12, 3)] })).toMatch(/gamma: .* does not cover/);
   expect(report({ 1: SURVIVOR })).toContain("beta and gamma: could not be asked");
   expect(report({ 1: [whole(4)] })).toContain("None found. Could not ask beta and gamma");
 });
 
-it("points to a host only if no node heard it", () => {
-  expect(report({ 3: [whole(4), ring(8, [3], { oneWayLink: [1, 2] })] })).toMatch(/gamma: .*this host first/);
-  expect(report({ 3: [whole(4), ring(8, [3], { oneWayLink: [1], silent: [2] })] })).not.toContain(
-    "this host",
-  );
-});
-
-it("shows more than ten failures only with --all", () => {
+it("shows more than ten entries only with --all", () => {
   const records = Array.from({ length: 12 }, (_, i) => [
-    whole(8 * i),
-    ring(8 * i + 4, [1, 2], { silent: [3] }),
+    ring(8 * i, [1, 2, 10 + i], { joined: [10 + i] }),
+    ring(8 * i + 4, [1, 2], { silent: [10 + i] }),
   ]).flat();
   expect(report({ 1: records })).toContain("the last 10 of 12");
-  expect(report({ 1: records }, true).match(/gamma left/g)).toHaveLength(12);
+  expect(report({ 1: records }, true).match(/node \d+ left/g)).toHaveLength(12);
+});
+
+it("counts the repeated failures of a node in one entry, so that they hide no other", () => {
+  const flaps = Array.from({ length: 490 }, (_, i) => [
+    ring(24 + 8 * i, [1, 2], { silent: [3] }),
+    whole(28 + 8 * i),
+  ]);
+  const records = [whole(4), ring(8, [1, 3], { silent: [2] }), whole(20), ...flaps.flat()];
+  expect(report({ 1: records }).match(/\w+ left.*/g)).toEqual([
+    "beta left, and returned at 05:00:20.",
+    expect.stringMatching(
+      /^gamma left, and returned at 06:05:40. This is the last of 490 since \S+ 05:00:24.$/,
+    ),
+  ]);
+  expect(report({ 1: records }, true).match(/gamma left/g)).toHaveLength(490);
+});
+
+it.each([
+  "refused",
+  "restarted",
+  "oneWayLink",
+  "otherRing",
+  "partialPartition",
+  "leftBehind",
+  "thisNodeQuarantined",
+])('says neither "it" nor "this node" of a loss of the kind %s', (kind) => {
+  const text = report({ 1: [whole(4), ring(8, [1, 2], { [kind]: [3] })] });
+  expect(/alpha: lost .*/.exec(text)?.[0]).not.toMatch(/\b(it|its|this node)\b/);
 });
 
 it("prints no control character from another node", () => {
@@ -188,7 +216,12 @@ it("has failures and observations in JSON that matches the schema", () => {
 });
 
 it("shows the observations in corosync-quorumtool --history too", () => {
-  expect(historyText(UNPLUGGED, { clusterName: "", nodes: [] })).toContain("observed: eth0 had no carrier");
+  const text = historyText([noting(whole(4), 6, { kind: "paused", ms: 900 }), ...UNPLUGGED.slice(1)], {
+    clusterName: "",
+    nodes: [],
+  });
+  expect(text).toContain("\n    observed: eth0 had no carrier");
+  expect(text).toContain(" 05:00:06.000  observed: the daemon or its whole host was paused for 0.9 s\n");
 });
 
 describe("hosts that have moved", () => {
@@ -214,7 +247,7 @@ describe("hosts that have moved", () => {
       1: under(TODAY, [whole(4), ring(8, [1, 2], { shutDown: [3] }), whole(20)]),
       3: [...under(STAGING, ALPHA_LOST), ...under(TODAY, [start(12, 3, 0), whole(20)])],
     });
-    expect(text).toContain("  alpha (then at 203.0.113.1) left\n");
+    expect(text).toContain("  alpha (then at 203.0.113.1) left.\n");
     expect(text).toContain(
       "alpha (then at 203.0.113.1): no history was received; node id 1 has another name",
     );
@@ -235,7 +268,7 @@ describe("hosts that have moved", () => {
       1: [...under(former, SURVIVOR.slice(0, 2)), ...under(TODAY, [whole(20)])],
       3: under(TODAY, [start(1, 3, 0), whole(20)]),
     });
-    expect(text).toContain("  delta (then at 203.0.113.3) left\n");
+    expect(text).toContain("  delta (then at 203.0.113.3) left.\n");
     expect(text).toContain("delta (then at 203.0.113.3): no history was received");
   });
 

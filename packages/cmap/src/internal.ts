@@ -24,6 +24,8 @@ export {
   parseNodeStatus,
   parseQuarantines,
   QUARANTINES_KEY,
+  type RunEnd,
+  runningText,
 } from "./status/node-status.ts";
 export {
   SERVICE_STATES,

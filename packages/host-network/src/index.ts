@@ -3,6 +3,7 @@ export {
   hasStrictReversePath,
   listInterfaces,
   type NetworkInterface,
+  readCarrierDownCount,
   readFaultCounts,
   readInterface,
 } from "./interfaces.ts";

@@ -1,3 +1,4 @@
+import { readFile } from "node:fs/promises";
 import { type Kernel, readTable, SYSTEM_KERNEL } from "./kernel.ts";
 
 const IFF_UP = 0x1;
@@ -79,4 +80,9 @@ export function readFaultCounts(
     carrierLosses: Math.max(0, count("carrier_up_count") - 1),
     sentPackets: count("statistics/tx_packets"),
   };
+}
+
+/** Resolves with how often a device has lost its carrier, or with null if there is no such device or no `/sys`. */
+export async function readCarrierDownCount(name: string): Promise<number | null> {
+  return readFile(`/sys/class/net/${name}/carrier_down_count`, "latin1").then(Number, () => null);
 }

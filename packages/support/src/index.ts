@@ -24,6 +24,7 @@ export { type Deferred, deferred } from "./deferred.ts";
 export { brandError } from "./error-brand.ts";
 export { type CommandLine, type FoundOption, getopt, type OptionSyntax } from "./getopt.ts";
 export { InvariantError, invariantViolated } from "./invariant.ts";
+export { onceItLasts } from "./lasting-fault.ts";
 export { LOG_LEVELS, type LogLevel } from "./log-level.ts";
 export { LogLimiter, type PeerError } from "./log-limiter.ts";
 export { Probation } from "./probation.ts";

@@ -44,6 +44,8 @@ export interface TotemDriverOptions {
   readonly onFatal: (error: Error) => void;
   /** Called for each packet from a numeric address that no member has. It must be cheap, since anyone can send one. */
   readonly onUnlisted?: (address: string) => void;
+  /** Called with the source address of each packet that cannot be decrypted. It must be cheap, too. */
+  readonly onUndecryptable?: (address: string) => void;
   /** Called when a listed node's host answers "port unreachable", whether or not the ring trusts that. */
   readonly onPortClosed?: (nodeId: number) => void;
   /**
@@ -74,9 +76,15 @@ export interface OpenTotemOptions extends TotemDriverOptions {
  * @throws RangeError for an invalid member list; the transport's error when it cannot be opened
  */
 export async function openTotem(options: OpenTotemOptions): Promise<TotemDriver> {
-  const { nodeId, config, log } = options;
+  const { nodeId, config, log, onUndecryptable: undecryptable } = options;
   const members = memberList(nodeId, options.members);
-  const transport = await options.transport({ nodeId, members, config, log });
+  const transport = await options.transport({
+    nodeId,
+    members,
+    config,
+    log,
+    ...(undecryptable && { undecryptable }),
+  });
   return new TotemDriver({ ...options, members }, transport);
 }
 

@@ -1,8 +1,8 @@
 // For the other packages of this project. Any release may change these.
 export { orderDifference, type View, ViewAgreement, viewDifference } from "./agreement.ts";
-export { describeCause, describeLeft } from "./describe-reason.ts";
+export { describeCause, describeLeft, seconds } from "./describe-reason.ts";
 export { isPlanned } from "./membership-reason.ts";
-export { describeObservation } from "./observation.ts";
+export { describeExit, describeObservation, type PreviousExit } from "./observation.ts";
 export { type BlobFetch, blobBytesMax, OutOfBandChannel } from "./out-of-band-channel.ts";
 export { nextQueueLevel } from "./process-group.ts";
 export {

@@ -66,7 +66,7 @@ export type CauseKind =
  * | `oneWayLink` | it was heard and does not hear this node | | |
  * | `partialPartition` | it was heard, but it and another member do not hear each other | that member, if it is known | |
  * | `unlisted` | the nodelist of this node does not have it any more | | |
- * | `otherRing` | it comes from another ring: it went on without this node, or has restarted | | |
+ * | `otherRing` | it comes from another ring: it went on without this node, or has restarted | | since this node's last token |
  * | `failedToReceive` | it failed to receive a message that the others had, and gave up; or it was restored from a snapshot | | |
  * | `leftBehind` | this node failed to receive or was restored, and continues alone | | |
  * | `quarantined` | the majority keeps it out until it is stable | | the quarantine time |

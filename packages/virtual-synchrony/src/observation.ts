@@ -8,11 +8,16 @@ import { byId, seconds } from "./describe-reason.ts";
  * | `paused` | its process did not run for `ms` milliseconds |
  * | `noCarrier`, `interfaceDown` | the interface with its `address` on a `link` had no carrier, or did not run for another reason |
  * | `addressMissing` | no interface had that address |
- * | `delayed` | round trips to `nodeIds` on a knet `link` took `ms` milliseconds, far longer than usual |
- * | `portClosed` | the hosts of `nodeIds` answered "port unreachable" |
+ * | `carrierLost` | that interface had lost its carrier about `ms` milliseconds earlier, and had it again |
+ * | `delayed` | round trips to `nodeIds` on a knet `link` took `ms` milliseconds, because of the link or of a host |
+ * | `lossy` | at least `percent` of the recent pings to `nodeIds` on a knet `link` were lost |
+ * | `portClosed` | the addresses of `nodeIds` answered "port unreachable" |
+ * | `undecryptable` | `nodeIds` were outside its ring, and kept sending packets that it could not decrypt |
+ * | `diskStalled` | it could not store a ring id in time, so the others may have gone on without it |
  * | `quorumExpired` | its candidates for the next ring, `nodeIds`, lacked the votes, and `ms` later no ring had decided on quorum |
- * | `quorumLost` | it lost quorum |
- * | `previousExit` | at its start: the previous daemon had exited with `code`, or had not recorded its exit |
+ * | `quorumLost` | it lost quorum; `withoutDeviceVote` is present if it had a quorum device, which gave no vote |
+ * | `quorumRegained` | it had quorum again, although no node had joined |
+ * | `previousExit` | at its start: the previous daemon had exited with `code`, or had not recorded its exit in `boot` |
  */
 export type MembershipObservation =
   | { readonly kind: "paused"; readonly ms: number }
@@ -24,15 +29,41 @@ export type MembershipObservation =
       readonly device: string | null;
     }
   | {
+      readonly kind: "carrierLost";
+      readonly link: number;
+      readonly device: string;
+      readonly ms: number;
+    }
+  | {
+      readonly kind: "lossy";
+      readonly nodeIds: readonly number[];
+      readonly link: number;
+      readonly percent: number;
+    }
+  | {
       readonly kind: "delayed";
       readonly nodeIds: readonly number[];
       readonly link: number;
       readonly ms: number;
     }
-  | { readonly kind: "portClosed"; readonly nodeIds: readonly number[] }
+  | { readonly kind: "portClosed" | "undecryptable"; readonly nodeIds: readonly number[] }
   | { readonly kind: "quorumExpired"; readonly nodeIds: readonly number[]; readonly ms: number }
-  | { readonly kind: "quorumLost" }
-  | { readonly kind: "previousExit"; readonly code: number | null };
+  | { readonly kind: "quorumLost"; readonly withoutDeviceVote?: true }
+  | { readonly kind: "quorumRegained" | "diskStalled" }
+  | {
+      readonly kind: "previousExit";
+      readonly code: number | null;
+      /** Absent if the daemon recorded its exit, or if the boot is not known. */
+      readonly boot?: {
+        /** The id that `journalctl -b` takes. */
+        readonly id: string;
+        /** Whether the host has booted again since. */
+        readonly hasEnded: boolean;
+      };
+    };
+
+/** How a daemon's run ended. */
+export type PreviousExit = Omit<Extract<MembershipObservation, { kind: "previousExit" }>, "kind">;
 
 /** Says what a node saw, without naming that node. */
 export function describeObservation(seen: MembershipObservation, name = byId): string {
@@ -46,16 +77,35 @@ export function describeObservation(seen: MembershipObservation, name = byId): s
     }
     case "addressMissing":
       return `the host's address ${seen.address} was missing (link ${seen.link})`;
+    case "carrierLost":
+      return `${seen.device} lost its carrier, which then returned (link ${seen.link})`;
     case "delayed":
-      return `link ${seen.link} was delayed: round trips to ${seen.nodeIds.map(name).join(", ")} took ${seconds(seen.ms)}`;
+      return `answers from ${seen.nodeIds.map(name).join(", ")} took ${seconds(seen.ms)} (link ${seen.link})`;
+    case "lossy":
+      return `${seen.percent} % of the pings to ${seen.nodeIds.map(name).join(", ")} were lost (link ${seen.link})`;
     case "portClosed":
-      return `the host of ${seen.nodeIds.map(name).join(", ")} answered, but its port was closed`;
+      return `the address of ${seen.nodeIds.map(name).join(", ")} answered "port unreachable"`;
+    case "undecryptable":
+      return `the packets of ${seen.nodeIds.map(name).join(", ")} could not be decrypted`;
+    case "diskStalled":
+      return "the disk of the state directory did not answer";
     case "quorumExpired":
       return `the nodes within reach (${seen.nodeIds.map(name).join(", ")}) lacked the votes for quorum, and no new ring was ready after ${seconds(seen.ms)}`;
     case "quorumLost":
-      return "quorum was lost";
+      return `quorum was lost${seen.withoutDeviceVote ? "; the quorum device gave no vote" : ""}`;
+    case "quorumRegained":
+      return "quorum was regained";
     case "previousExit":
-      if (seen.code === null) return "the previous daemon was killed, or its host went down";
-      return `the previous daemon ${seen.code === 0 ? "was shut down" : `exited with status ${seen.code}`}`;
+      return `the previous daemon ${describeExit(seen)}`;
   }
+}
+
+/** Says how a daemon ended, as the rest of a sentence whose subject is that daemon. */
+export function describeExit({ code, boot }: PreviousExit): string {
+  if (code !== null) return code === 0 ? "was shut down" : `exited with status ${code}`;
+  if (boot === undefined) return "was killed, or its host went down";
+  const how = boot.hasEnded
+    ? "did not shut down, and the host has booted since"
+    : "was killed or crashed, and the host kept running";
+  return `${how} (journalctl -b ${boot.id} -e)`;
 }

@@ -22,6 +22,7 @@ const TOKENS_LOST = series("corosync_tokens_lost_total");
 const TIMEOUTS = series("corosync_consensus_timeouts_total");
 const RELOADED = series("corosync_config_last_reload_successful");
 const PAUSE_AGE = series("corosync_last_pause_age_seconds");
+const RESTART_AGE = series("corosync_unclean_restart_age_seconds");
 const CONNECTED = series("corosync_link_connected", `${BETA},link="0"`);
 const LOSS = series("corosync_link_loss_ratio", `${BETA},link="0"`);
 const QUEUE = series("corosync_link_queue_delay_seconds", `${BETA},link="0"`);
@@ -66,6 +67,12 @@ const FAULTS: readonly [alert: string, fault: string, time: string, samples: Sam
   ["CorosyncLinkSlow", "a backup on the only link", "45s", { [ROUND_TRIP]: "0.468x60" }],
   ["CorosyncReloadFailed", "a refused file", "1m", { [RELOADED]: "0x60" }],
   ["CorosyncPaused", "a pause", "0s", { [PAUSE_AGE]: "5+15x60" }],
+  [
+    "CorosyncUncleanRestart",
+    "a killed daemon that was restarted at once",
+    "0s",
+    { [RESTART_AGE]: "5+15x60" },
+  ],
 ];
 
 const HARMLESS: Readonly<Record<string, Samples>> = {
@@ -90,6 +97,7 @@ const HARMLESS: Readonly<Record<string, Samples>> = {
   "a distant site": { [ROUND_TRIP]: "0.1x60" },
   "a reload in progress": { [RELOADED]: "1 0 1x58" },
   "a pause an hour ago": { [PAUSE_AGE]: "3600+15x60" },
+  "an unclean restart an hour ago": { [RESTART_AGE]: "3600+15x60" },
 };
 
 /** The check that exactly these alerts have fired up to a time. */

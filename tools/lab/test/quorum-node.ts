@@ -8,7 +8,7 @@ import {
   startStress,
   type VoteView,
 } from "../src/index.ts";
-import { CDevice } from "./quorum-device.ts";
+import { CDevice } from "../src/quorum-device.ts";
 
 const CLIENT_FILE = resolve(import.meta.dirname, "../dist/quorum-client.js");
 /** The group of CPG that all clients are in. */

@@ -1,10 +1,10 @@
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import { type DeviceView, startStress } from "../src/index.ts";
+import { CDevice } from "../src/quorum-device.ts";
 import { reloadFrom } from "./cfgtool.ts";
 import { type InteropCluster, MIXES, type Mix, mixTitle, withCluster } from "./interop-cluster.ts";
 import { expectSameKeys, LATE_IN_C } from "./map-keys.ts";
-import { CDevice } from "./quorum-device.ts";
 import { ORDERED, OurNode, type QuorumNode, quorumNode } from "./quorum-node.ts";
 
 const CONFIG = { tokenTimeoutMs: 1000, votequorum: true };

@@ -6,10 +6,12 @@ import {
   otherHostOfExits,
   parseExits,
   type RecordedHost,
+  type RunEnd,
+  runningText,
 } from "@corosync/cmap/internal";
-import type { StateDirectory } from "@corosync/executive/internal";
+import type { EarlierHistory, StateDirectory } from "@corosync/executive/internal";
 import { strerror } from "@corosync/support";
-import { replaceFile } from "@corosync/support/system";
+import { bootId, replaceFile } from "@corosync/support/system";
 
 const FILE_NAME = "last_exits";
 /** The ending under which the file of another host is kept. */
@@ -20,15 +22,17 @@ const LINE_CHARACTERS_MAX = 400;
 /**
  * Keeps in the state directory how the daemon's last runs ended, for `corosync-doctor`. The file names its host, and
  * then has a line for each run, the oldest first: `TIME STATUS REASON`. The status is the exit code, or `running` for a run
- * that has not recorded its end. The next start changes that to `lost`. No failure to read or write the file affects the
- * daemon.
+ * that has not recorded its end. That line names the machine's boot, so that the next start, which changes the status to
+ * `lost`, can tell whether the host went down too. No failure to read or write the file affects the daemon.
  */
 export class ExitRecord {
   readonly #directory: StateDirectory;
   readonly #path: string;
   readonly #host: RecordedHost;
   readonly #warn: (text: string) => void;
+  readonly #bootId = bootId();
   #earlier: readonly string[] = [];
+  #previous: EarlierHistory["exit"] = null;
   #written: Promise<void>;
 
   /** Records that the daemon runs. Create it only while holding the lock that keeps a second daemon out. */
@@ -41,18 +45,20 @@ export class ExitRecord {
     this.#written = directory.watch(this.#path, this.#begin());
   }
 
-  /** The ends of the earlier runs, for the node's report. */
+  /** The ends of the earlier runs whose ages are known, for the node's report. */
   get earlier(): NodeStatus["exits"] {
-    return parseExits(this.#earlier, Date.now());
+    return this.#parse(this.#earlier).flatMap(({ agoMs, code, reason }) =>
+      agoMs === null ? [] : { agoMs, code, reason },
+    );
   }
 
   /**
    * Resolves with the end of the previous run, or null if none is recorded. The times of the runs are not compared,
    * because the clock may have been set back, as after a power cut.
    */
-  async previous(): Promise<NodeStatus["exits"][number] | null> {
+  async previous(): Promise<EarlierHistory["exit"]> {
     await this.#written;
-    return this.earlier.at(-1) ?? null;
+    return this.#previous;
   }
 
   /** Records the end of this run. Resolves when that is done, or the directory is stalled. */
@@ -63,15 +69,18 @@ export class ExitRecord {
   }
 
   async #begin(): Promise<void> {
-    this.#earlier = (await this.#readOwn())
-      .filter((one) => /^\S+ (\d+|running|lost) /.test(one))
-      .slice(1 - RUNS_MAX)
-      .map((one) =>
-        /^\S+ running /.test(one)
-          ? line("lost", "The previous run was killed, or its machine went down")
-          : one.slice(0, LINE_CHARACTERS_MAX),
-      );
-    await this.#write(line("running", `as process ${process.pid}`));
+    const lines = (await this.#readOwn()).filter((one) => this.#parse([one]).length > 0).slice(1 - RUNS_MAX);
+    const ends = this.#parse(lines);
+    const last = ends.at(-1);
+    if (last !== undefined) this.#previous = { code: last.code, ...(last.boot && { boot: last.boot }) };
+    this.#earlier = lines.map((one, index) =>
+      /^\S+ running /.test(one) ? line("lost", ends[index]!.reason) : one.slice(0, LINE_CHARACTERS_MAX),
+    );
+    await this.#write(line("running", runningText(process.pid, this.#bootId)));
+  }
+
+  #parse(lines: readonly string[]): RunEnd[] {
+    return parseExits(lines, Date.now(), this.#bootId);
   }
 
   /** The clone of a running host would otherwise report that its own daemon was killed. */

@@ -40,3 +40,8 @@ it("takes the times of rings and link failures from the log", () => {
   });
   expect(logEvidence(["[TOTEM ] A new membership (1.d) was formed. Members"], NOW).events).toBeNull();
 });
+
+it("does not take a line from before the clock was set back for a recent one", () => {
+  const { events } = logEvidence(["Dec 20 22:55:12 one corosync[42]:   [TOTEM ] Retransmit List: 5"], NOW);
+  expect(events?.retransmissionsAgoMs[0]).toBeGreaterThan(300 * 86_400_000);
+});

@@ -5,7 +5,6 @@ import { output } from "./host-evidence.ts";
 const TAIL_BYTES = 256 * 1024;
 const JOURNAL_LINES = 2000;
 const ERRORS_MAX = 3;
-const DAY_MS = 86_400_000;
 const NEW_RING =
   /A new membership \(.*?\) was formed\. Members(?: joined:((?: \d+)+))?(?: left:((?: \d+)+))?/;
 /** The journal's lines do not show their level, so the reasons for an exit are recognized by their text. */
@@ -85,13 +84,16 @@ export function logEvidence(allLines: readonly string[], now: Date): LogEvidence
   };
 }
 
-/** Returns the age of a line that begins with a local time such as `Dec 20 21:55:12.345`, or null. */
+/**
+ * Returns the age of a line that begins with a local time such as `Dec 20 21:55:12.345`, or null. The year is not
+ * logged, so a time in the future is taken to be last year's. A line from before the clock was set back is thus not recent.
+ */
 function ageOf(line: string, now: Date): number | null {
   const [, day, time] = /^([A-Z][a-z]{2} +\d+) (\d\d:\d\d:\d\d(?:\.\d{3})?)/.exec(line) ?? [];
   const inYear = (year: number) => now.getTime() - Date.parse(`${day} ${year} ${time}`);
   const agoMs = inYear(now.getFullYear());
   if (day === undefined || Number.isNaN(agoMs)) return null;
-  return agoMs < -DAY_MS ? inYear(now.getFullYear() - 1) : Math.max(0, agoMs);
+  return agoMs < 0 ? inYear(now.getFullYear() - 1) : agoMs;
 }
 
 function numbers(text: string | undefined): number[] {

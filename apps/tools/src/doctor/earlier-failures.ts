@@ -12,7 +12,7 @@ import { SLACK_MS } from "./history.ts";
 import { distinct } from "./wording.ts";
 
 /** A ring can fall apart in steps. Losses that follow each other within this time on one node are one failure. */
-const SAME_FAILURE_MS = 30_000;
+export const SAME_FAILURE_MS = 30_000;
 
 /** What one member's history says about the end of a ring. */
 export interface Account {

@@ -1,5 +1,6 @@
 import type { MembershipRecord } from "@corosync/client";
 import type { NodeStatus } from "@corosync/client/internal";
+import type { RunEnd } from "@corosync/cmap/internal";
 import type { CipherName, HashName } from "@corosync/crypto";
 import type { NetworkInterface, Route } from "@corosync/host-network";
 import type { RecordedNodelist } from "@corosync/virtual-synchrony";
@@ -128,7 +129,7 @@ export interface HostInterface extends NetworkInterface {
 
 export type DaemonEvidence =
   /** There is no corosync process, and nothing answers. */
-  | { readonly state: "absent"; readonly reason: string; readonly exits: NodeStatus["exits"] }
+  | { readonly state: "absent"; readonly reason: string; readonly exits: readonly RunEnd[] }
   /** The daemon runs but denies this user access. */
   | { readonly state: "refuses"; readonly reason: string }
   /** The daemon runs but does not answer. `stopped` is true if its process is suspended. */

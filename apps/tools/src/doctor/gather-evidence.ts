@@ -9,6 +9,7 @@ import { AuthkeyError } from "@corosync/crypto";
 import { authkeyFromConfig } from "@corosync/crypto/internal";
 import { boundUdpSockets, isArpUnanswered, lookUpRoute, type Route } from "@corosync/host-network";
 import { DEFAULT_PATHS } from "@corosync/support/defaults";
+import { bootId } from "@corosync/support/system";
 import { isProxmoxHost } from "../proxmox.ts";
 import { askDaemon, parseHistory } from "./ask-daemon.ts";
 import { readDaemonLog } from "./daemon-log.ts";
@@ -263,7 +264,7 @@ async function readExits(stateDirectory: string, configuration: Configuration | 
   const lines = (await readStateFile(stateDirectory, "last_exits")).split("\n");
   const other =
     configuration && otherHostOfExits(lines, listedHost(configuration.cmap, configuration.nodeId));
-  return other === null ? parseExits(lines, Date.now()) : [];
+  return other === null ? parseExits(lines, Date.now(), bootId()) : [];
 }
 
 /** Returns an empty text for a file that cannot be read. */

@@ -5,7 +5,7 @@ import { reportOf, reportsOf } from "./peer-link.ts";
 /** One disturbance makes a cluster unhealthy for this long. */
 const RECENT_MS = 120_000;
 /** This many disturbances make it unhealthy for as long as they are in the window. */
-const REPEATED_MIN = 3;
+export const REPEATED_MIN = 3;
 /** The error of the times that different nodes give for one event. */
 export const SLACK_MS = 4000;
 const SAME_RING_MS = 1000;

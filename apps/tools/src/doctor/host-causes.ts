@@ -1,3 +1,4 @@
+import { describeExit } from "@corosync/virtual-synchrony/internal";
 import { type Cause, here, problem } from "./cause.ts";
 import type { DaemonEvidence, DirectoryFault, Evidence } from "./evidence.ts";
 import { isAboutStateDirectory } from "./file-causes.ts";
@@ -28,6 +29,7 @@ function whyAbsent(
       here("systemctl disable corosync   # if the host is to stay out"),
     );
   const exit = exits.at(-1);
+  const when = typeof exit?.agoMs === "number" ? ` ${duration(exit.agoMs)} ago` : "";
   const errors = log?.lastErrors ?? [];
   const [, newest, own] =
     /Received config version \((\d+)\).*\((\d+)\)/.exec([exit?.reason, ...errors].join()) ?? [];
@@ -35,9 +37,7 @@ function whyAbsent(
     return problem(
       "outdated-file",
       `The daemon exited because ${file.path} is out of date: it has config_version ${file.configVersion}, and the cluster has ${newest}. Started with this file, it will exit again.`,
-      [
-        `It met the other nodes with version ${own}${exit === undefined ? "" : `, ${duration(exit.agoMs)} ago`}.`,
-      ],
+      [`It met the other nodes with version ${own}${when}.`],
       here(`scp OTHER_NODE:${file.path} ${file.path} && systemctl start corosync`),
     );
   const refusal = /parse error in config: (.*?)\.?$/m.exec(errors.join("\n"))?.[1];
@@ -47,8 +47,8 @@ function whyAbsent(
         ? ""
         : ` At its last start it refused its configuration: ${refusal}.`
       : exit.code === null
-        ? " Its last run ended without a trace: it was killed, as for lack of memory, or the machine went down."
-        : ` It exited ${duration(exit.agoMs)} ago with status ${exit.code}: ${exit.reason.replace(/\.$/, "")}.`;
+        ? ` The last one ${describeExit(exit)}.`
+        : ` It exited${when} with status ${exit.code}: ${exit.reason.replace(/\.$/, "")}.`;
   return problem(
     "daemon-absent",
     `No Corosync daemon is running on this node.${how}`,

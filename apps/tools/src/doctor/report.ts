@@ -3,11 +3,10 @@ import type { Cause } from "./cause.ts";
 import { serviceLines } from "./defined-services.ts";
 import type { Diagnosis } from "./diagnose.ts";
 import type { Evidence } from "./evidence.ts";
-import { earlierFailures, shortNames, timeText } from "./failure-wording.ts";
+import { failureLines } from "./failure-lines.ts";
+import { earlierFailures, shortNames } from "./failure-wording.ts";
 import { listed } from "./wording.ts";
 
-/** The number of earlier failures that are shown without `--all`, so that they do not bury the verdict. */
-const FAILURES_SHOWN = 10;
 const VERDICT_COLOUR = { healthy: "green", problem: "red", unknown: "yellow" } as const;
 
 /** Formats the report: the verdict, the symptoms, the first cause with its evidence, and the other causes in brief. */
@@ -48,8 +47,7 @@ export function reportText(
     if (note !== undefined) blocks.push(`Note: ${note}`);
   const services = serviceLines(evidence);
   if (services.length > 0) blocks.push(list("Services", services));
-  const failures = failureLines(evidence, all);
-  if (failures.length > 0) blocks.push(["Earlier failures:", ...failures].join("\n  "));
+  blocks.push(...failureSection(evidence, all));
   if (unknown.length > 0) blocks.push(list("Could not determine", unknown));
   return `${blocks.join("\n\n")}\n`;
 }
@@ -58,25 +56,19 @@ function list(title: string, items: readonly string[]): string {
   return `${title}:\n${items.map((text) => `  - ${text}`).join("\n")}`;
 }
 
-function failureLines(evidence: Evidence, all: boolean): string[] {
+function failureSection(evidence: Evidence, all: boolean): string[] {
   // Without any history, the report already says why: the daemon is C's, or does not answer.
   if (!evidence.histories?.length) return [];
   const { failures, notAsked } = earlierFailures(evidence, Date.now());
-  const names = (nodeIds: readonly number[]) => listed(nodeIds.map(shortNames(evidence)));
-  const shown = all ? failures : failures.slice(-FAILURES_SHOWN);
-  const lines = shown.flatMap(({ time, text, seen }) => [
-    `${timeText(time)}  ${text}`,
-    ...seen.map((one) => `    ${listed(one.names)}: ${one.text}`),
-  ]);
-  if (shown.length < failures.length)
-    lines.unshift(
-      `These are the last ${shown.length} of ${failures.length} in a week (use --all for the others).`,
-    );
-  if (notAsked.length > 0)
+  const lines = failureLines(failures, all);
+  if (notAsked.length > 0) {
+    const names = listed(notAsked.map(shortNames(evidence)));
     lines.push(
-      `${failures.length === 0 ? "None found. " : ""}Could not ask ${names(notAsked)} for the membership history.`,
+      `${failures.length === 0 ? "None found. " : ""}Could not ask ${names} for the membership history.`,
     );
-  return lines;
+  }
+  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "the local time zone";
+  return lines.length === 0 ? [] : [[`Earlier failures (times in ${zone}):`, ...lines].join("\n  ")];
 }
 
 function causeText({ severity, text, evidence, commands }: Cause): string {

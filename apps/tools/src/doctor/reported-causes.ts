@@ -116,7 +116,7 @@ function causesOf(report: NodeReport, evidence: Evidence, daemon: DaemonAnswers,
       "daemon-restarted",
       `The daemon on ${who} ended and was started again ${howOften(exitsAgoMs)}.`,
       exits.slice(-3).map(({ agoMs, reason }) => `${duration(agoMs)} ago: ${reason}`),
-      "journalctl -u corosync -n 50; journalctl -k | grep -i 'killed process'   # after a reset, add -b -1 to each journalctl",
+      "journalctl -u corosync -n 50; journalctl -k | grep -i 'killed process'   # after a reset, add -b and the id of that boot to each journalctl",
       isAlarming(exitsAgoMs),
     );
   return causes;

@@ -83,7 +83,7 @@ describe("the metrics of a cluster", () => {
       const text = readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
       const shown = [...text.matchAll(/\b(?:ha_cluster_)?corosync_[a-z_]+/g)].map(([name]) => name);
       const keys = [...STATUS_KEYS.single, ...STATUS_KEYS.ofLink(2, 0)];
-      const { links, statistics, pauses } = statusFromMaps(1, new Map(keys.map((key) => [key, 1])), 0);
+      const { links, statistics, pauses } = statusFromMaps(1, new Map(keys.map((key) => [key, 1])), 1);
       const quarantines = [{ kind: "quarantined", harm: "stalls", nodeIds: [2], ms: 5000 }];
       const state = cluster({ links, statistics, pauses, quarantines });
       const reported = (await metricsText(state)).matchAll(/^# TYPE (\S+)/gm);

@@ -11,6 +11,9 @@ import {
 } from "@corosync/virtual-synchrony/internal";
 import { ringIdText } from "./report.ts";
 
+/** What was noted within this time of a new ring is shown as a part of it. Later events have lines of their own. */
+const WITH_RING_MS = 500;
+
 /** Formats the membership changes and their reasons, oldest first, in local time and with the names of their time. */
 export function historyText(history: readonly MembershipRecord[], today: RecordedNodelist): string {
   return withNodelists(history)
@@ -22,13 +25,22 @@ function recordLines(record: MembershipRecord, today: RecordedNodelist): string[
   const { time, ringId, members, reason, nodelist, quarantines = [], observations = [] } = record;
   const name = namesAsRecorded(nodelist, today);
   const nodes = (nodeIds: readonly number[]) => nodeIds.map(name).join(", ");
+  const isLater = (one: { readonly time: Date }) => one.time.getTime() - time.getTime() > WITH_RING_MS;
+  const later = [
+    ...observations
+      .filter(isLater)
+      .map((one) => [one.time, `observed: ${describeObservation(one, name)}`] as const),
+    ...quarantines.map((one) => [one.time, describeQuarantine(one, name)] as const),
+  ].sort(([a], [b]) => a.getTime() - b.getTime());
   return [
     `${localTime(time)}  ${nodes(members)}  (ring ${ringIdText(ringId)}${clusterRemark(nodelist, today)})\n`,
-    ...observations.map((one) => `    observed: ${describeObservation(one, name)}\n`),
+    ...observations
+      .filter((one) => !isLater(one))
+      .map((one) => `    observed: ${describeObservation(one, name)}\n`),
     ...reason.left.map((one) => `    left: ${nodes(one.nodeIds)} (${describeLeft(one, name)})\n`),
     ...reason.joined.map((one) => `    joined: ${nodes(one.nodeIds)} (${one.text})\n`),
     `    because ${describeCause(reason.cause, name)}\n`,
-    ...quarantines.map((one) => `${localTime(one.time)}  ${describeQuarantine(one, name)}\n`),
+    ...later.map(([at, text]) => `${localTime(at)}  ${text}\n`),
   ];
 }
 

@@ -316,9 +316,13 @@ const METRICS: readonly Metric[] = [
     type: "gauge",
     name: "corosync_last_pause_age_seconds",
     help: "Time since this node was last paused for most of a token timeout; absent before the first pause",
-    read: ({ pauses: [latest] }) =>
-      // The clock may have been set back since the pause.
-      latest === undefined ? [] : [sample(Math.max(0, latest.agoMs) / MS_PER_SECOND)],
+    read: ({ pauses: [latest] }) => (latest === undefined ? [] : [sample(latest.agoMs / MS_PER_SECOND)]),
+  },
+  {
+    type: "gauge",
+    name: "corosync_unclean_restart_age_seconds",
+    help: "Time since this daemon started, if the previous one was not shut down; otherwise absent (not on a C daemon)",
+    read: statistic("unclean_restart_age", SECONDS_PER_MS),
   },
   {
     type: "gauge",

@@ -2,7 +2,7 @@ import { textOf } from "@corosync/icmap/internal";
 import type { ConfigurationChange, MembershipReason } from "@corosync/virtual-synchrony";
 import { describe, expect, it } from "vitest";
 import { MembershipHistory } from "./membership-history.ts";
-import { StatisticsMap } from "./statistics-map.ts";
+import { count, StatisticsMap } from "./statistics-map.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const reason: MembershipReason = {
@@ -15,9 +15,9 @@ const change = (sequence: number): ConfigurationChange => {
   return { kind: "regular", members: [1, 2], left: [], joined: [], ringId, reason };
 };
 
-function keysOf(statistics: StatisticsMap): string[] {
+function keysOf(statistics: StatisticsMap, prefix = "stats.membership."): string[] {
   const keys: string[] = [];
-  for (let key = statistics.nextKey("", null); key !== undefined; key = statistics.nextKey("", key))
+  for (let key = statistics.nextKey(prefix, null); key !== undefined; key = statistics.nextKey(prefix, key))
     keys.push(key);
   return keys;
 }
@@ -49,6 +49,29 @@ describe("the history of the membership in the statistics", () => {
     expect(first.quarantines).toEqual([{ time: "noon", ...event }]);
     expect(second.quarantines).toHaveLength(32);
     expect(second.quarantines.at(-1).ms).toBe(40);
+  });
+
+  it("is listed only if it is asked for by name, like the results of a survey", () => {
+    const statistics = new StatisticsMap();
+    const others = ["stats.knet.x", "stats.pg.x", "stats.unclean_restart_age"];
+    for (const key of [...others, "stats.survey.number"])
+      statistics.add(
+        key,
+        count("u8", () => 0),
+      );
+    new MembershipHistory(statistics, () => "").add(change(8));
+    for (const prefix of ["", "stats."]) expect(keysOf(statistics, prefix)).toEqual(others);
+    expect(keysOf(statistics, "stats.membership")).toEqual(["stats.membership.00000001"]);
+    expect(keysOf(statistics, "stats.survey.")).toEqual(["stats.survey.number"]);
+  });
+
+  it("keeps a rare observation, however many pauses follow", () => {
+    const history = new MembershipHistory(new StatisticsMap(), () => "noon");
+    history.add(change(8), [{ kind: "quorumLost" }]);
+    for (let ms = 1; ms <= 40; ms++) history.addObservations([{ kind: "paused", ms }]);
+    const { observations } = JSON.parse(history.lines[0]!);
+    expect(observations).toHaveLength(32);
+    expect([observations[0].kind, observations.at(-1).ms]).toEqual(["quorumLost", 40]);
   });
 
   it("puts the records of earlier runs first, within its bounds", () => {

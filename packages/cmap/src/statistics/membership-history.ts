@@ -39,10 +39,11 @@ function beginsNodelist(line: string): boolean {
 }
 
 type EventList = "quarantines" | "observations";
+type Event = (QuarantineEvent | MembershipObservation) & { readonly time?: string };
 
 /**
  * Shows the latest changes of membership with their reasons as `stats.membership.00000001` and so on: one key for each
- * ring, whose value is a line of JSON. Trackers are notified of new ones.
+ * ring, whose value is a line of JSON. Trackers are notified of new ones. A listing of the whole map leaves them out.
  */
 export class MembershipHistory {
   readonly #statistics: StatisticsMap;
@@ -117,7 +118,7 @@ export class MembershipHistory {
     this.#forget();
   }
 
-  #amend(list: EventList, events: readonly object[]): void {
+  #amend(list: EventList, events: readonly Event[]): void {
     this.#replace(this.#count, this.#withEvents(this.#line(this.#count), list, events));
     this.#forget();
   }
@@ -133,11 +134,17 @@ export class MembershipHistory {
     this.#statistics.add(key, { type: "str", read: () => value }, true);
   }
 
-  #withEvents(line: string, list: EventList, events: readonly object[]): string {
+  #withEvents(line: string, list: EventList, events: readonly Event[]): string {
     if (events.length === 0) return line;
-    const record: Partial<Record<EventList, readonly object[]>> = JSON.parse(line);
-    const added = events.map((event) => ({ time: this.#time(), ...event }));
-    return JSON.stringify({ ...record, [list]: [...(record[list] ?? []), ...added].slice(-EVENTS_MAX) });
+    const record: Partial<Record<EventList, readonly Event[]>> = JSON.parse(line);
+    const all = [...(record[list] ?? [])];
+    for (const event of events) {
+      // An event that repeats, such as a pause, displaces its own kind, and so does not push out the rare ones.
+      const oldestOfKind = all.findIndex(({ kind }) => kind === event.kind);
+      if (all.length >= EVENTS_MAX) all.splice(Math.max(0, oldestOfKind), 1);
+      all.push({ time: this.#time(), ...event });
+    }
+    return JSON.stringify({ ...record, [list]: all });
   }
 
   /** Drops the oldest records until the limits are met. The latest record is always kept. */

@@ -7,6 +7,8 @@ import { TRACK } from "../protocol/message-ids.ts";
 /** The interval at which the values of tracked keys are polled, in ms (spec quorum 4.5). */
 const POLL_INTERVAL_MS = 1500;
 const CLEAR_PREFIX = "stats.clear.";
+/** The branches that grow with the cluster's history. Monitoring tools list the whole map every minute, without them. */
+const LONG_BRANCHES = ["stats.membership", "stats.survey"];
 const SUBJECTS = ["knet", "ipc", "totem", "schedmiss"] as const;
 
 /** Groups of counters that a client can clear. */
@@ -101,9 +103,14 @@ export class StatisticsMap implements ClientMap {
     return this.delete(key);
   }
 
-  /** Returns the first key with this prefix that follows `after`. */
+  /** Returns the first key with this prefix that follows `after`. It skips a branch of `LONG_BRANCHES` that is not named. */
   nextKey(prefix: string, after: string | null): string | undefined {
-    return this.#statistics.next(prefix, after);
+    const key = this.#statistics.next(prefix, after);
+    const skipped = LONG_BRANCHES.find(
+      (branch) => key?.startsWith(`${branch}.`) && !prefix.startsWith(branch),
+    );
+    // "/" is the character after ".", so the next key is the first one behind the branch.
+    return skipped === undefined ? key : this.nextKey(prefix, `${skipped}/`);
   }
 
   /** Tracks added and deleted keys, or the value of one key. Returns a function that ends this, or an error. */

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { exitsHeader, otherHostOfExits, parseNodeStatus } from "./node-status.ts";
+import { exitsHeader, otherHostOfExits, parseExits, parseNodeStatus, runningText } from "./node-status.ts";
 import { statusFromMaps } from "./status-from-maps.ts";
 
 const MAPS = {
@@ -100,4 +100,31 @@ it.each([
   expect(otherHostOfExits([exitsHeader(writer), run], own)).toEqual(isOther ? writer : null);
   // Earlier versions write no header.
   expect(otherHostOfExits([run], own)).toBeNull();
+});
+
+it("gives no age for an exit whose time lies in the future", () => {
+  const lines = ["2027-01-02T03:00:00.000Z 255 first", "2027-01-02T05:00:00.000Z lost second"];
+  expect(parseExits(lines, Date.parse("2027-01-02T04:00:00.000Z"), null)).toEqual([
+    { agoMs: 3_600_000, code: 255, reason: "first" },
+    { agoMs: null, code: null, reason: "second" },
+  ]);
+});
+
+it("claims neither a kill nor a reset unless both boots are known", () => {
+  const running = (bootId: string | null) => [`2027-01-02T03:00:00.000Z running ${runningText(9, bootId)}`];
+  const id = "a".repeat(32);
+  for (const ends of [parseExits(running(null), 0, id), parseExits(running(id), 0, null)])
+    expect(ends).toEqual([
+      { agoMs: null, code: null, reason: "The daemon was killed, or its host went down" },
+    ]);
+});
+
+it("has no negative age after the clock was set back", () => {
+  const values = new Map<string, string | number>([
+    ["stats.schedmiss.0.timestamp", 9000],
+    ["stats.schedmiss.0.delay", 3000],
+    ["runtime.state_dir.stalled_path", "ringid_1"],
+    ["runtime.state_dir.stalled_since", 9000],
+  ]);
+  expect(statusFromMaps(1, values, 1000)).toMatchObject({ pauses: [], stall: { ms: 0 } });
 });

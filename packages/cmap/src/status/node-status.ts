@@ -1,5 +1,5 @@
 import type { RecordedHost, RecordedNodelist } from "@corosync/virtual-synchrony";
-import { maybeSameHost } from "@corosync/virtual-synchrony/internal";
+import { describeExit, maybeSameHost, type PreviousExit } from "@corosync/virtual-synchrony/internal";
 import * as v from "valibot";
 import { SERVICE_STATES, type ServiceStatus } from "./service-status.ts";
 
@@ -25,6 +25,7 @@ export const STATISTICS = [
   "pg.msg_reserved",
   "ipcs.global.active",
   "ipcs.global.closed",
+  "unclean_restart_age",
 ] as const;
 
 /** A status may come from another machine, and is printed on a terminal. */
@@ -239,12 +240,32 @@ export function otherHostOfExits(lines: readonly string[], own: RecordedHost): R
   return success && !maybeSameHost(writer, own) ? writer : null;
 }
 
-/** Parses the lines of the daemon's file `last_exits`. @param now the time of day, in ms since 1970 */
-export function parseExits(lines: readonly string[], now: number): NodeStatus["exits"] {
+/** The end of a run of the daemon. */
+export interface RunEnd extends PreviousExit {
+  /** Null if the stored time lies in the future, because the clock was or is wrong. */
+  readonly agoMs: number | null;
+  readonly reason: string;
+}
+
+/** Returns what the line `running` of `last_exits` says after its status. */
+export function runningText(pid: number, bootId: string | null): string {
+  return `as process ${pid}${bootId === null ? "" : ` in boot ${bootId}`}`;
+}
+
+/**
+ * Parses the lines of the daemon's file `last_exits`. A run that is still marked `running` is taken to have died.
+ * @param now the time of day, in ms since 1970
+ * @param bootId the present boot of the machine, if it is known
+ */
+export function parseExits(lines: readonly string[], now: number, bootId: string | null): RunEnd[] {
   return lines.flatMap((line) => {
     const [, time = "", status = "", reason] = /^(\S+) (\d+|running|lost) (.*)$/.exec(line) ?? [];
-    const agoMs = now - Date.parse(time);
-    if (reason === undefined || Number.isNaN(agoMs)) return [];
-    return { agoMs, code: /^\d/.test(status) ? Number(status) : null, reason };
+    const elapsedMs = now - Date.parse(time);
+    if (reason === undefined || Number.isNaN(elapsedMs)) return [];
+    const agoMs = elapsedMs < 0 ? null : elapsedMs;
+    if (status !== "running") return { agoMs, code: status === "lost" ? null : Number(status), reason };
+    const id = / in boot ([0-9a-f]{32})$/.exec(reason)?.[1];
+    const exit = { code: null, ...(id && bootId && { boot: { id, hasEnded: id !== bootId } }) };
+    return { ...exit, agoMs, reason: `The daemon ${describeExit(exit)}` };
   });
 }

@@ -74,6 +74,7 @@ export function statusFromMaps(nodeId: number, values: MapValues, now: number): 
   );
   const links = linksOf(values).filter((one) => one.nodeId !== nodeId);
   const stalledPath = text("runtime.state_dir.stalled_path");
+  const stalledMs = Math.max(0, now - number("runtime.state_dir.stalled_since"));
   const blockedBy = text(BLOCKED_CRYPTO_KEYS.nodeIds)?.match(/\d+/g)?.map(Number);
   return {
     nodeId,
@@ -107,11 +108,11 @@ export function statusFromMaps(nodeId: number, values: MapValues, now: number): 
         sentEvents: number(`${prefix}sent`),
       }))
       .filter(({ queuedEvents }) => queuedEvents > 0),
-    pauses: matching(values, /^(stats\.schedmiss\.\d+\.)delay$/).map(([key, prefix]) => ({
-      agoMs: now - number(`${prefix}timestamp`),
-      ms: Math.round(number(key)),
-    })),
-    stall: stalledPath ? { path: stalledPath, ms: now - number("runtime.state_dir.stalled_since") } : null,
+    pauses: matching(values, /^(stats\.schedmiss\.\d+\.)delay$/)
+      .map(([key, prefix]) => ({ agoMs: now - number(`${prefix}timestamp`), ms: Math.round(number(key)) }))
+      // After the clock was set back, the age of a pause is unknown. It must not pass for a recent one.
+      .filter(({ agoMs }) => agoMs >= 0),
+    stall: stalledPath ? { path: stalledPath, ms: stalledMs } : null,
     problems: matching(values, /^runtime\.problems\..*/).map(([key]) => text(key)!),
     services: servicesFromMap(values),
     ...parseQuarantines(text(QUARANTINES_KEY)),

@@ -179,9 +179,13 @@ class RunningNode implements ClusterNode {
         log: (level, text) => platform.log("TOTEM", level, text),
         onFatal: (error) => platform.stop(error),
         onUnlisted: (address) => this.#names?.heardUnlisted(address),
+        onUndecryptable: (address) => this.history.undecryptable(address),
         onPortClosed: (id) => this.history.portClosed(id),
         wouldBeQuorate: (nodeIds) => this.votequorum.wouldBeQuorate(nodeIds),
-        onStalled: () => this.executive.ringStalled(),
+        onStalled: () => {
+          this.history.diskStalled();
+          this.executive.ringStalled();
+        },
         onQuarantine: (event) => {
           this.history.addQuarantine(event);
           showQuarantines(this.#statistics, this);
@@ -197,7 +201,7 @@ class RunningNode implements ClusterNode {
     quorum.subscribe(() => this.history.quorumChanged(quorum.quorate));
     await this.executive.serve(platform.listen);
     this.#watchKeys();
-    this.host = platform.observeHost?.() ?? null;
+    this.host = platform.observeHost?.(this.history) ?? null;
     this.#stopReports = serveReports(nodeId, this, this.#statistics, platform, this.#reloader);
     this.ring.start();
     this.#names.start();

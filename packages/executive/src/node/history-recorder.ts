@@ -1,6 +1,7 @@
-import { linesFrom, MembershipHistory, type StatisticsMap } from "@corosync/cmap/internal";
+import { count, linesFrom, MembershipHistory, type StatisticsMap } from "@corosync/cmap/internal";
 import type { Configuration } from "@corosync/config";
 import { nodelistOf } from "@corosync/config/internal";
+import { invariantViolated, onceItLasts } from "@corosync/support";
 import type { TotemConfig, TotemDriver } from "@corosync/totem";
 import type {
   ConfigurationChange,
@@ -9,15 +10,31 @@ import type {
   RecordedNodelist,
 } from "@corosync/virtual-synchrony";
 import { describeObservation, hostOf, isPlanned } from "@corosync/virtual-synchrony/internal";
-import { delayObservations, hostObservations } from "./loss-observations.ts";
-import { asciiJson, parseTime } from "./own-status.ts";
-import type { HistoryStore, HostObserver, NodePlatform } from "./platform.ts";
+import {
+  delayObservations,
+  interfaceObservations,
+  isNotable,
+  packetLossObservations,
+} from "./loss-observations.ts";
+import { asciiJson, type FormedRing, parseTime } from "./own-status.ts";
+import type { HistoryStore, HostListener, HostObserver, NodePlatform } from "./platform.ts";
 
 /** How old the evidence for a loss may be, in multiples of token + consensus. */
 const EVIDENCE_FAILOVERS = 2;
 const DELAY_CHECK_MS = 1000;
 /** A day more than the week that the doctor lists, because the hosts' clocks can differ. */
 const SURVEYED_MS = 8 * 24 * 60 * 60 * 1000;
+/** The number of rings in the node's status. */
+const LATEST_RINGS_MAX = 24;
+/** A node with another key pings at least once in `gapMs`, unless the token timeout is very long. A stray packet does not last. */
+const WRONG_KEY = {
+  lastsMs: 2000,
+  gapMs: 10_000,
+  rememberedMs: 10_000,
+  sendersMax: Number.POSITIVE_INFINITY,
+};
+/** This key of the stats map exists if the previous daemon was not shut down, and has the ms since this one started. */
+const UNCLEAN_RESTART_KEY = "stats.unclean_restart_age";
 
 /** The parts of a node that its history describes. They are first used when a ring has formed. */
 export interface RecordedNode {
@@ -25,44 +42,74 @@ export interface RecordedNode {
   readonly ringConfig: TotemConfig;
   readonly host: HostObserver | null;
   readonly file: Configuration | null;
+  readonly votequorum: { readonly lacksDeviceVote: boolean };
 }
 
 type Platform = Pick<NodePlatform, "loop" | "time" | "log" | "history">;
 
-/** Keeps a node's membership history: adds to each unplanned loss what the node knows then, and has the records stored. */
-export class HistoryRecorder {
+/** `lost` lasts until a node joins. After that, the new ring is the reason if quorum returns. */
+type QuorumState = "absent" | "held" | "lost";
+
+/**
+ * Keeps a node's membership history, and has the records stored. It adds to each unplanned loss what the node knows
+ * then. Events after which the node may not live to form another ring are added to the current one at once.
+ */
+export class HistoryRecorder implements HostListener {
   readonly #nodeId: number;
   readonly #node: RecordedNode;
   readonly #platform: Platform;
+  readonly #statistics: StatisticsMap;
   readonly #history: MembershipHistory;
+  readonly #startedMs: number;
   /** When each node's host last answered "port unreachable", since the current ring was formed. */
   readonly #portClosedMs = new Map<number, number>();
-  /** When the current ring was formed, or null before the first. */
-  #formedMs: number | null = null;
+  /** The latest loss of carrier for each address of this node. */
+  readonly #carrierLosses = new Map<string, { readonly device: string; readonly atMs: number }>();
+  readonly #undecryptableFrom: (nodeId: number) => void;
+  #latestRings: readonly FormedRing[] = [];
+  /** The members of the current ring. */
+  #members: readonly number[] = [];
   /** Null until the earlier records are restored, because saving would overwrite them. */
   #store: HistoryStore | null = null;
   /** The one that was last recorded in this run. */
   #nodelist: RecordedNodelist | undefined;
-  #isQuorate = false;
+  #quorum: QuorumState = "absent";
   #cancelDelayCheck: () => void = () => undefined;
 
   constructor(nodeId: number, node: RecordedNode, statistics: StatisticsMap, platform: Platform) {
     this.#nodeId = nodeId;
     this.#node = node;
     this.#platform = platform;
+    this.#statistics = statistics;
     this.#history = new MembershipHistory(statistics, () => platform.time());
+    this.#startedMs = platform.loop.now();
+    this.#undecryptableFrom = onceItLasts(
+      WRONG_KEY,
+      () => platform.loop.now(),
+      (sender) => this.#amend([{ kind: "undecryptable", nodeIds: [sender] }]),
+    );
+  }
+
+  /** The latest rings of this run, the oldest first. The health of a node does not depend on its earlier runs. */
+  get latestRings(): readonly FormedRing[] {
+    return this.#latestRings;
   }
 
   /** Records a newly formed ring. */
   add(change: ConfigurationChange): void {
+    const reason = change.reason ?? invariantViolated("a ring was formed without a reason");
     this.#cancelDelayCheck();
-    const left = change.reason?.left ?? [];
-    const lost = left.flatMap(({ kind, nodeIds }) => (isPlanned(kind) ? [] : nodeIds));
-    if (this.#formedMs === null || lost.length === 0) this.#addRecord(change, []);
-    else this.#addLoss(change, lost, this.#formedMs);
-    if (this.#formedMs === null && this.#platform.history) void this.#restore(this.#platform.history);
-    this.#formedMs = this.#platform.loop.now();
+    const previous = this.#latestRings.at(-1);
+    const lost = reason.left.flatMap(({ kind, nodeIds }) => (isPlanned(kind) ? [] : nodeIds));
+    if (previous === undefined || lost.length === 0) this.#addRecord(change, []);
+    else this.#addLoss(change, lost, previous.formedMs);
+    if (previous === undefined && this.#platform.history) void this.#restore(this.#platform.history);
+    const formed = { formedMs: this.#platform.loop.now(), reason };
+    this.#latestRings = [...this.#latestRings, formed].slice(-LATEST_RINGS_MAX);
+    this.#members = change.members;
     this.#portClosedMs.clear();
+    if (this.#quorum === "lost" && reason.joined.length > 0) this.#quorum = "absent";
+    this.#node.host?.watchCarriers(this.#ownAddresses());
     this.#save();
   }
 
@@ -75,13 +122,39 @@ export class HistoryRecorder {
     this.#portClosedMs.set(nodeId, this.#platform.loop.now());
   }
 
+  carrierLost(address: string, device: string): void {
+    this.#carrierLosses.set(address, { device, atMs: this.#platform.loop.now() });
+  }
+
+  paused(ms: number): void {
+    if (isNotable(ms, this.#node.ring)) this.#amend([{ kind: "paused", ms }]);
+  }
+
+  /** A member has the right key, so what cannot be decrypted from its address comes from something else. */
+  undecryptable(address: string): void {
+    if (this.#members.length === 0) return;
+    const sender = this.#node.ring.members.find(({ addresses }) => addresses.includes(address));
+    if (sender !== undefined && !this.#members.includes(sender.nodeId))
+      this.#undecryptableFrom(sender.nodeId);
+  }
+
+  diskStalled(): void {
+    this.#amend([{ kind: "diskStalled" }]);
+  }
+
   quorumExpired(reason: MembershipObservation): void {
     this.#amend([reason]);
   }
 
   quorumChanged(isQuorate: boolean): void {
-    if (this.#isQuorate && !isQuorate) this.#amend([{ kind: "quorumLost" }]);
-    this.#isQuorate = isQuorate;
+    if (isQuorate) {
+      if (this.#quorum === "lost") this.#amend([{ kind: "quorumRegained" }]);
+      this.#quorum = "held";
+    } else if (this.#quorum === "held") {
+      const { lacksDeviceVote } = this.#node.votequorum;
+      this.#amend([{ kind: "quorumLost", ...(lacksDeviceVote && { withoutDeviceVote: true }) }]);
+      this.#quorum = "lost";
+    }
   }
 
   /** Returns the records for a survey as lines of ASCII: those of the last week and the one before, as far as they fit. */
@@ -89,11 +162,11 @@ export class HistoryRecorder {
     const oldest = parseTime(this.#platform.time()) - SURVEYED_MS;
     const { lines } = this.#history;
     let first = lines.length;
-    for (let bytes = 0; first > 0 && bytes < bytesMax; ) {
-      const line = lines[--first]!;
-      bytes += asciiJson(line).length + 1;
-      if (parseTime(JSON.parse(line).time) < oldest) break;
-    }
+    for (let bytes = 0; first > 0 && bytes < bytesMax; ) bytes += asciiJson(lines[--first]!).length + 1;
+    // Only the beginning is cut. A later record with an old time comes from a start with a wrong clock.
+    const isOld = (line: string | undefined) =>
+      line !== undefined && parseTime(JSON.parse(line).time) < oldest;
+    while (isOld(lines[first]) && isOld(lines[first + 1])) first++;
     // The first record grows by its nodelist, so a few more may have to go.
     for (; first < lines.length; first++) {
       const text = `${linesFrom(lines, first).map(asciiJson).join("\n")}\n`;
@@ -127,13 +200,23 @@ export class HistoryRecorder {
     const nowMs = this.#platform.loop.now();
     const windowMs = EVIDENCE_FAILOVERS * (ringConfig.tokenTimeoutMs + ringConfig.consensusMs);
     const sinceMs = Math.max(previousRingMs, nowMs - windowMs);
-    const seen = host === null ? [] : hostObservations(host, ring, this.#nodeId, nowMs - sinceMs);
+    const carrierLosses = [...this.#carrierLosses].flatMap(([address, { device, atMs }]) =>
+      atMs >= sinceMs ? { address, device, agoMs: Math.round(nowMs - atMs) } : [],
+    );
+    const seen = [
+      ...(host === null ? [] : interfaceObservations(host, this.#ownAddresses(), carrierLosses)),
+      ...packetLossObservations(ring, lost, sinceMs),
+    ];
     const closed = [...this.#portClosedMs].flatMap(([id, atMs]) => (atMs >= sinceMs ? id : []));
     const nodeIds = lost.filter((id) => closed.includes(id));
     if (nodeIds.length > 0) seen.push({ kind: "portClosed", nodeIds });
     this.#addRecord(change, seen);
     this.#logLinkFaults(seen);
     this.#checkDelay(lost, sinceMs, nowMs + windowMs);
+  }
+
+  #ownAddresses(): readonly (string | null)[] {
+    return this.#node.ring.members.find(({ nodeId }) => nodeId === this.#nodeId)?.addresses ?? [];
   }
 
   /** The answers that show a long delay may still be on their way when the ring forms, so this repeats until `endMs`. */
@@ -159,7 +242,11 @@ export class HistoryRecorder {
 
   async #restore(store: HistoryStore): Promise<void> {
     const { lines, exit } = await store.earlier;
-    this.#history.restore(lines, exit === null ? [] : [{ kind: "previousExit", code: exit.code }]);
+    this.#history.restore(lines, exit === null ? [] : [{ kind: "previousExit", ...exit }]);
+    if (exit !== null && exit.code !== 0) {
+      const age = count("u64", () => this.#platform.loop.now() - this.#startedMs);
+      this.#statistics.add(UNCLEAN_RESTART_KEY, age);
+    }
     this.#store = store;
     this.#save();
   }

@@ -1,3 +1,4 @@
+import type { Link } from "@corosync/knet/internal";
 import type { TotemDriver } from "@corosync/totem";
 import type { MembershipObservation } from "@corosync/virtual-synchrony";
 import { isKnet } from "./link-status.ts";
@@ -5,29 +6,33 @@ import type { HostObserver } from "./platform.ts";
 
 /** A pause or a delay is noted if it takes this part of the time for which the ring tolerates silence. */
 const NOTABLE_PART = 1 / 5;
+/** The loss of pings that is noted. It counts both directions, and a ring survives less than this. */
+const NOTABLE_LOSS_PERCENT = 20;
 
 const INTERFACE_FAULTS = new Map<string | undefined, "noCarrier" | "addressMissing">([
   ["no-carrier", "noCarrier"],
   ["address-missing", "addressMissing"],
 ]);
 
-/** Returns the faults of a node's interfaces, and its longest pause that ended within the last `windowMs`. */
-export function hostObservations(
+/** The latest loss of carrier on the device that has an address. */
+export interface CarrierLoss {
+  readonly address: string;
+  readonly device: string;
+  readonly agoMs: number;
+}
+
+/** Returns for each link the present fault of this node's interface, or else its earlier loss of carrier. */
+export function interfaceObservations(
   host: HostObserver,
-  ring: TotemDriver,
-  nodeId: number,
-  windowMs: number,
+  addresses: readonly (string | null)[],
+  carrierLosses: readonly CarrierLoss[],
 ): MembershipObservation[] {
-  const addresses = ring.members.find((member) => member.nodeId === nodeId)?.addresses ?? [];
-  const { interfaces, pauses } = host.measure(addresses);
-  const faults = interfaces
-    .filter(({ name }) => name === null)
-    .map(({ link, fault, device = null }): MembershipObservation => {
-      const kind = INTERFACE_FAULTS.get(fault) ?? "interfaceDown";
-      return { kind, link, address: addresses[link]!, device };
-    });
-  const ms = Math.max(0, ...pauses.filter(({ agoMs }) => agoMs <= windowMs).map((pause) => pause.ms));
-  return isNotable(ms, ring) ? [...faults, { kind: "paused", ms }] : faults;
+  return host.measure(addresses).interfaces.flatMap(({ link, name, fault, device = null }) => {
+    const address = addresses[link]!;
+    if (name === null) return { kind: INTERFACE_FAULTS.get(fault) ?? "interfaceDown", link, address, device };
+    const loss = carrierLosses.find((one) => one.address === address && one.device === name);
+    return loss === undefined ? [] : { kind: "carrierLost", link, device: name, ms: loss.agoMs };
+  });
 }
 
 /** Returns for each knet link the nodes among `lost` whose answers were delayed after `sinceMs`, and the least delay. */
@@ -36,18 +41,46 @@ export function delayObservations(
   lost: readonly number[],
   sinceMs: number,
 ): MembershipObservation[] {
-  if (!isKnet(ring.transport)) return [];
-  const { hosts } = ring.transport.knet.core;
-  const byLink = new Map<number, { nodeIds: number[]; ms: number }>();
-  for (const link of lost.flatMap((nodeId) => hosts.get(nodeId)?.links ?? [])) {
-    const delay = link?.lastingDelay.latest;
-    if (!link || !delay || delay.endMs < sinceMs || !isNotable(delay.ms, ring)) continue;
-    const { nodeIds = [], ms = delay.ms } = byLink.get(link.number) ?? {};
-    byLink.set(link.number, { nodeIds: [...nodeIds, link.hostId], ms: Math.round(Math.min(ms, delay.ms)) });
-  }
-  return [...byLink].map(([link, delay]) => ({ kind: "delayed", link, ...delay }));
+  return leastOfEachLink(ring, lost, ({ lastingDelay: { latest } }) =>
+    latest !== null && latest.endMs >= sinceMs && isNotable(latest.ms, ring) ? latest.ms : null,
+  ).map(({ least, ...where }) => ({ kind: "delayed", ...where, ms: least }));
 }
 
-function isNotable(ms: number, { totem }: TotemDriver): boolean {
+/** Returns for each knet link the nodes among `lost` to which many pings were lost, and the least loss. */
+export function packetLossObservations(
+  ring: TotemDriver,
+  lost: readonly number[],
+  sinceMs: number,
+): MembershipObservation[] {
+  return leastOfEachLink(ring, lost, ({ lossPercent, answers, failuresMs }) => {
+    // A link that has long been dead still shows the loss that it had then.
+    const isCurrent = answers || failuresMs.some((atMs) => atMs >= sinceMs);
+    return isCurrent && lossPercent >= NOTABLE_LOSS_PERCENT ? lossPercent : null;
+  }).map(({ least, ...where }) => ({ kind: "lossy", ...where, percent: least }));
+}
+
+/** Groups the links to these nodes by their number, and leaves out those for which `measure` returns null. */
+function leastOfEachLink(
+  { transport }: TotemDriver,
+  nodeIds: readonly number[],
+  measure: (link: Link) => number | null,
+): { readonly link: number; readonly nodeIds: readonly number[]; readonly least: number }[] {
+  if (!isKnet(transport)) return [];
+  const { hosts } = transport.knet.core;
+  const byLink = new Map<number, { nodeIds: number[]; least: number }>();
+  for (const link of nodeIds.flatMap((nodeId) => hosts.get(nodeId)?.links ?? [])) {
+    const value = link ? measure(link) : null;
+    if (!link || value === null) continue;
+    const { nodeIds: earlier = [], least = value } = byLink.get(link.number) ?? {};
+    byLink.set(link.number, {
+      nodeIds: [...earlier, link.hostId],
+      least: Math.round(Math.min(least, value)),
+    });
+  }
+  return [...byLink].map(([link, found]) => ({ link, ...found }));
+}
+
+/** Whether a pause or a delay is long enough to be noted. */
+export function isNotable(ms: number, { totem }: TotemDriver): boolean {
   return ms >= NOTABLE_PART * totem.silenceLimitMs;
 }

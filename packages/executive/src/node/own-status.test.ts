@@ -1,6 +1,6 @@
-import { MembershipHistory, parseNodeStatus, StatisticsMap, statusFromMaps } from "@corosync/cmap/internal";
+import { parseNodeStatus, statusFromMaps } from "@corosync/cmap/internal";
 import { expect, it } from "vitest";
-import { encodeStatus, latestRings } from "./own-status.ts";
+import { encodeStatus } from "./own-status.ts";
 
 const rings = Array.from({ length: 24 }, (_, index) => {
   return { agoMs: 24 - index, cause: "tokenLost", text: "", left: [], joined: [] };
@@ -22,13 +22,4 @@ it("drops the oldest rings from a status that is too long", () => {
 
 it("sends no status if it is too long even without rings", () => {
   expect(decoded(100)).toBeNull();
-});
-
-it("leaves out the rings of earlier runs, which must not change the doctor's verdict", () => {
-  const statistics = new StatisticsMap();
-  const lines = ["started", "tokenLost", "started", "foreignNode"].map((kind) =>
-    JSON.stringify({ reason: { cause: { kind } } }),
-  );
-  new MembershipHistory(statistics, () => "").restore(lines, []);
-  expect(latestRings(statistics).map(({ reason }) => reason.cause.kind)).toEqual(["started", "foreignNode"]);
 });

@@ -6,7 +6,6 @@ import type { TotemDriver } from "@corosync/totem";
 import type { MembershipReason } from "@corosync/virtual-synchrony";
 import { isKnet } from "./link-status.ts";
 
-const RINGS_MAX = 24;
 const NOT_PRINTABLE_ASCII = /[^ -~]/g;
 /** The lists of a status that are cut when it is too long. */
 const SHORTENED_LISTS = ["rings", "links", "clients", "refusals"] as const;
@@ -18,6 +17,13 @@ export interface StatusSources {
   readonly map: Icmap;
   readonly ring: TotemDriver;
   readonly file: Configuration | null;
+  readonly history: { readonly latestRings: readonly FormedRing[] };
+}
+
+/** A ring of this run, with the time of the event loop, which no change of the time of day affects. */
+export interface FormedRing {
+  readonly formedMs: number;
+  readonly reason: MembershipReason;
 }
 
 /**
@@ -27,16 +33,15 @@ export interface StatusSources {
  */
 export function ownStatus(
   nodeId: number,
-  { map, ring, file }: StatusSources,
+  { map, ring, file, history }: StatusSources,
   statistics: StatisticsMap,
   { nowMs, time }: { readonly nowMs: number; readonly time: string },
 ): NodeStatus {
-  const now = parseTime(time);
   const agoMs = (atMs: number) => Math.round(nowMs - atMs);
   const { totem, transport } = ring;
   const knet = isKnet(transport) ? transport.knet.core : null;
   const values = statusValues(map, statistics);
-  const status = statusFromMaps(nodeId, values, now);
+  const status = statusFromMaps(nodeId, values, parseTime(time));
   // An embedded node has no `totem.transport` key, so its transport is inferred from the ring.
   if (!values.has("totem.transport") && knet === null) status.transport = "udpu";
   const knetLinks = knet === null ? [] : file?.links;
@@ -64,7 +69,7 @@ export function ownStatus(
   const refusals = [...ring.refusals, ...(knet?.refusals ?? [])];
   return {
     ...status,
-    rings: latestRings(statistics).map((record) => ringChange(record, now)),
+    rings: history.latestRings.map((one) => ringChange(one, agoMs(one.formedMs))),
     excluded: Object.fromEntries([...totem.excluded, ...unproven]),
     refusals: refusals.map(({ peer, reason, atMs }) => ({ from: peer, reason, agoMs: agoMs(atMs) })),
   };
@@ -84,30 +89,9 @@ function statusValues(map: Icmap, statistics: StatisticsMap): Map<string, string
   return values;
 }
 
-/** An entry of the membership history, which the stats map holds as JSON. */
-interface RingRecord {
-  readonly time: string;
-  readonly reason: MembershipReason;
-}
-
-/** Returns the latest records of this run. */
-export function latestRings(statistics: StatisticsMap): RingRecord[] {
-  const keys = keysOf(statistics, "stats.membership.").slice(-RINGS_MAX);
-  const records: RingRecord[] = [];
-  for (const key of keys) {
-    const value = statistics.get(key);
-    if (value === undefined) continue;
-    const json = String(plainValue(value));
-    records.push(JSON.parse(json));
-  }
-  // The history reaches across restarts, but the health of a node does not depend on its earlier runs.
-  const start = records.findLastIndex(({ reason }) => reason.cause.kind === "started");
-  return records.slice(Math.max(0, start));
-}
-
-function ringChange({ time, reason }: RingRecord, now: number) {
+function ringChange({ reason }: FormedRing, agoMs: number) {
   return {
-    agoMs: Math.max(0, now - parseTime(time)),
+    agoMs,
     cause: reason.cause.kind,
     text: reason.cause.text,
     left: reason.left.flatMap(({ nodeIds, kind, text }) => nodeIds.map((nodeId) => ({ nodeId, kind, text }))),

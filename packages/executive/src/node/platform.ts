@@ -8,6 +8,7 @@ import type { MonEnvironment, WdEnvironment } from "@corosync/resources";
 import type { ServiceEngine, ServiceStorage } from "@corosync/service";
 import type { EventLoop, RingIdStore, TotemDriver, TotemDriverOptions } from "@corosync/totem";
 import type { ProcessGroups } from "@corosync/totem/internal";
+import type { PreviousExit } from "@corosync/virtual-synchrony/internal";
 import type { ExpectedVotesStore } from "@corosync/votequorum/internal";
 import type { AccessPolicy } from "../access-policy.ts";
 import type { Listen } from "../executive.ts";
@@ -28,8 +29,18 @@ export type StopReason = "shutdown" | "killed" | "loadTest" | Error;
 export interface HostObserver {
   /** Returns the recent pauses of the node's thread, and the state of the interfaces that have these addresses. */
   measure(addresses: readonly (string | null)[]): Pick<NodeStatus, "pauses" | "cpuWaitMs" | "interfaces">;
+  /** From now on reports the losses of carrier on the interfaces that have these addresses. */
+  watchCarriers(addresses: readonly (string | null)[]): void;
   /** Stops watching. */
   close(): void;
+}
+
+/** Receives what a `HostObserver` notices by itself. */
+export interface HostListener {
+  /** The node's thread runs again, after a pause of this length. */
+  paused(ms: number): void;
+  /** The device that has this address has lost its carrier in the last seconds, and may have it again. */
+  carrierLost(address: string, device: string): void;
 }
 
 /** The membership history that a node's earlier runs have left. */
@@ -37,7 +48,7 @@ export interface EarlierHistory {
   /** Valid records in JSON, the oldest first. */
   readonly lines: readonly string[];
   /** How the previous run ended, if that is known. */
-  readonly exit: { readonly code: number | null } | null;
+  readonly exit: PreviousExit | null;
 }
 
 /** Keeps the membership history across restarts. The node never waits for it, and it reports its own errors. */
@@ -148,7 +159,7 @@ export interface NodePlatform {
    */
   stop(reason: StopReason, detail?: string): void;
   /** Starts to watch the machine, for the node's report and its membership history. */
-  observeHost?(): HostObserver;
+  observeHost?(listener: HostListener): HostObserver;
   /**
    * Describes the files on disk for the node's report: how they differ from what the node runs with, and how its
    * earlier runs ended. It must not reject.

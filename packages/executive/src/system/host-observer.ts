@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { findLocalAddress, readInterface } from "@corosync/host-network";
-import type { HostObserver } from "../node/platform.ts";
+import type { HostListener, HostObserver } from "../node/platform.ts";
+import { CarrierWatch } from "./carrier-watch.ts";
 
 const TICK_MS = 200;
 /** The shortest delay of the thread that is recorded as a pause. */
@@ -10,8 +11,8 @@ const PAUSES_MAX = 32;
 const SCHEDSTAT_WAIT_FIELD = 1;
 const NS_PER_MS = 1e6;
 
-/** Watches this thread for pauses, and measures the machine for the node's report. */
-export function observeHost(): HostObserver {
+/** Watches this thread for pauses and the interfaces for losses of carrier, and measures the machine for the node's report. */
+export function observeHost(listener: HostListener): HostObserver {
   const pauses: { readonly endMs: number; readonly lengthMs: number }[] = [];
   let tickedMs = performance.now();
   const tick = () => {
@@ -22,16 +23,22 @@ export function observeHost(): HostObserver {
     if (lateMs < PAUSE_MIN_MS) return;
     pauses.push({ endMs: nowMs, lengthMs: lateMs });
     if (pauses.length > PAUSES_MAX) pauses.shift();
+    listener.paused(Math.round(lateMs));
   };
   const timer = setInterval(tick, TICK_MS).unref();
+  const carriers = new CarrierWatch((address, device) => listener.carrierLost(address, device));
   return {
-    close: () => clearInterval(timer),
+    close: () => {
+      clearInterval(timer);
+      carriers.close();
+    },
+    watchCarriers: (addresses) => carriers.watch(addresses.filter(isOnDevice)),
     measure: (addresses) => {
       tick();
       // A sandbox may forbid listing the interfaces. Nothing can be said about them then.
       const isListed = findLocalAddress("127.0.0.1") !== null;
       const interfaces = addresses.flatMap((address, link) =>
-        !isListed || address === null || address.startsWith("127.") ? [] : { link, ...interfaceOf(address) },
+        isListed && isOnDevice(address) ? { link, ...interfaceOf(address) } : [],
       );
       return {
         interfaces,
@@ -43,6 +50,11 @@ export function observeHost(): HostObserver {
       };
     },
   };
+}
+
+/** Whether an address needs a network device that can fail. */
+function isOnDevice(address: string | null): address is string {
+  return address !== null && !address.startsWith("127.");
 }
 
 /** How long this thread has waited for a processor since it started; 0 if the system does not say. */

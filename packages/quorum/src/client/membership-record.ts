@@ -44,6 +44,9 @@ const QUARANTINE = v.object({
   ms: number,
 });
 
+/** The id is printed as a part of a command. */
+const BOOT = v.object({ id: v.pipe(v.string(), v.regex(/^[0-9a-f]{32}$/)), hasEnded: v.boolean() });
+
 const OBSERVATION = v.variant("kind", [
   v.object({ time, kind: v.literal("paused"), ms: number }),
   v.object({
@@ -54,10 +57,13 @@ const OBSERVATION = v.variant("kind", [
     device: v.nullable(v.string()),
   }),
   v.object({ time, kind: v.literal("delayed"), nodeIds: IDS, link: number, ms: number }),
-  v.object({ time, kind: v.literal("portClosed"), nodeIds: IDS }),
+  v.object({ time, kind: v.literal("carrierLost"), link: number, device: v.string(), ms: number }),
+  v.object({ time, kind: v.literal("lossy"), nodeIds: IDS, link: number, percent: number }),
+  v.object({ time, kind: v.picklist(["portClosed", "undecryptable"]), nodeIds: IDS }),
   v.object({ time, kind: v.literal("quorumExpired"), nodeIds: IDS, ms: number }),
-  v.object({ time, kind: v.literal("quorumLost") }),
-  v.object({ time, kind: v.literal("previousExit"), code: v.nullable(number) }),
+  v.object({ time, kind: v.literal("quorumLost"), withoutDeviceVote: v.exactOptional(v.literal(true)) }),
+  v.object({ time, kind: v.picklist(["quorumRegained", "diskStalled"]) }),
+  v.object({ time, kind: v.literal("previousExit"), code: v.nullable(number), boot: v.exactOptional(BOOT) }),
 ]);
 
 /** A kind that only a newer daemon knows is left out, so that it does not cost the whole record. */

@@ -144,6 +144,7 @@ export class Pod {
           }),
           observeHost: () => ({
             measure: () => ({ pauses: [], cpuWaitMs: 0, interfaces: [] }),
+            watchCarriers: () => undefined,
             close: () => undefined,
           }),
           isQuorate: () => service.isQuorate,

@@ -1,6 +1,7 @@
 // For the other packages of this project. Any release may change these.
 
 export { replaceFile, replaceFileSync, syncDirectory, writeNewFile } from "./atomic-write.ts";
+export { bootId } from "./boot-id.ts";
 export { disableDebugSignal } from "./debug-signal.ts";
 export { lockDirectory } from "./directory-lock.ts";
 export { type FileIdentity, fileIdentity, isSameFile, probeBirthTimes } from "./file-identity.ts";

@@ -1,3 +1,4 @@
+import { onceItLasts } from "@corosync/support";
 import type { Member, OpenTransport } from "../transport/transport.ts";
 
 /** Briefer refusals are not reported: during a change of the secret, a member uses the old one until it hears this one. */
@@ -8,38 +9,12 @@ const GAP_MS = 5000;
 const UNLISTED_MAX = 16;
 const UNLISTED_REMEMBERED_MS = 3_600_000;
 
-interface FaultLimits {
-  /** How long a sender's packets must keep arriving. */
-  readonly lastsMs: number;
-  /** The silence after which that time starts again. */
-  readonly gapMs: number;
-  /** The silence after which a sender that was reported may be reported again. */
-  readonly rememberedMs: number;
-  /** The most senders that are remembered. Further ones are ignored until one is forgotten. */
-  readonly sendersMax: number;
-}
-
-/** Returns a function that takes the sender of each refused packet, and reports a sender once if its fault lasts. */
-function onceItLasts(limits: FaultLimits, report: (sender: string) => void): (sender: string) => void {
-  const faults = new Map<string, { readonly firstMs: number; lastMs: number; isReported: boolean }>();
-  return (sender) => {
-    const nowMs = performance.now();
-    for (const [other, { lastMs, isReported }] of faults)
-      if (nowMs - lastMs >= (isReported ? limits.rememberedMs : limits.gapMs)) faults.delete(other);
-    if (!faults.has(sender) && faults.size >= limits.sendersMax) return;
-    const fault = faults.get(sender) ?? { firstMs: nowMs, lastMs: nowMs, isReported: false };
-    faults.set(sender, fault);
-    fault.lastMs = nowMs;
-    if (fault.isReported || nowMs - fault.firstMs < limits.lastsMs) return;
-    fault.isReported = true;
-    report(sender);
-  };
-}
+const now = () => performance.now();
 
 /** Returns a function that takes the addresses of packets that cannot be opened, and warns once about each member. */
 export function wrongSecretWarner(members: () => readonly Member[]): (address: string) => void {
   const limits = { lastsMs: WRONG_SECRET_MS, gapMs: GAP_MS, rememberedMs: GAP_MS, sendersMax: Infinity };
-  const refused = onceItLasts(limits, (address) =>
+  const refused = onceItLasts(limits, now, (address: string) =>
     process.emitWarning(
       `secret: the member at ${address} has a different secret from this one, or none, so its packets are ignored. Give all members the same.`,
       "ClusterWarning",
@@ -65,7 +40,7 @@ export function warningOfUnlisted(open: OpenTransport, warn: (text: string) => v
       sendersMax: UNLISTED_MAX,
     };
     // The packets may be forged, so the text does not advise adding their sender.
-    const unlistedSender = onceItLasts(limits, (sender) =>
+    const unlistedSender = onceItLasts(limits, now, (sender: string) =>
       warn(
         `members: node ${input.nodeId} keeps getting packets from ${sender}, which is not in its member list, so the two cannot be in one ring. If that is one of your members, give all members the same list. If you have removed it, stop it.`,
       ),

@@ -137,7 +137,7 @@ function groupByKind<Kind extends string>(
 function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   const { gather, config, nowMs, newMembers } = core;
   const because = (kind: LeftKind, by: readonly number[] = [], ms = 0) => ({ kind, by, ms });
-  if (newMembers.includes(id)) return because("otherRing");
+  if (newMembers.includes(id)) return because("otherRing", [], nowMs - gather.lastTokenMs);
   if (gather.leavers.has(id)) return because("shutDown");
   if (!isListed(core, id)) return because("unlisted");
   const { separations } = core.quarantine;

@@ -52,6 +52,8 @@ export interface VotequorumView {
 export interface VotequorumServiceEngine extends ServiceEngine {
   /** The current state, or null before the engine has started. */
   readonly view: VotequorumView | null;
+  /** Whether a quorum device is configured, but has not voted for this node in the present ring. */
+  readonly lacksDeviceVote: boolean;
   /** Reads the votes from the node list in the map, after an owner with the option `isQuorate` has changed it. */
   readNodeList(): void;
   /**
@@ -94,6 +96,13 @@ class VotequorumEngine implements VotequorumServiceEngine {
     const { trackerCount: trackers } = notifications;
     const { expectedVotes } = us;
     return { quorate, quorum, expectedVotes, waitForAllStatus, members, knownNodes: nodes.length, trackers };
+  }
+
+  get lacksDeviceVote(): boolean {
+    if (this.#parts === null) return false;
+    const { state, device } = this.#parts;
+    const { deviceVotes, deviceCasts } = state.voteCount;
+    return deviceVotes > 0 && (!deviceCasts || device.awaitsPoll);
   }
 
   start(host: ServiceHost): void {

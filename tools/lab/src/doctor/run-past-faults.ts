@@ -4,6 +4,7 @@ import type { PastFault } from "./past-faults.ts";
 /** The part `earlier` of the doctor's JSON. */
 interface Earlier {
   readonly failures: readonly {
+    readonly cause: { readonly text: string };
     readonly text: string;
     readonly seen: readonly { readonly nodeIds: readonly number[]; readonly text: string }[];
   }[];
@@ -28,7 +29,7 @@ export async function runPastFault(fault: PastFault): Promise<string[]> {
 function mistakesIn({ output, exitCode, text }: Diagnosis, { failures, withC = [] }: PastFault): string[] {
   const { earlier } = JSON.parse(output) as { earlier: Earlier };
   const listed = earlier.failures.map((one) =>
-    [one.text, ...one.seen.map((seen) => `${seen.nodeIds}: ${seen.text}`)].join("\n"),
+    [one.cause.text, one.text, ...one.seen.map((seen) => `${seen.nodeIds}: ${seen.text}`)].join("\n"),
   );
   const mistakes: string[] = [];
   if (exitCode !== 0) mistakes.push(`the exit status is ${exitCode}: ${text}`);

@@ -1,4 +1,6 @@
-import { compileCProgram, type Host, type LabProcess } from "../src/index.ts";
+import type { LabProcess } from "@corosync/lab-process";
+import { compileCProgram } from "./c-programs.ts";
+import type { Host } from "./host.ts";
 
 /** Short enough for several polls within the device timeout that the tests configure. */
 const POLL_INTERVAL_MS = 500;

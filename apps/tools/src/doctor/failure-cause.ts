@@ -1,0 +1,202 @@
+import type { LeftKind, NodesReason } from "@corosync/client";
+import { seconds } from "@corosync/virtual-synchrony/internal";
+import {
+  type FailureFacts,
+  isMeasuredSilence,
+  type NodeFacts,
+  type Observation,
+  silenceMs,
+} from "./failure-facts.ts";
+import { distinct, listed } from "./wording.ts";
+
+/** The likely cause of an earlier failure. */
+export interface FailureCause {
+  /** The name of its rule, or `unknown`. */
+  readonly name: FailureCauseName | "unknown";
+  /** The nodes at which it lies. */
+  readonly nodeIds: readonly number[];
+  readonly text: string;
+}
+
+/** What a rule needs besides the facts of a node. */
+interface Context {
+  /** The names of all nodes to which the rule applies. */
+  readonly who: string;
+  /** The two sides, such as `gamma and the other nodes`. */
+  readonly sides: string;
+  readonly linkCount: number;
+  /** Whether any member lived to record the end of the ring. */
+  readonly isWitnessed: boolean;
+}
+
+/** Returns the cause in words, or a falsy value if the facts do not show it. */
+type Rule = (node: NodeFacts, context: Context) => string | false | undefined;
+
+/**
+ * The first rule that applies to a suspect names the cause. What a node has recorded of itself comes before what the
+ * others saw of it, and conclusions from silence come last. A fenced node ends without a shutdown whatever the cause
+ * was, so the end of a daemon counts only if that daemon did not keep running.
+ */
+const RULES = {
+  exited: ({ exit, keptRunning }, { who }) =>
+    !keptRunning &&
+    typeof exit?.code === "number" &&
+    (exit.code === 0
+      ? `the daemon on ${who} was shut down, but no other node has recorded its leave message`
+      : `the daemon on ${who} exited with status ${exit.code}; its log and its file last_exits say why`),
+  restored: (node, { who }) =>
+    ownCause(node) === "restored" && `the host of ${who} was restored from a snapshot`,
+  paused: (node, { who }) => {
+    const ms = excludingPauseMs(node);
+    return ms > 0 && `the daemon on ${who}, or its whole host, was paused for ${seconds(ms)}`;
+  },
+  "machine-paused": ({ missingMs }, { who }) =>
+    missingMs > 0 && `the machine of ${who} was probably paused for ${seconds(missingMs)}, with its clocks`,
+  disk: ({ observations }, { who }) =>
+    has(observations, "diskStalled") && `the disk of the state directory on ${who} did not answer`,
+  interface: ({ observations }, { who, linkCount }) => {
+    const faults = observations.filter((one) => "device" in one);
+    // A spare link may have been dead for weeks.
+    const isCutOff = distinct(faults.map(({ link }) => link)).length >= linkCount;
+    return isCutOff && listed(distinct(faults.map((fault) => interfaceFault(fault, who))));
+  },
+  "address-taken": (node, { who }) =>
+    node.keptRunning &&
+    wasRefused(node) &&
+    `another host had the address of ${who}, or a firewall rejected its packets; its daemon was running`,
+  killed: (node, { who }) =>
+    !node.keptRunning &&
+    (wasRefused(node) || wasReplaced(node)) &&
+    `the daemon on ${who} ${node.exit === null ? "probably ended" : "was killed or crashed"} while its host was running`,
+  "wrong-key": (node, { sides }) =>
+    node.account?.restart == null && has(bothSides(node), "undecryptable") && wrongKeyText(sides),
+  stalls: ({ pauses }, { who }) =>
+    pauses.length > 1 &&
+    `the host of ${who} kept stalling, as when it swaps or is overloaded: ${pauses.length} pauses of up to ${seconds(longestMs(pauses))}`,
+  delay: (node, { who, sides }) => {
+    const delay = bothSides(node).find((one) => one.kind === "delayed");
+    if (delay === undefined) return false;
+    return node.keptRunning && node.pauses.length === 0
+      ? `link ${delay.link} between ${sides} was probably congested: answers took ${seconds(delay.ms)}, without a pause of the host`
+      : `answers from ${who} took ${seconds(delay.ms)}: either the host stalled, or link ${delay.link} was congested`;
+  },
+  "packet-loss": (node, { sides }) => {
+    const loss = bothSides(node).find((one) => one.kind === "lossy");
+    return loss && `link ${loss.link} between ${sides} lost many packets (${loss.percent} % of the pings)`;
+  },
+  unheard: ({ lost, lostByOthers }, { who }) =>
+    has(lost, "oneWayLink") &&
+    (has(lostByOthers, "silent") || lost.every(({ kind }) => kind === "oneWayLink")) &&
+    `the packets from ${who} did not arrive, although those to ${who} did`,
+  deaf: ({ lostByOthers }, { who }) =>
+    has(lostByOthers, "oneWayLink") && `the packets to ${who} did not arrive, although those from ${who} did`,
+  "partial-partition": (node, { who }) =>
+    has(allReasons(node), "partialPartition") &&
+    `the network connected ${who} to only some of the other nodes`,
+  unstable: (node, { who }) =>
+    has(allReasons(node), "quarantined", "thisNodeQuarantined", "unreliablePath") &&
+    `the connection or the host of ${who} was unstable`,
+  "missed-messages": (node, { who }) =>
+    ownCause(node) === "failedToReceive" && `${who} kept missing messages that the other nodes had`,
+  network: ({ keptRunning, lost, lostByOthers }, { sides }) =>
+    keptRunning &&
+    lost.every(isMeasuredSilence) &&
+    lostByOthers.some(isMeasuredSilence) &&
+    `the network between ${sides} failed; both sides kept running, and heard nothing`,
+  "no-quorum": ({ observations }, { who, isWitnessed }) => {
+    const loss = isWitnessed ? undefined : observations.find((one) => one.kind === "quorumLost");
+    const why = loss?.withoutDeviceVote ? "the quorum device gave no vote" : "too few votes were left";
+    return loss && `${who} lost quorum, because ${why}`;
+  },
+  "host-down": ({ exit, keptRunning }, { who }) =>
+    !keptRunning && exit?.boot?.hasEnded && `the host of ${who} lost power, crashed, froze or was reset`,
+  hung: ({ exit, keptRunning }, { who, isWitnessed }) =>
+    !keptRunning &&
+    exit?.boot?.hasEnded === false &&
+    `the daemon on ${who} ${isWitnessed ? "hung, " : ""}was killed or crashed; its host kept running`,
+} satisfies Record<string, Rule>;
+
+type FailureCauseName = keyof typeof RULES;
+
+/**
+ * Chooses the likely cause of a failure.
+ * @param linkCount the number of links that each node has
+ */
+export function causeOfFailure(
+  { suspects, nodes, witnesses }: FailureFacts,
+  linkCount: number,
+  name: (nodeId: number) => string,
+): FailureCause {
+  const contextOf = (found: readonly NodeFacts[]): Context => {
+    const who = listed(found.map(({ nodeId }) => name(nodeId)));
+    const rest = nodes.filter((node) => !found.includes(node)).map(({ nodeId }) => name(nodeId));
+    const sides = rest.length === 0 ? who : `${who} and ${rest.length === 1 ? rest[0] : "the other nodes"}`;
+    return { who, sides, linkCount, isWitnessed: witnesses.length > 0 };
+  };
+  for (const [cause, rule] of Object.entries(RULES) as [FailureCauseName, Rule][]) {
+    const found = suspects.filter((node) => rule(node, contextOf([node])));
+    // With several nodes, the details are those of the first. The evidence has the others'.
+    const text = found[0] && rule(found[0], contextOf(found));
+    if (text) return { name: cause, nodeIds: found.map(({ nodeId }) => nodeId), text };
+  }
+  return { name: "unknown", nodeIds: [], text: "no cause was recorded" };
+}
+
+/** Words the cause `wrong-key`. */
+export function wrongKeyText(sides: string): string {
+  return `${sides} had different keys, ciphers or hashes`;
+}
+
+/** Returns the length of a pause that accounts for most of the node's silence, or 0. */
+function excludingPauseMs({ account, pauses, lostByOthers }: NodeFacts): number {
+  const silentMs = silenceMs(lostByOthers);
+  const cause = account?.losses[0]?.reason.cause;
+  const recent = pauses.filter(({ agoMs }) => agoMs <= 2 * silentMs);
+  const ms = longestMs(cause?.kind === "paused" ? [cause, ...recent] : recent);
+  return ms >= silentMs / 2 ? ms : 0;
+}
+
+function interfaceFault(
+  { kind, device, link }: Extract<Observation, { device: unknown }>,
+  who: string,
+): string {
+  const subject = `${device ?? `the interface of link ${link}`} on ${who}`;
+  return {
+    noCarrier: `${subject} had no carrier`,
+    carrierLost: `${subject} lost its carrier for a short time`,
+    interfaceDown: `${subject} was down`,
+    addressMissing: `the address of link ${link} was missing on ${who}`,
+  }[kind];
+}
+
+function wasRefused({ observedByOthers, lostByOthers }: NodeFacts): boolean {
+  return has(observedByOthers, "portClosed") || has(lostByOthers, "refused");
+}
+
+/** Whether a new daemon ran on the same boot of the host before the others had missed the old one. */
+function wasReplaced({ exit, lostByOthers }: NodeFacts): boolean {
+  return exit?.boot?.hasEnded === false && has(lostByOthers, "restarted", "otherRing");
+}
+
+function ownCause({ account }: NodeFacts) {
+  return account?.losses[0]?.reason.cause.kind;
+}
+
+function bothSides({ observations, observedByOthers }: NodeFacts): Observation[] {
+  return [...observedByOthers, ...observations];
+}
+
+function allReasons({ lost, lostByOthers }: NodeFacts): NodesReason<LeftKind>[] {
+  return [...lost, ...lostByOthers];
+}
+
+function has<Kind extends string>(
+  items: readonly { readonly kind: Kind }[],
+  ...kinds: NoInfer<Kind>[]
+): boolean {
+  return items.some(({ kind }) => kinds.includes(kind));
+}
+
+function longestMs(pauses: readonly { readonly ms: number }[]): number {
+  return Math.max(0, ...pauses.map(({ ms }) => ms));
+}

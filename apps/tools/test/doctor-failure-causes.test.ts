@@ -1,0 +1,303 @@
+import type { MembershipObservation, MembershipRecord } from "@corosync/client";
+import { describe, expect, it } from "vitest";
+import { parseHistory } from "../src/doctor/ask-daemon.ts";
+import { earlierFailures } from "../src/doctor/failure-wording.ts";
+import { historyJson } from "../src/quorumtool/history.ts";
+import {
+  type Change,
+  DAY_MS,
+  evidenceOf,
+  type Histories,
+  NO_CARRIER,
+  noting,
+  ring,
+  shifted,
+  start,
+  whole,
+} from "./doctor-histories.ts";
+import { checkLine } from "./json-lines.ts";
+
+const BOOT = "0123456789abcdef".repeat(2);
+const PORT_CLOSED = { kind: "portClosed", nodeIds: [3] } as const;
+const DELAYED = { kind: "delayed", nodeIds: [3], link: 0, ms: 2800 } as const;
+const NO_DEVICE_VOTE = { kind: "quorumLost", withoutDeviceVote: true } as const;
+const undecryptable = (nodeId: number) => ({ kind: "undecryptable", nodeIds: [nodeId] }) as const;
+
+/** The whole ring ends after 1000 s, and is formed again after 1020 s. */
+const FIRST = whole(4);
+const LAST = whole(1020);
+const alpha = (change: Change = {}) => [FIRST, ring(1000, [1, 2], { silent: [3], ...change }), LAST];
+const alone = (change: Change = {}) => ring(1000, [3], { silent: [1, 2], ...change });
+const restart = (nodeId: number, hasEnded: boolean) =>
+  ring(1012, [nodeId], {
+    joined: [nodeId],
+    seen: { kind: "previousExit", code: null, boot: { id: BOOT, hasEnded } },
+  });
+const [KILLED, REBOOTED] = [restart(3, false), restart(3, true)];
+/** Gamma forms a ring of its own, and is fenced. */
+const fenced = (seen?: MembershipObservation, first = FIRST) => [
+  first,
+  alone(seen && { seen }),
+  REBOOTED,
+  LAST,
+];
+/** Gamma comes back from the ring that the others have left, this long after its last token. */
+const resumed = (ms: number) => [FIRST, ring(1020, [1, 2, 3], { otherRing: [1, 2], joined: [1, 2], ms })];
+const pausing = (ms: number, ...seconds: number[]) =>
+  seconds.reduce((record, second) => noting(record, second, { kind: "paused", ms }), FIRST);
+
+/** The records pass through the parser, as those of real nodes do. */
+function failuresOf(histories: Histories, linkCount = 1) {
+  const parsed = Object.entries(histories).map(([id, records]) => {
+    checkLine("corosync-quorumtool", historyJson(records));
+    return parseHistory(Number(id), records.map((one) => JSON.stringify(one)).join("\n"))!;
+  });
+  const { settings, ...seen } = evidenceOf({});
+  const links = Array.from({ length: linkCount }, () => settings!.links[0]!);
+  return earlierFailures({ ...seen, settings: { ...settings!, links }, histories: parsed }, Date.now())
+    .failures;
+}
+const causes = (histories: Histories, linkCount = 1) =>
+  failuresOf(histories, linkCount).map(({ cause }) => `${cause.name}: ${cause.text}`);
+const evidence = (histories: Histories) =>
+  failuresOf(histories).flatMap(({ seen }) => seen.map(({ names, text }) => `${names}: ${text}`));
+
+type Records = readonly MembershipRecord[];
+
+it.each<[incident: string, alpha: Records, gamma: Records, cause: RegExp]>([
+  [
+    "a host stalls more and more",
+    alpha({ seen: DELAYED }),
+    [pausing(2500, 960, 970, 985), REBOOTED, LAST],
+    /^stalls: the host of gamma kept stalling.*3 pauses of up to 2.5 s/,
+  ],
+  ["that host has a wrong clock", alpha(), shifted([pausing(2500, 970, 985), REBOOTED], DAY_MS), /^stalls/],
+  [
+    "its clock was corrected after the ring had formed",
+    alpha(),
+    [{ ...pausing(2500, 970, 985), time: new Date(0) }, REBOOTED],
+    /^stalls/,
+  ],
+  ["it stalled long before it lost power", alpha(), [pausing(2500, 100, 200), REBOOTED], /^host-down/],
+  ["it paused once before it lost power", alpha(), [pausing(900, 985), REBOOTED], /^host-down/],
+  [
+    "a daemon is suspended",
+    alpha(),
+    [pausing(28_000, 1019), resumed(28_100)[1]!],
+    /^paused: .* gamma.* 28.0 s/,
+  ],
+  ["it is fenced before it has a new ring", alpha(), [pausing(15_000, 1007), REBOOTED], /^paused/],
+  ["an earlier version is suspended", alpha(), fenced({ kind: "paused", ms: 9000 }), /^paused/],
+  ["a long pause was over long before a cut", alpha(), fenced(undefined, pausing(5000, 900)), /^network/],
+  [
+    "a machine is paused with its clocks",
+    alpha(),
+    resumed(400),
+    /^machine-paused: .* probably paused for 27.7 s/,
+  ],
+  [
+    "it forms its own ring afterwards",
+    alpha(),
+    [FIRST, ring(1018, [3], { silent: [1, 2] }), LAST],
+    /^machine-paused/,
+  ],
+  ["a cut ends just before the node has its own ring", alpha(), resumed(27_000), /^network/],
+  ["an earlier version has not measured that time", alpha(), resumed(0), /^unknown: no cause was recorded/],
+  [
+    "a node hears the others for longer than they hear it",
+    alpha(),
+    [FIRST, alone({ ms: 2200 }), LAST],
+    /^network/,
+  ],
+  [
+    "another host takes the address",
+    alpha({ seen: PORT_CLOSED }),
+    fenced(),
+    /^address-taken: another host had the address of gamma/,
+  ],
+  [
+    "the node is reset before it has its own ring",
+    alpha({ seen: PORT_CLOSED }),
+    [noting(FIRST, 999, { kind: "quorumExpired", nodeIds: [3], ms: 3000 }), REBOOTED],
+    /^address-taken/,
+  ],
+  [
+    "a daemon is killed",
+    alpha({ seen: PORT_CLOSED }),
+    [FIRST, KILLED],
+    /^killed: the daemon on gamma was killed/,
+  ],
+  ["its host is then fenced", alpha({ seen: PORT_CLOSED }), [FIRST, REBOOTED], /^killed/],
+  ["it is replaced at once", [FIRST, ring(1000, [1, 2, 3], { otherRing: [3] })], [FIRST, KILLED], /^killed/],
+  ["a daemon hangs", alpha(), [FIRST, KILLED], /^hung: .* its host kept running/],
+  ["a host loses power", alpha(), [FIRST, REBOOTED], /^host-down: the host of gamma/],
+  ["an earlier version does not know which", alpha(), [FIRST, start(1012, 3)], /^unknown/],
+  ["a cut-off daemon is stopped later", alpha(), [FIRST, alone(), start(1012, 3, 0)], /^network/],
+  ["a cable is pulled", alpha(), fenced(NO_CARRIER), /^interface: eth0 on gamma had no carrier/],
+  [
+    "it is plugged in again",
+    alpha(),
+    fenced({ kind: "carrierLost", link: 0, device: "eth0", ms: 7000 }),
+    /^interface: eth0 on gamma lost its carrier for a short time/,
+  ],
+  ["only a survivor has a dead interface", alpha({ seen: NO_CARRIER }), [FIRST, REBOOTED], /^host-down/],
+  [
+    "a backup fills the link",
+    alpha({ seen: DELAYED }),
+    fenced(),
+    /^delay: link 0 between gamma and the other nodes/,
+  ],
+  [
+    "late answers are all that is known",
+    alpha({ seen: DELAYED }),
+    [FIRST, REBOOTED],
+    /^delay: .*either the host/,
+  ],
+  [
+    "the link loses packets",
+    alpha({ seen: { kind: "lossy", nodeIds: [3], link: 0, percent: 70 } }),
+    fenced(),
+    /^packet-loss: .*70 %/,
+  ],
+  ["a disk stalls", alpha(), fenced(undefined, noting(FIRST, 995, { kind: "diskStalled" })), /^disk/],
+  [
+    "a machine is restored",
+    alpha(),
+    [FIRST, ring(1000, [3], { leftBehind: [1, 2], cause: "restored" })],
+    /^restored/,
+  ],
+  [
+    "a node misses messages",
+    alpha(),
+    [FIRST, ring(1000, [3], { leftBehind: [1, 2], cause: "failedToReceive" })],
+    /^missed-messages/,
+  ],
+  [
+    "a host cannot send",
+    alpha(),
+    [FIRST, ring(1000, [3], { oneWayLink: [1, 2] })],
+    /^unheard: the packets from gamma/,
+  ],
+  [
+    "a host cannot receive",
+    [FIRST, ring(1000, [1, 2], { oneWayLink: [3] })],
+    fenced(),
+    /^deaf: the packets to gamma/,
+  ],
+  ["one path fails", [FIRST, ring(1000, [1, 2], { partialPartition: [3] })], fenced(), /^partial-partition/],
+  ["a node is quarantined", [FIRST, ring(1000, [1, 2], { quarantined: [3] })], fenced(), /^unstable/],
+  [
+    "both sides hear nothing",
+    alpha(),
+    fenced(),
+    /^network: the network between gamma and the other nodes failed/,
+  ],
+])("names the cause if %s", (_, first, third, cause) => {
+  expect(causes({ 1: first, 3: third })).toEqual([expect.stringMatching(cause)]);
+});
+
+it("draws no conclusion from the silence that one side has recorded", () => {
+  for (const histories of [{ 1: alpha() }, { 3: fenced() }])
+    expect(causes(histories)).toEqual(["unknown: no cause was recorded"]);
+});
+
+it("blames a host that no node heard, but not one that a single node did not hear", () => {
+  const gamma = (change: Change) => causes({ 3: [FIRST, ring(1000, [3], change)] });
+  expect(gamma({ oneWayLink: [1, 2] })).toEqual([expect.stringMatching(/^unheard/)]);
+  expect(gamma({ oneWayLink: [1], silent: [2] })).not.toEqual([expect.stringMatching(/^unheard/)]);
+});
+
+it("does not blame one dead link of two", () => {
+  expect(causes({ 1: alpha(), 3: fenced(NO_CARRIER) }, 2)).toEqual([expect.stringMatching(/^network/)]);
+});
+
+it("names all nodes that have the same fault", () => {
+  const lone = (id: number) => [
+    FIRST,
+    ring(1000, [id], { silent: [1, 2, 3].filter((one) => one !== id), seen: NO_CARRIER }),
+  ];
+  expect(causes({ 1: lone(1), 2: lone(2), 3: lone(3) })).toEqual([
+    "interface: eth0 on alpha, beta and gamma had no carrier",
+  ]);
+});
+
+it("does not blame a pause again for the next failure", () => {
+  const again = [...alpha(), ring(1040, [1, 2], { silent: [3] })];
+  const gamma = [
+    pausing(28_000, 1019),
+    resumed(28_100)[1]!,
+    { ...REBOOTED, ringId: { representative: 3, sequence: 1044 } },
+  ];
+  expect(failuresOf({ 1: again, 3: gamma }).map(({ cause }) => cause.name)).toEqual(["paused", "host-down"]);
+});
+
+it("says whether the host kept running, and names the boot in which the daemon died", () => {
+  const started = (last: MembershipRecord) => evidence({ 1: alpha(), 3: [FIRST, last] })[1];
+  expect(started(KILLED)).toContain(`the host kept running (journalctl -b ${BOOT} -e)`);
+  expect(started(REBOOTED)).toContain(`the host has booted since (journalctl -b ${BOOT} -e)`);
+  expect(failuresOf({ 1: alpha(), 3: [FIRST, REBOOTED] })[0]?.text).toContain("returned after a reboot");
+});
+
+it("prints no boot id that is not one", () => {
+  const text = [FIRST, REBOOTED].map((one) => JSON.stringify(one)).join("\n");
+  expect(parseHistory(3, text.replace(BOOT, "not an id"))?.records[1]?.observations).toEqual([]);
+});
+
+describe("a loss of quorum without a failure of the ring", () => {
+  const stopped = ring(100, [1, 2], { shutDown: [3] });
+  const reset = (last: MembershipRecord) => ({ 1: [FIRST, last, restart(1, true)] });
+
+  it("is put down to the quorum device, and not to an earlier stop", () => {
+    expect(causes(reset(noting(stopped, 1000, NO_DEVICE_VOTE)))).toEqual([
+      "no-quorum: alpha lost quorum, because the quorum device gave no vote",
+    ]);
+  });
+
+  it("is put down to the missing votes without a device", () => {
+    expect(causes(reset(noting(stopped, 100, { kind: "quorumLost" })))[0]).toContain("too few votes");
+  });
+
+  it("is no cause once quorum has returned", () => {
+    const regained = noting(noting(stopped, 500, NO_DEVICE_VOTE), 510, { kind: "quorumRegained" });
+    expect(causes(reset(regained))).toEqual([expect.stringMatching(/^host-down/)]);
+  });
+});
+
+it("shows that the quorum device failed together with a node", () => {
+  expect(evidence({ 1: alpha({ seen: NO_DEVICE_VOTE }) })).toContain(
+    "alpha: quorum was lost; the quorum device gave no vote",
+  );
+});
+
+describe("a wrong key", () => {
+  const WRONG_KEY = "wrong-key: gamma and the other nodes had different keys, ciphers or hashes";
+  const refusing = (records: Records, second: number) =>
+    records.with(1, noting(records[1]!, second, undecryptable(3)));
+  const refused = (started: MembershipRecord) =>
+    noting(noting(started, 1014, undecryptable(1)), 1015, undecryptable(2));
+
+  it("is listed once if a node starts with it after a shutdown", () => {
+    const survivor = refusing([FIRST, ring(1000, [1, 2], { shutDown: [3] }), LAST], 1014);
+    const histories = { 1: survivor, 2: survivor, 3: [FIRST, refused(start(1012, 3, 0)), LAST] };
+    expect(failuresOf(histories)).toMatchObject([{ text: "gamma could not join alpha and beta" }]);
+    expect(causes(histories)).toEqual([WRONG_KEY]);
+  });
+
+  it("is listed after the failure from which the node has come back with it", () => {
+    expect(causes({ 1: refusing(alpha(), 1014), 3: [FIRST, refused(REBOOTED)] })).toEqual([
+      expect.stringMatching(/^host-down/),
+      WRONG_KEY,
+    ]);
+  });
+
+  it("is the cause of the failure if a running node has changed to it", () => {
+    expect(causes({ 1: refusing(alpha(), 1002), 3: [FIRST, alone(), LAST] })).toEqual([WRONG_KEY]);
+  });
+
+  it("is not the cause of a failure long before", () => {
+    expect(causes({ 1: refusing(alpha(), 2000), 3: [FIRST, alone()] })).toEqual([
+      expect.stringMatching(/^network/),
+      WRONG_KEY,
+    ]);
+  });
+});
