@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { lstatSync, readdirSync } from "node:fs";
+import { lstatSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { ARCHITECTURES } from "./architectures.ts";
 import { copyrightText } from "./copyright.ts";
@@ -12,6 +12,7 @@ import {
   MAINTAINER,
   normalizeModes,
   PACKAGE_NAME,
+  PROGRAM_FOLDER,
   RUNTIME,
   type SystemPackageOptions,
   stageFile,
@@ -29,6 +30,11 @@ export function buildDebianPackage(options: SystemPackageOptions, stage: string)
   const { npmPackage, destination, epoch, compress } = options;
   const architecture = ARCHITECTURES[options.architecture].debian;
   layOutSystemFiles(options, stage, "lib/systemd/system");
+  // postinst copies this unit into place, and says why.
+  renameSync(
+    join(stage, "lib/systemd/system/corosync.service"),
+    join(stage, PROGRAM_FOLDER, "corosync.service"),
+  );
   stageFile(stage, LOGROTATE_RULE, template("deployment/corosync.logrotate"));
   // The package installs no corosync.conf: it would start a cluster on a host that has none, and Proxmox VE then refuses
   // to join another. The example has another name because crm_report takes the first corosync.conf that it finds.

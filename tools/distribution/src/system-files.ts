@@ -21,7 +21,7 @@ import { billOfMaterials } from "./sbom.ts";
 
 /** The name of the .deb and the .rpm. They replace the distribution's `corosync`, but cannot use that name. */
 export const PACKAGE_NAME = "corosync-js";
-const PROGRAM_FOLDER = `usr/lib/${PACKAGE_NAME}`;
+export const PROGRAM_FOLDER = `usr/lib/${PACKAGE_NAME}`;
 /** It is outside PATH, so that it neither replaces a Node of the host nor changes with that. */
 export const RUNTIME = `${PROGRAM_FOLDER}/runtime/node`;
 export const DOCUMENT_FOLDER = `usr/share/doc/${PACKAGE_NAME}`;

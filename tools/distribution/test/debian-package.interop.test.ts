@@ -9,6 +9,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -17,6 +18,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { PACKAGE_NAME } from "../src/index.ts";
 import { debianDependenciesOf, NODE_VERSION } from "../src/node-runtime.ts";
 import { billOfMaterials } from "../src/sbom.ts";
+import { normalizeModes, stageFile } from "../src/system-files.ts";
 import { buildDistribution, root } from "./build-distribution.ts";
 import { expectLintianAccepts } from "./lintian.ts";
 import { undocumentedLosses } from "./replaced-files.ts";
@@ -31,10 +33,30 @@ let system: string;
 
 const unitText = () => readFileSync(join(system, "lib/systemd/system/corosync.service"), "utf8");
 
-function dpkg(...args: string[]): void {
+/** Makes a root folder that holds only dpkg's database. */
+function emptySystem(name: string): string {
+  const path = join(folder, name);
+  mkdirSync(join(path, "var/lib/dpkg/info"), { recursive: true });
+  mkdirSync(join(path, "var/lib/dpkg/updates"));
+  writeFileSync(join(path, "var/lib/dpkg/status"), "");
+  return path;
+}
+
+/** Builds a package whose only files are those that `layOut` makes. */
+function stubPackage(name: string, layOut: (stage: string) => void): string {
+  const stage = mkdtempSync(join(folder, name));
+  const fields = "Version: 1\nArchitecture: all\nMaintainer: nobody\nDescription: stub\n";
+  stageFile(stage, "DEBIAN/control", `Package: ${name}\n${fields}`);
+  layOut(stage);
+  normalizeModes(stage);
+  execFileSync("dpkg-deb", ["--build", stage]);
+  return `${stage}.deb`;
+}
+
+function dpkg(target: string, ...args: string[]): void {
   // That root has no shell, so the scripts run outside it, with DPKG_ROOT set.
   const force = "--force-depends,script-chrootless";
-  const result = spawnSync("dpkg", [`--root=${system}`, force, ...args], { encoding: "utf8" });
+  const result = spawnSync("dpkg", [`--root=${target}`, force, ...args], { encoding: "utf8" });
   if (result.status !== 0) throw new Error(`dpkg ${args.join(" ")}: ${result.stdout}${result.stderr}`);
 }
 
@@ -50,10 +72,7 @@ beforeAll(async () => {
   const built = await buildDistribution(true);
   folder = built.folder;
   file = built.debianPackage!;
-  system = join(folder, "system");
-  mkdirSync(join(system, "var/lib/dpkg/info"), { recursive: true });
-  mkdirSync(join(system, "var/lib/dpkg/updates"));
-  writeFileSync(join(system, "var/lib/dpkg/status"), "");
+  system = emptySystem("system");
 });
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -78,7 +97,7 @@ describe("the Debian package", () => {
   });
 
   it("installs into an empty system, with the modes of Corosync's files", () => {
-    dpkg("--install", file);
+    dpkg(system, "--install", file);
     for (const path of contents()) expect(lstatSync(join(system, path)), path).toBeDefined();
     for (const path of ["etc/corosync", "etc/corosync/uidgid.d", "var/lib/corosync", "var/log/corosync"])
       expect(statSync(join(system, path)).mode & 0o7777, path).toBe(0o755);
@@ -259,17 +278,42 @@ describe("the Debian package", () => {
     expect(undocumentedLosses(replaced, installed)).toEqual([]);
   });
 
+  it.each([
+    [12, "lib"],
+    [13, "usr/lib"],
+  ])(
+    "leaves the right unit when dpkg alone exchanges it with the corosync of Debian %i, in both directions",
+    (release, lib) => {
+      const host = emptySystem(`debian-${release}`);
+      const mergedUsr = stubPackage("base-files", (stage) => {
+        mkdirSync(join(stage, "usr/lib"), { recursive: true });
+        symlinkSync("usr/lib", join(stage, "lib"));
+      });
+      const original = stubPackage("corosync", (stage) =>
+        stageFile(stage, `${lib}/systemd/system/corosync.service`, "original"),
+      );
+      const unit = () => readFileSync(join(host, "usr/lib/systemd/system/corosync.service"), "utf8");
+      dpkg(host, "--install", mergedUsr, original);
+      dpkg(host, "--path-exclude=*/runtime/*", "--path-exclude=*/node_modules/*", "--install", file);
+      expect(unit()).toBe(unitText());
+      // dpkg replaces our package only if that is marked for removal, as it is after a refused "dpkg --remove".
+      execFileSync("dpkg", [`--root=${host}`, "--set-selections"], { input: `${PACKAGE_NAME} deinstall\n` });
+      dpkg(host, "--install", original);
+      expect(unit()).toBe("original");
+    },
+  );
+
   it("leaves only its configuration when it is removed, and nothing when it is purged", () => {
     const left = (): string[] =>
       contents().filter((path) => !path.endsWith("/") && existsSync(join(system, path)));
     writeFileSync(join(system, "etc/corosync/corosync.conf"), "");
     writeFileSync(join(system, "etc/corosync/authkey"), "");
     writeFileSync(join(system, "var/lib/corosync/ringid_1"), "");
-    dpkg("--remove", PACKAGE_NAME);
+    dpkg(system, "--remove", PACKAGE_NAME);
     expect(left()).toEqual(["./etc/logrotate.d/corosync"]);
     expect(existsSync(join(system, "etc/corosync/corosync.conf"))).toBe(true);
     expect(existsSync(join(system, "var/lib/corosync/ringid_1"))).toBe(true);
-    dpkg("--purge", PACKAGE_NAME);
+    dpkg(system, "--purge", PACKAGE_NAME);
     const remains = readdirSync(system, { recursive: true, encoding: "utf8" }).filter((path) =>
       /corosync/.test(path),
     );

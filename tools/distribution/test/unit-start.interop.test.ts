@@ -26,7 +26,7 @@ beforeAll(async () => {
   const built = await buildDistribution(true);
   folder = built.folder;
   execFileSync("dpkg-deb", ["--extract", built.debianPackage!, join(folder, "system")]);
-  unit = readFileSync(join(folder, "system/lib/systemd/system/corosync.service"), "utf8");
+  unit = readFileSync(join(folder, "system/usr/lib/corosync-js/corosync.service"), "utf8");
 });
 
 afterAll(() => {
