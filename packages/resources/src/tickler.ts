@@ -126,12 +126,14 @@ export class Tickler {
 
   #apply(wantedS: number): void {
     const { log } = this.host;
+    const previousS = this.#timeoutS;
     this.#timeoutS = this.#watchdog?.setTimeout(wantedS) ?? wantedS;
     if (this.#timeoutS === wantedS) {
       log("debug", `The watchdog expires after ${this.#timeoutS} s`);
       log("debug", `The watchdog is tickled every ${this.#timeoutS * 500} ms`);
     } else log("warning", `The watchdog keeps its timeout of ${this.#timeoutS} s, and refuses ${wantedS} s`);
-    this.#wait();
+    // The device restarts its countdown only if the timeout changes. Otherwise the next tickle must not be put off.
+    if (this.#timeoutS !== previousS) this.#wait();
   }
 
   #wait(): void {

@@ -117,6 +117,20 @@ describe("the watchdog (spec services-quorum-cmap-cfg 7.2)", () => {
     expect(done()).toEqual(["tickle 30000", "tickle 60000"]);
   });
 
+  it.each([
+    ["is out of range", "well", 500, 3000],
+    ["the device refuses", "untrained", 10, 30_000],
+  ] as const)("is tickled on time after a new timeout that %s", (_case, kind, seconds, dueMs) => {
+    device = kind;
+    node.map.setString("resources.watchdog_device", "/dev/w");
+    start();
+    node.pass(dueMs - 1);
+    node.map.setNumber("resources.watchdog_timeout", "u32", seconds);
+    done();
+    node.pass(1);
+    expect(done()).toEqual([`tickle ${dueMs}`]);
+  });
+
   it("applies a new timeout from the map, and reverts one that is out of range", () => {
     node.map.setString("resources.watchdog_device", "/dev/w");
     start();
