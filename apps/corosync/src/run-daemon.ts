@@ -35,6 +35,7 @@ import { runsInRealtime, setNice } from "./process/startup-priority.ts";
 import { isStderrJournal, systemdReady } from "./process/systemd.ts";
 import { openTestControl, testHostName } from "./process/test-control.ts";
 import { unusedFilesNotice } from "./process/unused-files.ts";
+import { watchdogWarnings } from "./services/watchdog-device.ts";
 import { announceBindAddress } from "./startup/bind-address.ts";
 import { ConfigurationFile } from "./startup/configuration-file.ts";
 import { fileComparison } from "./startup/file-state.ts";
@@ -135,6 +136,7 @@ class Daemon {
       };
       const realtime = configuration.system.realtimeScheduling && !calls.isRealtime;
       const native = await loadNative((reason) => warn(withoutNativeText(realtime, reason)));
+      for (const { text, reason } of watchdogWarnings(configuration.cmap, native)) warn(`${text}. ${reason}`);
       restorePriority?.();
       this.#notifySystemd = systemdReady(process.pid, native !== null, warn);
       applyScheduling(configuration.system, { ...calls, native }, this.#log);

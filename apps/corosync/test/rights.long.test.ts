@@ -55,6 +55,11 @@ const SCHED_RR = 2;
 const realtimeAllowed = spawnSync("chrt", ["--rr", "99", "true"]).status === 0;
 /** An account that owns nothing. */
 const NOBODY = 65_534;
+const KOFFI_HOOK = `export const resolve = (name, context, next) => {
+  if (name === "koffi") throw new Error("no such package");
+  return next(name, context);
+}`;
+const WITHOUT_KOFFI = `import { register } from "node:module"; register("data:text/javascript,${encodeURIComponent(KOFFI_HOOK)}");`;
 
 describe("a setuid or setgid daemon", () => {
   it.each([
@@ -122,14 +127,7 @@ describe("priority and memory", () => {
   });
 
   it("runs without the native package, and says what is missing in one line", async () => {
-    const hook = `export const resolve = (name, context, next) => {
-      if (name === "koffi") throw new Error("no such package");
-      return next(name, context);
-    }`;
-    const daemon = start(
-      ["-f", ...sandbox.args],
-      `import { register } from "node:module"; register("data:text/javascript,${encodeURIComponent(hook)}");`,
-    );
+    const daemon = start(["-f", ...sandbox.args], WITHOUT_KOFFI);
     await daemon.logged(READY);
     expect(readFileSync(sandbox.pidPath, "latin1")).toBe(`${daemon.pid}\n`);
     daemon.signal("SIGTERM");
@@ -140,6 +138,21 @@ describe("priority and memory", () => {
       "warning [MAIN  ] No locked memory, no priority or ip_dscp for packets, no lock on the pid file and no C programs as clients: the optional package koffi is not usable (no such package)",
     ]);
   });
+});
+
+it("without koffi, --explain and the log say that the timeout of a configured watchdog cannot be set", async () => {
+  const device = join(sandbox.path, "watchdog");
+  const warning = "watchdog_timeout has no effect";
+  const explain = async (javascript: string) =>
+    (await runDaemon(["-t", "--explain", ...sandbox.args], preload(javascript))).stderr;
+  sandbox.configure({ more: "resources {\nwatchdog_device: off\n}" });
+  expect(await explain(WITHOUT_KOFFI)).not.toContain(warning);
+  sandbox.configure({ more: `resources {\nwatchdog_device: ${device}\n}` });
+  expect(await explain("")).not.toContain(warning);
+  expect(await explain(WITHOUT_KOFFI)).toContain(
+    `warning: ${warning}: the timeout of ${device} cannot be set`,
+  );
+  await start(["-f", ...sandbox.args], WITHOUT_KOFFI).logged(warning);
 });
 
 /**

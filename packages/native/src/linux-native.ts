@@ -22,6 +22,9 @@ const SOL_SOCKET = 1;
 /** PowerPC numbers its socket options differently. */
 const SO_PEERCRED = process.arch === "ppc64" ? 21 : 17;
 const PEER_BYTES = 12;
+const WDIOC_SETTIMEOUT = 0xc004_5706;
+/** PowerPC encodes the direction of an ioctl differently. */
+const WDIOC_GETTIMEOUT = process.arch === "ppc64" ? 0x4004_5707 : 0x8004_5707;
 const EINVAL = 22;
 const ESRCH = 3;
 const EACCES = 13;
@@ -50,6 +53,7 @@ export function linuxNative(): Native {
   const setScheduler = library.func("sched_setscheduler", "int", ["int", "int", koffi.pointer(schedParam)]);
   const setLimit = library.func("setrlimit", "int", ["int", koffi.pointer(limit)]);
   const control = library.func("fcntl", "int", ["int", "int", "..."]);
+  const deviceControl = library.func("ioctl", "int", ["int", "unsigned long", "..."]);
 
   const socketOption = library.func("getsockopt", "int", [
     "int",
@@ -114,6 +118,16 @@ export function linuxNative(): Native {
       // A descriptor that is not a unix socket may leave the result unfilled. Its zeros must not be taken for root.
       if (lengthBytes[0] !== PEER_BYTES) throw systemError("getsockopt", EINVAL);
       return found;
+    },
+
+    watchdogTimeout(descriptor) {
+      const seconds = new Int32Array(1);
+      check("ioctl", deviceControl(descriptor, WDIOC_GETTIMEOUT, "int *", seconds));
+      return seconds[0]!;
+    },
+
+    setWatchdogTimeout(descriptor, seconds) {
+      check("ioctl", deviceControl(descriptor, WDIOC_SETTIMEOUT, "int *", Int32Array.of(seconds)));
     },
   };
 }

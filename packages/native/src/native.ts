@@ -91,6 +91,12 @@ export interface Native {
    */
   socketPeer(descriptor: number): SocketPeer;
 
+  /** Returns the timeout of an open watchdog device, in seconds. */
+  watchdogTimeout(descriptor: number): number;
+
+  /** Sets the timeout of an open watchdog device, which its driver may round, and restarts the countdown. */
+  setWatchdogTimeout(descriptor: number, seconds: number): void;
+
   /** Loads the codec of a compression format. Returns null if its library is not installed. */
   compressionCodec(name: CompressionLibrary): CompressionCodec | null;
 

@@ -1,6 +1,8 @@
 import { checkFile, type Finding } from "@corosync/config";
 import { checkDefaultsFiles } from "@corosync/config/internal";
+import { loadNative } from "@corosync/native";
 import { EXIT } from "../exit.ts";
+import { watchdogWarnings } from "../services/watchdog-device.ts";
 import { defaultPaths } from "../startup/paths.ts";
 import { serviceOptionFault } from "./service-options.ts";
 import { startFaults } from "./start-faults.ts";
@@ -25,10 +27,14 @@ export async function reportConfiguration(
 ): Promise<number> {
   const paths = defaultPaths(process.env);
   const file = configPath ?? paths.config;
+  const native = await loadNative();
   const ofFile = await checkFile(file, {
     defaultKeyFile: paths.authkey,
     defaultStateDirectory: paths.stateDirectory,
-    startFaults,
+    startFaults: (map, configuration) => [
+      ...startFaults(map, configuration),
+      ...watchdogWarnings(map, native),
+    ],
   });
   // The system service's options are checked only with the default configuration file.
   const ofService =

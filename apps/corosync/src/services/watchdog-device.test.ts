@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Watchdog } from "@corosync/resources";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { watchdogEnvironment } from "./watchdog-device.ts";
+import { type WatchdogCalls, watchdogEnvironment } from "./watchdog-device.ts";
 
 let folder = "";
 beforeEach(() => {
@@ -12,13 +12,13 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 const pathOf = (name: string) => join(folder, name);
-const environment = () =>
-  watchdogEnvironment({ watchdogs: pathOf("class"), sysrqTrigger: pathOf("sysrq-trigger") });
+const environment = (calls: WatchdogCalls | null = null) =>
+  watchdogEnvironment(calls, { watchdogs: pathOf("class"), sysrqTrigger: pathOf("sysrq-trigger") });
 
 /** Opens a regular file instead of a device. */
-function open(name: string): Watchdog {
+function open(name: string, calls: WatchdogCalls | null = null): Watchdog {
   writeFileSync(pathOf(name), "");
-  return environment().openWatchdog(pathOf(name)) as Watchdog;
+  return environment(calls).openWatchdog(pathOf(name)) as Watchdog;
 }
 
 describe("the watchdog device", () => {
@@ -38,7 +38,7 @@ describe("the watchdog device", () => {
   it.each([
     ["watchdog", "watchdog0"],
     ["watchdog1", "watchdog1"],
-  ])("called %s has the timeout that Linux reports for %s", (name, entry) => {
+  ])("called %s keeps the timeout that Linux reports for %s, without koffi", (name, entry) => {
     const watchdog = open(name);
     expect(watchdog.setTimeout(6)).toBeNull();
     mkdirSync(pathOf(`class/${entry}`), { recursive: true });
@@ -46,6 +46,26 @@ describe("the watchdog device", () => {
     expect(watchdog.setTimeout(6)).toBe(60);
     writeFileSync(pathOf(`class/${entry}/timeout`), "0\n");
     expect(watchdog.setTimeout(6)).toBeNull();
+    watchdog.close();
+  });
+
+  it.each([
+    ["gets a new timeout", 6, [6], 6],
+    ["is not tickled by a request for the timeout that it has", 60, [], 60],
+    ["reports a timeout that its driver has rounded", 7, [7], 8],
+    ["reports its old timeout if its driver refuses the new one", 100, [100], 60],
+  ])("%s", (_behaviour, wantedS, expectedRequests, grantedS) => {
+    const requests: number[] = [];
+    let timeoutS = 60;
+    const watchdog = open("watchdog", {
+      watchdogTimeout: () => timeoutS,
+      setWatchdogTimeout: (_descriptor, seconds) => {
+        requests.push(seconds);
+        if (seconds > 60) throw new Error("EINVAL");
+        timeoutS = seconds + (seconds % 2);
+      },
+    });
+    expect([watchdog.setTimeout(wantedS), requests]).toEqual([grantedS, expectedRequests]);
     watchdog.close();
   });
 

@@ -98,7 +98,7 @@ function daemonPlatform({ nodeId, map, file }: NodeSettings, daemon: DaemonConte
     bindAddress: daemon.bindAddress,
     listen: clientListener(file.system, logs, native),
     access: clientAccess(map, ipcSocketDirectory),
-    watchdog: watchdogEnvironment(),
+    watchdog: watchdogEnvironment(native),
     services: (builtIn) => loadMoreServices(builtIn, file, daemon),
     ...(configurationFile && {
       rollout: { daemonUid: process.getuid?.() ?? 0, openStore: (host) => configurationFile.open(host) },
