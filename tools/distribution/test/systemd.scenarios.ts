@@ -179,6 +179,22 @@ logging {\n to_logfile: yes\n logfile: ${LOG}\n}\n`,
     expect(sh(`cat /proc/${pid()}/environ`)).not.toContain("jitless");
   });
 
+  it("lets a drop-in reach the kernel's modules only if it is written as in the migration guide", () => {
+    const guide = readFileSync(new URL("../../../docs/administrators/migration.md", import.meta.url), "utf8");
+    // This machine must not load a module, so the command only reads one.
+    const module = "/usr/lib/modules/softdog.ko";
+    const setting = /^ExecStartPre=.*/m
+      .exec(guide)![0]
+      .replace("/sbin/modprobe softdog", `/bin/cat ${module}`);
+    sh(`install -D /dev/null ${module}`);
+    override(setting.replace("+", ""));
+    expect(() => sh("systemctl start corosync")).toThrow("control process exited with error code");
+    override(setting);
+    expect(
+      sh("systemctl reset-failed corosync; systemctl start corosync; systemctl is-active corosync"),
+    ).toBe("active");
+  });
+
   it("leaves the reason in the journal if Node itself does not start", async () => {
     const journal = override("Environment=NODE_OPTIONS=--no-such-option");
     expect(() => sh("systemctl start corosync")).toThrow();
