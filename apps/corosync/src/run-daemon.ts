@@ -205,7 +205,7 @@ class Daemon {
     const history = new HistoryFile(historyPath, exits, warn);
     const recordExit = (exitCode: number, reason: string) => {
       history.close(directory);
-      return exits.end(exitCode, reason);
+      return exits.end(exitCode, reason, { hadRing: history.hasThisRun });
     };
     this.#crash.recordExit = recordExit;
     try {

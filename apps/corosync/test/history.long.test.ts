@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
@@ -55,29 +55,36 @@ it("does not take the files of the host that it was cloned from for its own, and
 it.each([
   { host: "kept running", earlierBoot: bootId()!, hasEnded: false },
   { host: "was reset", earlierBoot: "a".repeat(32), hasEnded: true },
-])("tells from the boot id that the host $host when its daemon died", async ({ earlierBoot, hasEnded }) => {
-  const sandbox = new Sandbox();
-  onTestFinished(() => sandbox.remove());
-  const file = (name: string) => join(sandbox.stateDirectory, name);
-  const first = new DaemonProcess(["-f", ...sandbox.args]);
-  onTestFinished(async () => void (await first.kill("SIGKILL")));
-  await waitFor(() => existsSync(file("membership_history_1")));
-  await first.kill("SIGKILL");
-  writeFileSync(file("last_exits"), readFileSync(file("last_exits"), "utf8").replace(bootId()!, earlierBoot));
-  const second = new DaemonProcess(["-f", ...sandbox.args]);
-  onTestFinished(async () => void (await second.kill("SIGKILL")));
-  await second.logged(READY);
-  const cluster = await connect({ socketDirectory: sandbox.path });
-  onTestFinished(() => cluster.close());
+])(
+  "tells from the boot id that the host $host when its daemon died, also after a failed start",
+  async ({ earlierBoot, hasEnded }) => {
+    const sandbox = new Sandbox();
+    onTestFinished(() => sandbox.remove());
+    const file = (name: string) => join(sandbox.stateDirectory, name);
+    const first = new DaemonProcess(["-f", ...sandbox.args]);
+    onTestFinished(async () => void (await first.kill("SIGKILL")));
+    await waitFor(() => existsSync(file("membership_history_1")));
+    await first.kill("SIGKILL");
+    writeFileSync(
+      file("last_exits"),
+      readFileSync(file("last_exits"), "utf8").replace(bootId()!, earlierBoot),
+    );
+    appendFileSync(file("last_exits"), "2027-01-02T03:12:07.000Z 15 At the start: the address is missing\n");
+    const second = new DaemonProcess(["-f", ...sandbox.args]);
+    onTestFinished(async () => void (await second.kill("SIGKILL")));
+    await second.logged(READY);
+    const cluster = await connect({ socketDirectory: sandbox.path });
+    onTestFinished(() => cluster.close());
 
-  const boot = { id: earlierBoot, hasEnded };
-  await waitFor(async () =>
-    expect(
-      (await cluster.membershipHistory())?.[1]?.observations?.find((one) => "code" in one),
-    ).toMatchObject({ code: null, boot }),
-  );
-  expect(await cluster.cmap.statistics.find("stats.unclean_restart_age")).toBeTruthy();
-  expect(readFileSync(file("last_exits"), "utf8")).toMatch(
-    new RegExp(` lost .*journalctl -b ${earlierBoot}`),
-  );
-});
+    const boot = { id: earlierBoot, hasEnded };
+    await waitFor(async () =>
+      expect(
+        (await cluster.membershipHistory())?.[1]?.observations?.find((one) => "code" in one),
+      ).toMatchObject({ code: null, boot }),
+    );
+    expect(await cluster.cmap.statistics.find("stats.unclean_restart_age")).toBeTruthy();
+    expect(readFileSync(file("last_exits"), "utf8")).toMatch(
+      new RegExp(` lost .*journalctl -b ${earlierBoot}`),
+    );
+  },
+);

@@ -69,7 +69,7 @@ it.each<[incident: string, alpha: Records, gamma: Records, cause: RegExp]>([
     "a host stalls more and more",
     alpha({ seen: DELAYED }),
     [pausing(2500, 960, 970, 985), REBOOTED, LAST],
-    /^stalls: the host of gamma kept stalling.*3 pauses of up to 2.5 s/,
+    /^stalls: the host of gamma kept stalling for up to 2.5 s/,
   ],
   ["that host has a wrong clock", alpha(), shifted([pausing(2500, 970, 985), REBOOTED], DAY_MS), /^stalls/],
   [
@@ -79,6 +79,12 @@ it.each<[incident: string, alpha: Records, gamma: Records, cause: RegExp]>([
     /^stalls/,
   ],
   ["it stalled long before it lost power", alpha(), [pausing(2500, 100, 200), REBOOTED], /^host-down/],
+  [
+    "it had short pauses a minute before a cut",
+    alpha(),
+    fenced(undefined, pausing(700, 900, 930)),
+    /^network/,
+  ],
   ["it paused once before it lost power", alpha(), [pausing(900, 985), REBOOTED], /^host-down/],
   [
     "a daemon is suspended",
@@ -100,6 +106,36 @@ it.each<[incident: string, alpha: Records, gamma: Records, cause: RegExp]>([
     alpha(),
     [FIRST, ring(1018, [3], { silent: [1, 2] }), LAST],
     /^machine-paused/,
+  ],
+  ["a clock is set back during a cut", alpha(), [FIRST, alone(), ...shifted([LAST], -30_000)], /^network/],
+  [
+    "a host boots before a long token timeout has ended",
+    alpha({ ms: 66_000, seen: { ...PORT_CLOSED, ms: 30_000 } }),
+    [FIRST, REBOOTED],
+    /^host-down/,
+  ],
+  [
+    "a daemon is killed under that timeout, and its host is fenced",
+    alpha({ ms: 66_000, seen: { ...PORT_CLOSED, ms: 60_000 } }),
+    [FIRST, REBOOTED],
+    /^killed/,
+  ],
+  [
+    "a node gave up its quorum long before it was killed, and had it again",
+    alpha({ seen: PORT_CLOSED }),
+    [
+      noting(noting(FIRST, 50, { kind: "quorumExpired", nodeIds: [3], ms: 3000 }), 51, {
+        kind: "quorumRegained",
+      }),
+      KILLED,
+    ],
+    /^killed/,
+  ],
+  [
+    "a host with a lossy link loses power",
+    alpha({ seen: { kind: "lossy", nodeIds: [3], link: 0, percent: 25 } }),
+    [FIRST, REBOOTED],
+    /^host-down/,
   ],
   ["a cut ends just before the node has its own ring", alpha(), resumed(27_000), /^network/],
   ["an earlier version has not measured that time", alpha(), resumed(0), /^unknown: no cause was recorded/],
@@ -211,6 +247,27 @@ it("does not blame one dead link of two", () => {
   expect(causes({ 1: alpha(), 3: fenced(NO_CARRIER) }, 2)).toEqual([expect.stringMatching(/^network/)]);
 });
 
+it("does not blame one slow link of two for a host that has died", () => {
+  expect(causes({ 1: alpha({ seen: DELAYED }), 3: [FIRST, REBOOTED] }, 2)).toEqual([
+    expect.stringMatching(/^host-down/),
+  ]);
+});
+
+it("does not blame the survivor of two nodes for the death of the other", () => {
+  const pair = ring(4, [1, 2], { joined: [2] });
+  const survivor = [pair, ring(1000, [1], { silent: [2], seen: NO_CARRIER })];
+  expect(causes({ 1: survivor, 2: [pair, restart(2, true)] })).toEqual([
+    expect.stringMatching(/^host-down: .* beta/),
+  ]);
+  const busy = [990, 995].reduce(
+    (record, second) => noting(record, second, { kind: "paused", ms: 700 }),
+    pair,
+  );
+  expect(causes({ 1: [busy, ring(1000, [1], { silent: [2] })] })).toEqual([
+    expect.stringMatching(/^unknown/),
+  ]);
+});
+
 it("names all nodes that have the same fault", () => {
   const lone = (id: number) => [
     FIRST,
@@ -257,6 +314,15 @@ describe("a loss of quorum without a failure of the ring", () => {
     expect(causes(reset(noting(stopped, 100, { kind: "quorumLost" })))[0]).toContain("too few votes");
   });
 
+  it("is not the cause of a restart hours later", () => {
+    const records = [
+      FIRST,
+      noting(stopped, 100, { kind: "quorumLost" }),
+      ...shifted([restart(1, false)], DAY_MS / 2),
+    ];
+    expect(causes({ 1: records })).toEqual([expect.stringMatching(/^hung/)]);
+  });
+
   it("is no cause once quorum has returned", () => {
     const regained = noting(noting(stopped, 500, NO_DEVICE_VOTE), 510, { kind: "quorumRegained" });
     expect(causes(reset(regained))).toEqual([expect.stringMatching(/^host-down/)]);
@@ -270,7 +336,7 @@ it("shows that the quorum device failed together with a node", () => {
 });
 
 describe("a wrong key", () => {
-  const WRONG_KEY = "wrong-key: gamma and the other nodes had different keys, ciphers or hashes";
+  const WRONG_KEY = expect.stringMatching(/^wrong-key: the key, cipher or hash of gamma differed from/);
   const refusing = (records: Records, second: number) =>
     records.with(1, noting(records[1]!, second, undecryptable(3)));
   const refused = (started: MembershipRecord) =>
@@ -281,6 +347,15 @@ describe("a wrong key", () => {
     const histories = { 1: survivor, 2: survivor, 3: [FIRST, refused(start(1012, 3, 0)), LAST] };
     expect(failuresOf(histories)).toMatchObject([{ text: "gamma could not join alpha and beta" }]);
     expect(causes(histories)).toEqual([WRONG_KEY]);
+  });
+
+  it("is put down to the node that has just started", () => {
+    const pair = ring(4, [1, 3], { joined: [3] });
+    const newcomer = [pair, noting(start(1012, 3, 0), 1014, undecryptable(1))];
+    expect(causes({ 1: refusing([pair, ring(1000, [1], { shutDown: [3] })], 1015), 3: newcomer })).toEqual([
+      WRONG_KEY,
+    ]);
+    expect(causes({ 3: [FIRST, refused(start(1012, 3, 0))] })).toEqual([WRONG_KEY]);
   });
 
   it("is listed after the failure from which the node has come back with it", () => {

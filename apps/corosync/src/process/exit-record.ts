@@ -16,6 +16,8 @@ import { bootId, replaceFile } from "@corosync/support/system";
 const FILE_NAME = "last_exits";
 /** The ending under which the file of another host is kept. */
 const OTHER_HOST = ".other";
+/** The beginning of the reason of a run that ended before it had a ring. */
+const FAILED_START = "At the start: ";
 const RUNS_MAX = 10;
 const LINE_CHARACTERS_MAX = 400;
 
@@ -53,8 +55,8 @@ export class ExitRecord {
   }
 
   /**
-   * Resolves with the end of the previous run, or null if none is recorded. The times of the runs are not compared,
-   * because the clock may have been set back, as after a power cut.
+   * Resolves with the end of the last run that had a ring, or null if none is recorded. A start that failed after a power
+   * cut must not hide that cut. The times of the runs are not compared, because the clock may have been set back.
    */
   async previous(): Promise<EarlierHistory["exit"]> {
     await this.#written;
@@ -62,8 +64,9 @@ export class ExitRecord {
   }
 
   /** Records the end of this run. Resolves when that is done, or the directory is stalled. */
-  end(exitCode: number, reason: string): Promise<void> {
-    const written = this.#written.then(() => this.#write(line(exitCode, reason)));
+  end(exitCode: number, reason: string, { hadRing }: { readonly hadRing: boolean }): Promise<void> {
+    const last = line(exitCode, hadRing ? reason : FAILED_START + reason);
+    const written = this.#written.then(() => this.#write(last));
     this.#written = this.#directory.watch(this.#path, written);
     return this.#directory.idleOrStalled();
   }
@@ -71,7 +74,7 @@ export class ExitRecord {
   async #begin(): Promise<void> {
     const lines = (await this.#readOwn()).filter((one) => this.#parse([one]).length > 0).slice(1 - RUNS_MAX);
     const ends = this.#parse(lines);
-    const last = ends.at(-1);
+    const last = ends.findLast(({ reason }) => !reason.startsWith(FAILED_START));
     if (last !== undefined) this.#previous = { code: last.code, ...(last.boot && { boot: last.boot }) };
     this.#earlier = lines.map((one, index) =>
       /^\S+ running /.test(one) ? line("lost", ends[index]!.reason) : one.slice(0, LINE_CHARACTERS_MAX),

@@ -32,6 +32,7 @@ export class HistoryFile implements HistoryStore {
   /** The latest read or write. */
   #access: Promise<unknown>;
   #unsaved: (() => readonly string[]) | null = null;
+  #hasThisRun = false;
   /** The fault that was logged since the last successful write. */
   #loggedFault: string | null = null;
 
@@ -49,7 +50,13 @@ export class HistoryFile implements HistoryStore {
     this.#access = this.earlier;
   }
 
+  /** Whether the node has recorded a ring in this run. */
+  get hasThisRun(): boolean {
+    return this.#hasThisRun;
+  }
+
   save(lines: () => readonly string[]): void {
+    this.#hasThisRun = true;
     this.#unsaved = lines;
     if (this.#state.name === "idle") this.#scheduleWrite();
   }

@@ -187,12 +187,13 @@ export function previousExit({ observations }: MembershipRecord) {
 }
 
 /** Whether this record shows a start, and the previous daemon had not been shut down. */
-export function hasFailedBefore(record: MembershipRecord): boolean {
+function hasFailedBefore(record: MembershipRecord): boolean {
   const exit = previousExit(record);
   return exit !== undefined && exit.code !== 0;
 }
 
-function isStart({ reason }: MembershipRecord): boolean {
+/** Whether this is the first ring of a run. */
+export function isStart({ reason }: MembershipRecord): boolean {
   return reason.cause.kind === "started";
 }
 

@@ -9,6 +9,11 @@ import {
 } from "./failure-facts.ts";
 import { distinct, listed } from "./wording.ts";
 
+/** What happened within this time of the beginning of a silence is taken to belong to it. A reboot takes longer. */
+const SHORTLY_MS = 10_000;
+/** A host that is reset for its loss of quorum has started again within this time. */
+const REBOOT_MS = 30 * 60_000;
+
 /** The likely cause of an earlier failure. */
 export interface FailureCause {
   /** The name of its rule, or `unknown`. */
@@ -22,6 +27,8 @@ export interface FailureCause {
 interface Context {
   /** The names of all nodes to which the rule applies. */
   readonly who: string;
+  /** The rest of the ring: one name, or `the other nodes`. */
+  readonly others: string;
   /** The two sides, such as `gamma and the other nodes`. */
   readonly sides: string;
   readonly linkCount: number;
@@ -56,9 +63,10 @@ const RULES = {
     has(observations, "diskStalled") && `the disk of the state directory on ${who} did not answer`,
   interface: ({ observations }, { who, linkCount }) => {
     const faults = observations.filter((one) => "device" in one);
-    // A spare link may have been dead for weeks.
-    const isCutOff = distinct(faults.map(({ link }) => link)).length >= linkCount;
-    return isCutOff && listed(distinct(faults.map((fault) => interfaceFault(fault, who))));
+    return (
+      affectsAllLinks(faults, linkCount) &&
+      listed(distinct(faults.map((fault) => interfaceFault(fault, who))))
+    );
   },
   "address-taken": (node, { who }) =>
     node.keptRunning &&
@@ -66,23 +74,33 @@ const RULES = {
     `another host had the address of ${who}, or a firewall rejected its packets; its daemon was running`,
   killed: (node, { who }) =>
     !node.keptRunning &&
-    (wasRefused(node) || wasReplaced(node)) &&
+    (wasRefusedAtOnce(node) || wasReplaced(node)) &&
     `the daemon on ${who} ${node.exit === null ? "probably ended" : "was killed or crashed"} while its host was running`,
-  "wrong-key": (node, { sides }) =>
-    node.account?.restart == null && has(bothSides(node), "undecryptable") && wrongKeyText(sides),
-  stalls: ({ pauses }, { who }) =>
-    pauses.length > 1 &&
-    `the host of ${who} kept stalling, as when it swaps or is overloaded: ${pauses.length} pauses of up to ${seconds(longestMs(pauses))}`,
-  delay: (node, { who, sides }) => {
-    const delay = bothSides(node).find((one) => one.kind === "delayed");
+  "wrong-key": (node, { who, others }) =>
+    !node.account?.restart && has(bothSides(node), "undecryptable") && wrongKeyText(who, others),
+  stalls: (node, { who }) =>
+    wasStalling(node) &&
+    `the host of ${who} kept stalling for up to ${seconds(longestMs(node.pauses))}, as when it swaps or is overloaded`,
+  delay: (node, { who, sides, linkCount }) => {
+    const delays = bothSides(node).filter((one) => one.kind === "delayed");
+    const [delay] = delays;
     if (delay === undefined) return false;
-    return node.keptRunning && node.pauses.length === 0
-      ? `link ${delay.link} between ${sides} was probably congested: answers took ${seconds(delay.ms)}, without a pause of the host`
-      : `answers from ${who} took ${seconds(delay.ms)}: either the host stalled, or link ${delay.link} was congested`;
+    if (node.keptRunning && node.pauses.length === 0)
+      return `link ${delay.link} between ${sides} was probably congested: answers took ${seconds(delay.ms)}, without a pause of the host`;
+    return (
+      affectsAllLinks(delays, linkCount) &&
+      `answers from ${who} took ${seconds(delay.ms)}: either the host stalled, or link ${delay.link} was congested`
+    );
   },
-  "packet-loss": (node, { sides }) => {
-    const loss = bothSides(node).find((one) => one.kind === "lossy");
-    return loss && `link ${loss.link} between ${sides} lost many packets (${loss.percent} % of the pings)`;
+  "packet-loss": (node, { sides, linkCount }) => {
+    const losses = bothSides(node).filter((one) => one.kind === "lossy");
+    const [loss] = losses;
+    const explains = node.keptRunning || (node.exit === null && affectsAllLinks(losses, linkCount));
+    return (
+      explains &&
+      loss &&
+      `link ${loss.link} between ${sides} lost many packets (${loss.percent} % of the pings)`
+    );
   },
   unheard: ({ lost, lostByOthers }, { who }) =>
     has(lost, "oneWayLink") &&
@@ -103,8 +121,12 @@ const RULES = {
     lost.every(isMeasuredSilence) &&
     lostByOthers.some(isMeasuredSilence) &&
     `the network between ${sides} failed; both sides kept running, and heard nothing`,
-  "no-quorum": ({ observations }, { who, isWitnessed }) => {
-    const loss = isWitnessed ? undefined : observations.find((one) => one.kind === "quorumLost");
+  "no-quorum": ({ observations, account }, { who, isWitnessed }) => {
+    if (isWitnessed || !account?.restart) return false;
+    const sinceMs = account.restart.time.getTime() - REBOOT_MS;
+    const loss = observations
+      .filter((one) => one.kind === "quorumLost")
+      .find(({ time }) => time.getTime() >= sinceMs);
     const why = loss?.withoutDeviceVote ? "the quorum device gave no vote" : "too few votes were left";
     return loss && `${who} lost quorum, because ${why}`;
   },
@@ -130,8 +152,9 @@ export function causeOfFailure(
   const contextOf = (found: readonly NodeFacts[]): Context => {
     const who = listed(found.map(({ nodeId }) => name(nodeId)));
     const rest = nodes.filter((node) => !found.includes(node)).map(({ nodeId }) => name(nodeId));
-    const sides = rest.length === 0 ? who : `${who} and ${rest.length === 1 ? rest[0] : "the other nodes"}`;
-    return { who, sides, linkCount, isWitnessed: witnesses.length > 0 };
+    const others = rest.length === 1 ? listed(rest) : "the other nodes";
+    const sides = rest.length === 0 ? who : `${who} and ${others}`;
+    return { who, others, sides, linkCount, isWitnessed: witnesses.length > 0 };
   };
   for (const [cause, rule] of Object.entries(RULES) as [FailureCauseName, Rule][]) {
     const found = suspects.filter((node) => rule(node, contextOf([node])));
@@ -143,8 +166,20 @@ export function causeOfFailure(
 }
 
 /** Words the cause `wrong-key`. */
-export function wrongKeyText(sides: string): string {
-  return `${sides} had different keys, ciphers or hashes`;
+export function wrongKeyText(who: string, others: string): string {
+  return `the key, cipher or hash of ${who} differed from that of ${others}`;
+}
+
+/** One link of several may have been faulty for weeks, and explains no loss by itself. */
+function affectsAllLinks(faults: readonly { readonly link: number }[], linkCount: number): boolean {
+  return distinct(faults.map(({ link }) => link)).length >= linkCount;
+}
+
+/** A busy host has a short pause now and then, so the pauses must have gone on until the node fell silent. */
+function wasStalling({ pauses, lostByOthers, observedByOthers }: NodeFacts): boolean {
+  if (pauses.length < 2 || lostByOthers.length === 0) return false;
+  const limitMs = silenceMs(lostByOthers) + SHORTLY_MS;
+  return has(observedByOthers, "delayed") || pauses.some(({ agoMs }) => agoMs <= limitMs);
 }
 
 /** Returns the length of a pause that accounts for most of the node's silence, or 0. */
@@ -171,6 +206,13 @@ function interfaceFault(
 
 function wasRefused({ observedByOthers, lostByOthers }: NodeFacts): boolean {
   return has(observedByOthers, "portClosed") || has(lostByOthers, "refused");
+}
+
+/** With a long token timeout, a host that has crashed can boot, and then refuse packets, before it is excluded. */
+function wasRefusedAtOnce(node: NodeFacts): boolean {
+  const isLate = (one: Observation) =>
+    one.kind === "portClosed" && one.ms !== undefined && silenceMs(node.lostByOthers) - one.ms > SHORTLY_MS;
+  return wasRefused(node) && (node.exit?.boot?.hasEnded === false || !node.observedByOthers.some(isLate));
 }
 
 /** Whether a new daemon ran on the same boot of the host before the others had missed the old one. */

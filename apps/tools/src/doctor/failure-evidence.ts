@@ -84,7 +84,7 @@ function observationNote(one: Observation, { losses }: Account, name: Name): Omi
 function pausesText(pauses: readonly Extract<Observation, { kind: "paused" }>[]): string {
   if (pauses.length === 1) return describeObservation(pauses[0]!);
   const longestMs = Math.max(...pauses.map(({ ms }) => ms));
-  return `the daemon or its whole host had been paused ${pauses.length} times, for up to ${seconds(longestMs)}`;
+  return `the daemon or its whole host had been paused ${pauses.length} or more times, for up to ${seconds(longestMs)}`;
 }
 
 /** @param reasons those of all nodes */

@@ -1,18 +1,13 @@
 /** Selects from the accounts of a failure what bears on it, node by node. */
 import type { LeftKind, MembershipRecord, NodesReason } from "@corosync/client";
 import type { PreviousExit } from "@corosync/virtual-synchrony/internal";
-import {
-  type Account,
-  type Failure,
-  hasFailedBefore,
-  isMajority,
-  previousExit,
-  SAME_FAILURE_MS,
-} from "./earlier-failures.ts";
+import { type Account, type Failure, isMajority, previousExit, SAME_FAILURE_MS } from "./earlier-failures.ts";
 import { SLACK_MS } from "./history.ts";
 
 /** What a node noted this long before it fell silent may have led to the failure. */
 const LEAD_MS = 120_000;
+/** A machine that runs again is back in the ring within this time, even if it first forms one of its own. */
+const REJOIN_MS = 5000;
 /** Times that differ by less than this were noted together. */
 const TOGETHER_MS = 100;
 
@@ -80,11 +75,16 @@ export function factsOf({ members, accounts }: Failure): FailureFacts | null {
       missingMs: account === null ? 0 : missingMs(account, witnesses),
     };
   });
-  const isSuspect = ({ nodeId, account }: NodeFacts) =>
-    witness === undefined
-      ? account?.restart && hasFailedBefore(account.restart)
-      : !(isMajority(witness.side, members) && witness.side.includes(nodeId));
-  return { time, witnesses, nodes, suspects: nodes.filter(isSuspect) };
+  return { time, witnesses, nodes, suspects: suspectsAmong(nodes, witness) };
+}
+
+function suspectsAmong(nodes: readonly NodeFacts[], witness: Account | undefined): readonly NodeFacts[] {
+  if (witness === undefined) return nodes.filter(({ exit }) => exit !== null && exit.code !== 0);
+  const members = nodes.map(({ nodeId }) => nodeId);
+  if (isMajority(witness.side, members)) return nodes.filter(({ nodeId }) => !witness.side.includes(nodeId));
+  // A peer that has died explains the loss, and also a lost carrier on a cable that leads straight to it.
+  const died = nodes.filter(({ exit, keptRunning }) => exit !== null && !keptRunning);
+  return died.length > 0 ? died : nodes;
 }
 
 /** The longest time for which a node was not heard before it was excluded; 0 if none was measured. */
@@ -111,9 +111,9 @@ function notedBy(account: Account, witness: Account | undefined, leadMs: number)
     ),
   );
   // A watchdog may have reset the host before it had a new ring.
-  const expiry = observationsOf(before.at(-1)!).findLast(({ kind }) => kind === "quorumExpired") ?? [];
+  const expiry = lasting("quorumExpired", before.slice(-1));
   const withLosses = losses.flatMap((loss) => observationsOf(loss).filter((one) => explainsLoss(loss, one)));
-  const observations = [warnings, expiry, lastingQuorumLoss(before), withLosses].flat();
+  const observations = [warnings, expiry, lasting("quorumLost", sinceLastJoin(before)), withLosses].flat();
   const pauses = observations.flatMap((one) =>
     one.kind === "paused" ? { ms: one.ms, agoMs: agoMs(one) } : [],
   );
@@ -148,12 +148,10 @@ function explainsLoss(loss: MembershipRecord, one: Observation): boolean {
   }
 }
 
-/** Returns the loss of quorum in a node's last rings, unless it has had quorum again since. */
-function lastingQuorumLoss(before: readonly MembershipRecord[]): Observation[] {
-  const last = sinceLastJoin(before)
-    .flatMap(observationsOf)
-    .findLast(({ kind }) => kind === "quorumLost" || kind === "quorumRegained");
-  return last?.kind === "quorumLost" ? [last] : [];
+/** Returns the last observation of a kind in these records, unless the node has had quorum again since. */
+function lasting(kind: "quorumLost" | "quorumExpired", records: readonly MembershipRecord[]): Observation[] {
+  const last = records.flatMap(observationsOf).findLast((one) => [kind, "quorumRegained"].includes(one.kind));
+  return last?.kind === kind ? [last] : [];
 }
 
 /** Returns the last ring that a node joined, and those after it. */
@@ -175,6 +173,8 @@ function missingMs(account: Account, witnesses: readonly Account[]): number {
   if (other === undefined || account.restart !== null) return 0;
   const [own, theirs] = [absence(account, other.nodeId), absence(other, account.nodeId)];
   if (own === null || theirs === null || own.ring !== theirs.ring) return 0;
+  // After a longer time apart, the difference may as well come from a clock that was set meanwhile.
+  if (Math.abs(own.ms - own.left.ms) > REJOIN_MS) return 0;
   // After a cut in one direction, a node hears the others until they have excluded it.
   const toleranceMs = SLACK_MS + (own.left.kind === "silent" ? theirs.left.ms : 0);
   return theirs.ms - own.ms > toleranceMs ? theirs.ms - own.ms : 0;

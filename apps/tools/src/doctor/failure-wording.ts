@@ -9,7 +9,14 @@ import {
 } from "@corosync/virtual-synchrony/internal";
 import { localTime } from "../quorumtool/history.ts";
 import { ringIdText } from "../quorumtool/report.ts";
-import { type Failure, hasSameHosts, isMajority, joinFailures, SAME_FAILURE_MS } from "./earlier-failures.ts";
+import {
+  type Failure,
+  hasSameHosts,
+  isMajority,
+  isStart,
+  joinFailures,
+  SAME_FAILURE_MS,
+} from "./earlier-failures.ts";
 import type { Evidence } from "./evidence.ts";
 import { causeOfFailure, type FailureCause, wrongKeyText } from "./failure-cause.ts";
 import { type EvidenceLine, evidenceLines, notesOf } from "./failure-evidence.ts";
@@ -128,18 +135,15 @@ function headline(
   return `${what}${at ? ` until ${at}` : ""}`;
 }
 
-/** The nodes outside the largest ring are taken to be those that could not join. */
+/** The newcomers are a node that has just started, or else the nodes outside the largest ring. */
 function describeConflict(conflict: readonly KeyConflict[], today: RecordedNodelist): EarlierFailure {
-  const { ring, observation } = conflict.reduce((a, b) =>
-    b.ring.members.length > a.ring.members.length ? b : a,
-  );
+  const weight = ({ ring }: KeyConflict) => (isStart(ring) ? 0 : ring.members.length);
+  const { ring, observation } = conflict.reduce((a, b) => (weight(b) > weight(a) ? b : a));
   const name = namesAsRecorded(ring.nodelist, today);
-  const involved = conflict.flatMap((one) => [one.nodeId, ...one.observation.nodeIds]);
-  const nodeIds = distinct(involved.filter((nodeId) => !ring.members.includes(nodeId))).toSorted(
-    (a, b) => a - b,
-  );
-  const [outside, inside] = [nodeIds, ring.members].map((side) => listed(side.map(name)));
-  const sides = `${outside} and ${ring.members.length === 1 ? inside : "the other nodes"}`;
+  const involved = distinct(conflict.flatMap((one) => [one.nodeId, ...one.observation.nodeIds]));
+  const rest = involved.filter((nodeId) => !ring.members.includes(nodeId)).sort((a, b) => a - b);
+  const [nodeIds, others] = isStart(ring) ? [ring.members, rest] : [rest, ring.members];
+  const [outside, inside] = [listed(nodeIds.map(name)), listed(others.map(name))];
   const notes = conflict.map((one) => ({
     nodeId: one.nodeId,
     time: one.observation.time,
@@ -148,7 +152,7 @@ function describeConflict(conflict: readonly KeyConflict[], today: RecordedNodel
   return {
     time: observation.time,
     ringId: ringIdText(ring.ringId),
-    cause: { name: "wrong-key", nodeIds, text: wrongKeyText(sides) },
+    cause: { name: "wrong-key", nodeIds, text: wrongKeyText(outside, inside) },
     text: `${outside} could not join ${inside}${clusterRemark(ring.nodelist, today)}`,
     seen: evidenceLines(notes, name),
   };

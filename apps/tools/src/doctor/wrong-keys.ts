@@ -8,7 +8,7 @@ import type { Observation } from "./failure-facts.ts";
 export interface KeyConflict {
   readonly nodeId: number;
   readonly ring: MembershipRecord;
-  readonly observation: Extract<Observation, { readonly kind: "portClosed" | "undecryptable" }>;
+  readonly observation: Extract<Observation, { readonly kind: "undecryptable" }>;
 }
 
 /**

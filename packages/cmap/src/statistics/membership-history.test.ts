@@ -70,7 +70,7 @@ describe("the history of the membership in the statistics", () => {
     history.add(change(8), [{ kind: "quorumLost" }]);
     for (let ms = 1; ms <= 40; ms++) history.addObservations([{ kind: "paused", ms }]);
     const { observations } = JSON.parse(history.lines[0]!);
-    expect(observations).toHaveLength(32);
+    expect(observations).toHaveLength(9);
     expect([observations[0].kind, observations.at(-1).ms]).toEqual(["quorumLost", 40]);
   });
 

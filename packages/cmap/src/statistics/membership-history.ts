@@ -11,8 +11,8 @@ import type { StatisticsMap } from "./statistics-map.ts";
 const CHANGES_MAX = 1000;
 /** The limit on the total size of the records, which are longer in a large ring. */
 export const HISTORY_BYTES_MAX = 1024 * 1024;
-/** The number of quarantine events, and of observations, that are kept for one ring. */
-const EVENTS_MAX = 32;
+/** The number of events of each kind that are kept for one ring. So a frequent kind does not push out a rare one. */
+const EVENTS_MAX = { quarantines: 32, observations: 8 };
 const KEY_DIGITS = 8;
 
 /**
@@ -88,7 +88,7 @@ export class MembershipHistory {
 
   /** Adds an event to the record of the current ring, because a quarantine often begins or ends without a new one. */
   addQuarantine(event: QuarantineEvent): void {
-    if (this.#count === 0) this.#early = [...this.#early, event].slice(-EVENTS_MAX);
+    if (this.#count === 0) this.#early = [...this.#early, event].slice(-EVENTS_MAX.quarantines);
     else this.#amend("quarantines", [event]);
   }
 
@@ -139,9 +139,8 @@ export class MembershipHistory {
     const record: Partial<Record<EventList, readonly Event[]>> = JSON.parse(line);
     const all = [...(record[list] ?? [])];
     for (const event of events) {
-      // An event that repeats, such as a pause, displaces its own kind, and so does not push out the rare ones.
-      const oldestOfKind = all.findIndex(({ kind }) => kind === event.kind);
-      if (all.length >= EVENTS_MAX) all.splice(Math.max(0, oldestOfKind), 1);
+      const ofKind = all.filter(({ kind }) => kind === event.kind);
+      if (ofKind.length >= EVENTS_MAX[list]) all.splice(all.indexOf(ofKind[0]!), 1);
       all.push({ time: this.#time(), ...event });
     }
     return JSON.stringify({ ...record, [list]: all });

@@ -263,9 +263,9 @@ export function parseExits(lines: readonly string[], now: number, bootId: string
     const elapsedMs = now - Date.parse(time);
     if (reason === undefined || Number.isNaN(elapsedMs)) return [];
     const agoMs = elapsedMs < 0 ? null : elapsedMs;
-    if (status !== "running") return { agoMs, code: status === "lost" ? null : Number(status), reason };
-    const id = / in boot ([0-9a-f]{32})$/.exec(reason)?.[1];
+    if (/^\d/.test(status)) return { agoMs, code: Number(status), reason };
+    const id = /\b[0-9a-f]{32}\b/.exec(reason)?.[0];
     const exit = { code: null, ...(id && bootId && { boot: { id, hasEnded: id !== bootId } }) };
-    return { ...exit, agoMs, reason: `The daemon ${describeExit(exit)}` };
+    return { ...exit, agoMs, reason: status === "lost" ? reason : `The daemon ${describeExit(exit)}` };
   });
 }

@@ -72,9 +72,11 @@ it("adds the interface and the closed port to a loss, and logs the interface", (
   recorder.carrierLost("192.0.2.1", "eth0");
   recorder.portClosed(2);
   recorder.portClosed(3);
+  vi.advanceTimersByTime(7000);
+  recorder.portClosed(2);
   expect(form("silent")).toMatchObject([
     { kind: "noCarrier", device: "eth0" },
-    { kind: "portClosed", nodeIds: [2] },
+    { kind: "portClosed", nodeIds: [2], ms: 7000 },
   ]);
   expect(log.mock.calls).toEqual([["MAIN", "warning", expect.stringContaining("eth0 had no carrier")]]);
 });

@@ -61,8 +61,8 @@ export class HistoryRecorder implements HostListener {
   readonly #statistics: StatisticsMap;
   readonly #history: MembershipHistory;
   readonly #startedMs: number;
-  /** When each node's host last answered "port unreachable", since the current ring was formed. */
-  readonly #portClosedMs = new Map<number, number>();
+  /** The latest series of "port unreachable" from each node's host, since the current ring was formed. */
+  readonly #closedPorts = new Map<number, { readonly firstMs: number; readonly lastMs: number }>();
   /** The latest loss of carrier for each address of this node. */
   readonly #carrierLosses = new Map<string, { readonly device: string; readonly atMs: number }>();
   readonly #undecryptableFrom: (nodeId: number) => void;
@@ -71,7 +71,7 @@ export class HistoryRecorder implements HostListener {
   #members: readonly number[] = [];
   /** Null until the earlier records are restored, because saving would overwrite them. */
   #store: HistoryStore | null = null;
-  /** The one that was last recorded in this run. */
+  /** The nodelist that was last recorded in this run. */
   #nodelist: RecordedNodelist | undefined;
   #quorum: QuorumState = "absent";
   #cancelDelayCheck: () => void = () => undefined;
@@ -107,7 +107,7 @@ export class HistoryRecorder implements HostListener {
     const formed = { formedMs: this.#platform.loop.now(), reason };
     this.#latestRings = [...this.#latestRings, formed].slice(-LATEST_RINGS_MAX);
     this.#members = change.members;
-    this.#portClosedMs.clear();
+    this.#closedPorts.clear();
     if (this.#quorum === "lost" && reason.joined.length > 0) this.#quorum = "absent";
     this.#node.host?.watchCarriers(this.#ownAddresses());
     this.#save();
@@ -119,7 +119,10 @@ export class HistoryRecorder implements HostListener {
   }
 
   portClosed(nodeId: number): void {
-    this.#portClosedMs.set(nodeId, this.#platform.loop.now());
+    const nowMs = this.#platform.loop.now();
+    const earlier = this.#closedPorts.get(nodeId);
+    const continues = earlier !== undefined && nowMs - earlier.lastMs <= this.#evidenceMs;
+    this.#closedPorts.set(nodeId, { firstMs: continues ? earlier.firstMs : nowMs, lastMs: nowMs });
   }
 
   carrierLost(address: string, device: string): void {
@@ -196,10 +199,9 @@ export class HistoryRecorder implements HostListener {
   }
 
   #addLoss(change: ConfigurationChange, lost: readonly number[], previousRingMs: number): void {
-    const { ring, ringConfig, host } = this.#node;
+    const { ring, host } = this.#node;
     const nowMs = this.#platform.loop.now();
-    const windowMs = EVIDENCE_FAILOVERS * (ringConfig.tokenTimeoutMs + ringConfig.consensusMs);
-    const sinceMs = Math.max(previousRingMs, nowMs - windowMs);
+    const sinceMs = Math.max(previousRingMs, nowMs - this.#evidenceMs);
     const carrierLosses = [...this.#carrierLosses].flatMap(([address, { device, atMs }]) =>
       atMs >= sinceMs ? { address, device, agoMs: Math.round(nowMs - atMs) } : [],
     );
@@ -207,12 +209,22 @@ export class HistoryRecorder implements HostListener {
       ...(host === null ? [] : interfaceObservations(host, this.#ownAddresses(), carrierLosses)),
       ...packetLossObservations(ring, lost, sinceMs),
     ];
-    const closed = [...this.#portClosedMs].flatMap(([id, atMs]) => (atMs >= sinceMs ? id : []));
-    const nodeIds = lost.filter((id) => closed.includes(id));
-    if (nodeIds.length > 0) seen.push({ kind: "portClosed", nodeIds });
+    const closed = [...this.#closedPorts].filter(
+      ([id, { lastMs }]) => lost.includes(id) && lastMs >= sinceMs,
+    );
+    if (closed.length > 0) {
+      const nodeIds = closed.map(([id]) => id).sort((a, b) => a - b);
+      const ms = Math.round(nowMs - Math.max(...closed.map(([, { firstMs }]) => firstMs)));
+      seen.push({ kind: "portClosed", nodeIds, ms });
+    }
     this.#addRecord(change, seen);
     this.#logLinkFaults(seen);
-    this.#checkDelay(lost, sinceMs, nowMs + windowMs);
+    this.#checkDelay(lost, sinceMs, nowMs + this.#evidenceMs);
+  }
+
+  get #evidenceMs(): number {
+    const { tokenTimeoutMs, consensusMs } = this.#node.ringConfig;
+    return EVIDENCE_FAILOVERS * (tokenTimeoutMs + consensusMs);
   }
 
   #ownAddresses(): readonly (string | null)[] {

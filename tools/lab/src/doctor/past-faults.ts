@@ -298,7 +298,7 @@ export const PAST_FAULTS: readonly PastFault[] = [
       host.writeEtc("authkey", key, 0o400);
       host.start("ts");
     },
-    failures: [/^\S+3 and the other nodes had different keys/],
+    failures: [/^the key, cipher or hash of \S+3 differed/],
   },
   {
     title: "A host's link loses most packets",
