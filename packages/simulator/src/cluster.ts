@@ -16,7 +16,7 @@ import type { Profile } from "./profile.ts";
 import type { Counts } from "./runtime/counts.ts";
 import type { Scheduler } from "./runtime/scheduler.ts";
 import { SeededRandom } from "./runtime/seeded-random.ts";
-import type { Trace } from "./runtime/trace.ts";
+import type { EventFacts, Trace } from "./runtime/trace.ts";
 
 /** How long the messages of a process may still arrive after it has ended. */
 const LATE_MESSAGES_MS = 600_000;
@@ -160,9 +160,9 @@ export class Cluster {
   }
 
   /** Records an event of a node. Node 0 stands for the cluster. */
-  event(nodeId: number, kind: string, value: number, text: () => string): void {
+  event(nodeId: number, kind: string, value: number, text: () => string, facts?: EventFacts): void {
     const { trace, scheduler } = this.context;
-    trace.add(scheduler.nowMs, nodeId, kind, value, text);
+    trace.add(scheduler.nowMs, nodeId, kind, value, text, facts);
   }
 
   #makeContext(): NodeContext {
@@ -193,6 +193,7 @@ export class Cluster {
             "quorum",
             quorate ? 1 : 0,
             () => `${quorate ? "" : "not "}quorate: ${view.join(" ")}`,
+            { type: "quorum", quorate, members: view },
           );
           // A suspended node is like a paused one: its votes have not changed.
           if (!state.suspended) checks.votes.reported(nodeId, view, quorate);
@@ -204,7 +205,7 @@ export class Cluster {
         checker: checks.groups,
         counts,
         sent,
-        event: (kind, value, text) => this.event(nodeId, kind, value, text),
+        event: (kind, value, text, facts) => this.event(nodeId, kind, value, text, facts),
         failed: (error) => scheduler.fail(error),
         departed: (...process) => scheduler.queue.after(LATE_MESSAGES_MS, () => sent.forget(...process)),
       }),

@@ -1,6 +1,7 @@
 import type { ConfigurationChange } from "@corosync/totem/internal";
 import type { QuorumSettings } from "../node/quorum-settings.ts";
 import type { SimulatedNode } from "../node/simulated-node.ts";
+import type { EventFacts } from "../runtime/trace.ts";
 import { GroupChecker } from "./group-checker.ts";
 import { ReloadChecker } from "./reload-checker.ts";
 import { ClusterRingChecks, type RingChecks } from "./ring-checks.ts";
@@ -9,7 +10,7 @@ import { Violation } from "./violation.ts";
 import { VoteChecker } from "./vote-checker.ts";
 
 /** Records an event of a node. */
-type Event = (nodeId: number, kind: string, value: number, text: () => string) => void;
+type Event = (nodeId: number, kind: string, value: number, text: () => string, facts?: EventFacts) => void;
 
 /** Holds all checkers of a run and connects them to the nodes. */
 export class ClusterChecks {
@@ -33,7 +34,8 @@ export class ClusterChecks {
     checks.onDelivery = () => this.deliveries++;
     checks.onChange = ({ kind, ringId, members }: ConfigurationChange) => {
       if (kind === "regular") this.configurations++;
-      event(nodeId, kind, ringId.sequence, () => `ring ${ringId.sequence}: ${members.join(" ")}`);
+      const text = () => `ring ${ringId.sequence}: ${members.join(" ")}`;
+      event(nodeId, kind, ringId.sequence, text, kind === "regular" ? { type: "ring", members } : undefined);
     };
     return checks;
   }

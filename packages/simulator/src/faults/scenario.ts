@@ -265,40 +265,45 @@ class Observer implements Workload {
     context.scheduler.queue.after(SAMPLE_MS, () => this.#sampleQuorum());
   }
 
-  record({ nowMs, nodeId, kind, text }: TraceEvent): void {
+  record({ nowMs, nodeId, kind, text, facts }: TraceEvent): void {
     if (this.#endedMs !== null) return;
     const atMs = nowMs - FAULT_MS;
     const program = this.#programs.get(nodeId);
     if (kind === "send" && program !== undefined) {
       if (atMs >= 0) this.#outageSinceMs ??= nowMs;
       if (program.sentMs.push(nowMs) === 1) program.waitsSinceMs = nowMs;
-    } else if (kind === "deliver" && program !== undefined) {
+    } else if (facts?.type === "delivery" && program !== undefined) {
       if (atMs >= 0) this.outcome.deliveries++;
       else this.outcome.hadStarted = true;
-      if (!text.includes(` gets ${nodeId}/${program.pid} `)) return;
-      const sentMs = program.sentMs.shift()!;
-      if (atMs >= 0) this.#delaysMs.push(nowMs - sentMs);
-      this.#noteWait(program, nowMs);
-      if (atMs >= 0 && program.node.executive.quorum.quorate) {
-        this.#endOutage(nowMs);
-        this.#noteService(nodeId, nowMs);
-      }
+      const isOwn = facts.senderNodeId === nodeId && facts.senderPid === program.pid;
+      if (isOwn) this.#noteOwnMessage(program, nowMs);
     } else if (kind === "start") this.#hadQuorum.delete(nodeId);
-    else if (kind === "quorum") this.#noteQuorum(nodeId, text, atMs);
-    else if (atMs >= 0 && kind === "regular") {
-      const members = text.split(": ")[1]!;
-      this.outcome.rings.push({ atMs, nodeId, members });
-      if (members !== String(nodeId)) this.#aloneSinceMs.delete(nodeId);
-      else if (!this.#aloneSinceMs.has(nodeId)) this.#aloneSinceMs.set(nodeId, nowMs);
-    } else if (atMs >= 0 && kind === "log") this.outcome.log.push({ atMs, nodeId, text });
+    else if (facts?.type === "quorum") this.#noteQuorum(nodeId, facts.quorate, facts.members, atMs);
+    else if (atMs >= 0 && facts?.type === "ring") this.#noteRing(nodeId, facts.members, nowMs);
+    else if (atMs >= 0 && kind === "log") this.outcome.log.push({ atMs, nodeId, text });
   }
 
-  #noteQuorum(nodeId: number, text: string, atMs: number): void {
-    const [state, members] = text.split(": ") as [string, string];
-    if (state === "quorate") this.#hadQuorum.add(nodeId);
+  #noteOwnMessage(program: Program, nowMs: number): void {
+    const sentMs = program.sentMs.shift()!;
+    this.#noteWait(program, nowMs);
+    if (nowMs < FAULT_MS) return;
+    this.#delaysMs.push(nowMs - sentMs);
+    if (!program.node.executive.quorum.quorate) return;
+    this.#endOutage(nowMs);
+    this.#noteService(program.node.nodeId, nowMs);
+  }
+
+  #noteRing(nodeId: number, members: readonly number[], nowMs: number): void {
+    this.outcome.rings.push({ atMs: nowMs - FAULT_MS, nodeId, members: members.join(" ") });
+    if (members.length > 1) this.#aloneSinceMs.delete(nodeId);
+    else if (!this.#aloneSinceMs.has(nodeId)) this.#aloneSinceMs.set(nodeId, nowMs);
+  }
+
+  #noteQuorum(nodeId: number, quorate: boolean, members: readonly number[], atMs: number): void {
+    if (quorate) this.#hadQuorum.add(nodeId);
     if (atMs < 0) return;
     for (const id of this.#hadQuorum) {
-      const isLost = state === "quorate" ? !members.split(" ").includes(String(id)) : id === nodeId;
+      const isLost = quorate ? !members.includes(id) : id === nodeId;
       if (isLost && this.#cluster.node(id).alive) this.outcome.lostQuorum.add(id);
     }
   }

@@ -7,13 +7,14 @@ import type { RingChecks } from "../checkers/ring-checks.ts";
 import type { SendingProcess, SentMessages } from "../checkers/sent-messages.ts";
 import { Violation } from "../checkers/violation.ts";
 import type { Counts } from "../runtime/counts.ts";
+import type { EventFacts } from "../runtime/trace.ts";
 import { decodeNumbered, encodeNumbered, SHORT_STEP } from "../workloads/numbered-message.ts";
 
 export interface ClientContext {
   readonly checker: GroupChecker;
   readonly counts: Counts;
   readonly sent: SentMessages;
-  event(kind: string, value: number, text: () => string): void;
+  event(kind: string, value: number, text: () => string, facts?: EventFacts): void;
   failed(error: unknown): void;
   /** Called when a process has ended. Its messages may still be in flight. */
   departed(nodeId: number, pid: number): void;
@@ -112,7 +113,8 @@ export class SimulatedClient {
     if (number < 0) throw new Violation("M1", `${log.name} got a damaged message of ${name}`);
     if (number >= count)
       throw new Violation("M1", `${log.name} got ${name} #${number}, which was never sent`);
-    context.event("deliver", number, () => `${log.name} gets ${name} #${number}, ${data.length} B`);
+    const text = () => `${log.name} gets ${name} #${number}, ${data.length} B`;
+    context.event("deliver", number, text, { type: "delivery", senderNodeId: nodeId, senderPid: pid });
     log.message(name, number);
   }
 

@@ -8,6 +8,12 @@ export interface TraceReader {
   readonly packets?: boolean;
 }
 
+/** The data of an event that is measured. The event's text is meant for people, and may be reworded. */
+export type EventFacts =
+  | { readonly type: "delivery"; readonly senderNodeId: number; readonly senderPid: number }
+  | { readonly type: "quorum"; readonly quorate: boolean; readonly members: readonly number[] }
+  | { readonly type: "ring"; readonly members: readonly number[] };
+
 /** An event of a run. Packets do not count as events. */
 export interface TraceEvent {
   readonly nowMs: number;
@@ -15,6 +21,7 @@ export interface TraceEvent {
   readonly nodeId: number;
   readonly kind: string;
   readonly text: string;
+  readonly facts?: EventFacts | undefined;
 }
 
 /** The offset of the packet type (spec totem 2.2). */
@@ -35,12 +42,19 @@ export class Trace {
   }
 
   /** @param value distinguishes this event from others of its kind in the hash */
-  add(nowMs: number, nodeId: number, kind: string, value: number, text: () => string): void {
+  add(
+    nowMs: number,
+    nodeId: number,
+    kind: string,
+    value: number,
+    text: () => string,
+    facts?: EventFacts,
+  ): void {
     this.#mix(Math.round(nowMs * 1000) | 0);
     this.#mix((kind.charCodeAt(0) << 24) ^ (kind.charCodeAt(kind.length - 1) << 16) ^ nodeId);
     this.#mix(value);
     if (this.#reader !== null) this.#print(nowMs, nodeId, kind, text());
-    this.check?.({ nowMs, nodeId, kind, text: text() });
+    this.check?.({ nowMs, nodeId, kind, text: text(), facts });
   }
 
   /** Records that a packet arrives at a running node. */
