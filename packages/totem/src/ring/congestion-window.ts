@@ -1,3 +1,5 @@
+import { LONG_AGO } from "./times.ts";
+
 /** The window with which a slow start begins. It is the size of knet's largest packet. */
 const INITIAL_BYTES = 65_536;
 /** The same with a scaled window (spec totem 10.9). It is about what the 17 short packets of an unscaled visit carry. */
@@ -23,7 +25,7 @@ export class CongestionWindow {
   /** The mean bytes that have arrived since then from each member. */
   #othersBytes = 0;
   /** When the window was last used up or reduced. */
-  #usedMs = Number.NEGATIVE_INFINITY;
+  #usedMs = LONG_AGO;
   /** The time of a rotation that a smaller window would not shorten. */
   #baseMs = 0;
 

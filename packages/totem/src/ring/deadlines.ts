@@ -1,3 +1,5 @@
+import { NEVER } from "./times.ts";
+
 /** The timers of a ring (spec totem section 5), in the order in which simultaneous ones fire. */
 export const Timer = {
   tokenWarning: 0,
@@ -18,8 +20,6 @@ export const Timer = {
 
 export type TimerId = (typeof Timer)[keyof typeof Timer];
 const TIMER_COUNT = 14;
-/** The deadline of a timer that is not armed. */
-const NEVER = Number.POSITIVE_INFINITY;
 
 /**
  * The deadlines of a ring's timers. Arming one only writes a number, because the token timers are re-armed at every

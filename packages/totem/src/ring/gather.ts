@@ -22,6 +22,7 @@ import { addAll, ascending, sameNodes, without } from "./node-set.ts";
 import { causeOf, notePause, unlistedCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { noteAnyJoin, proposeNeeded } from "./stability.ts";
+import { LONG_AGO } from "./times.ts";
 import { noteJoinDuringHold } from "./token-timing.ts";
 
 /**
@@ -37,7 +38,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   addAll(gather.processors, [core.nodeId]);
   if (core.state !== "gather") {
     gather.enteredMs = nowMs;
-    gather.joinToAllMs = Number.NEGATIVE_INFINITY;
+    gather.joinToAllMs = LONG_AGO;
   }
   gather.changedMs = nowMs;
   core.health.proposed(gather.processors.length, nowMs);

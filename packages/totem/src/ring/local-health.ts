@@ -1,4 +1,4 @@
-import { LONG_AGO } from "./reachability/peer.ts";
+import { LONG_AGO } from "./times.ts";
 
 /** A timer that runs later than this has waited for the processor. */
 const LATE_MS = 150;

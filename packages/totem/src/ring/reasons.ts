@@ -12,8 +12,8 @@ import { formatRingId } from "../wire/ring-id-field.ts";
 import { isListed } from "./admission.ts";
 import type { Failure } from "./failure-detector.ts";
 import { ascending } from "./node-set.ts";
-import { LONG_AGO } from "./reachability/peer.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
+import { LONG_AGO } from "./times.ts";
 
 /**
  * Explains a membership change from this node's own observations: why it started to form a new ring, and why each

@@ -7,6 +7,7 @@ import { NO_RING } from "../wire/ring-id-field.ts";
 import { without } from "./node-set.ts";
 import { PacketStore } from "./packet-store.ts";
 import { sequenceAfter, sequenceBefore } from "./sequence.ts";
+import { LONG_AGO } from "./times.ts";
 
 /**
  * The variables of a ring member (spec totem section 4, without their `my_`), grouped by their owner. The first three
@@ -37,7 +38,7 @@ export class GatherState {
   /** When it last entered GATHER from any state, as it does whenever its lists change. */
   changedMs = 0;
   /** When a join last went to all nodes, unless that was before `enteredMs`. */
-  joinToAllMs = Number.NEGATIVE_INFINITY;
+  joinToAllMs = LONG_AGO;
 
   constructor(members: readonly number[]) {
     this.processors = [...members];

@@ -1,3 +1,5 @@
+import { LONG_AGO } from "./times.ts";
+
 /** The time within which all members apply a reload. Until then their timeouts may differ without a mistake. */
 const RELOAD_SPREAD_MS = 2000;
 
@@ -5,7 +7,7 @@ const RELOAD_SPREAD_MS = 2000;
 export class TimeoutWarnings {
   /** Since when the token timeout of each member has differed. */
   readonly #tokens = new Map<number, number | "logged">();
-  #reconfiguredMs = Number.NEGATIVE_INFINITY;
+  #reconfiguredMs = LONG_AGO;
   #failure: { readonly text: string | null; readonly sinceMs: number } | null = null;
   #loggedFailure: string | null = null;
 

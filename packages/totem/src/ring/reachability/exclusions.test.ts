@@ -2,8 +2,9 @@ import { describe, expect, it } from "vitest";
 import { byNodeId, type Facts, JOINS_LOST_MS, joinOf, START_MS, situation } from "../../../test/situation.ts";
 import type { Join } from "../../wire/join.ts";
 import { without } from "../node-set.ts";
+import { LONG_AGO } from "../times.ts";
 import { chooseExclusions, type Evidence, isResponsive } from "./exclusions.ts";
-import { Attempt, LONG_AGO, Peer } from "./peer.ts";
+import { Attempt, Peer } from "./peer.ts";
 
 type Peers = Record<number, Partial<Peer>>;
 

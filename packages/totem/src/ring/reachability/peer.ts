@@ -1,10 +1,11 @@
 import type { Probation } from "@corosync/support";
 import type { Join } from "../../wire/join.ts";
 import type { PeerStatus, Report } from "../../wire/merge-detect.ts";
+import { LONG_AGO } from "../times.ts";
 import type { Situation } from "./situation.ts";
 
-/** The time of something that has not happened. It is infinite, so comparisons need no special case. */
-export const LONG_AGO = Number.NEGATIVE_INFINITY;
+/** Which implementation a peer runs: C Corosync, or this one. */
+export type PeerKind = "unknown" | "c" | "ours";
 
 /** The ways in which the path between two nodes can be broken. */
 export type PathFault = Extract<PeerStatus, "unlisted" | "unheard" | "oneWay">;
@@ -84,7 +85,7 @@ export class Peer {
    * @param kind which implementation the peer runs, as its joins show. Even a member can be `unknown`, because a ring
    * can form without any of that member's joins arriving here.
    */
-  constructor(public kind: "unknown" | "c" | "ours" = "unknown") {}
+  constructor(public kind: PeerKind = "unknown") {}
 
   /** Makes a verdict, or replaces it. */
   judge(name: PathFault, { nowMs, lifetimeMs }: Situation): void {

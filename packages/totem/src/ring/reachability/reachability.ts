@@ -31,13 +31,13 @@ import { invariantViolated, Probation } from "@corosync/support";
 import { isFromC, type Join, PROCESSOR_COUNT_MAX } from "../../wire/join.ts";
 import type { PeerStatus, Report } from "../../wire/merge-detect.ts";
 import { without } from "../node-set.ts";
+import { LONG_AGO } from "../times.ts";
 import { NO_QUARANTINE } from "../totem-config.ts";
 import { chooseExclusions, type Evidence, isResponsive } from "./exclusions.ts";
 import {
   Attempt,
   isPathFault,
   keepsOut,
-  LONG_AGO,
   type Observation,
   type PathFault,
   Peer,
