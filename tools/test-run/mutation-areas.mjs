@@ -137,7 +137,7 @@ export const AREAS = {
     maxTurns: 1000,
   },
   "failure-detector": {
-    files: ["packages/totem/src/ring/failure-detector.ts"],
+    files: ["packages/totem/src/ring/failure-detector.ts", "packages/totem/src/ring/failure-detector/*.ts"],
     tests: ["packages/totem/src/ring/failure-detector.test.ts"],
   },
   reachability: {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { FailureDetector, type WatchedNode } from "./failure-detector.ts";
+import type { WatchedNode } from "./failure-detector/node-records.ts";
+import { FailureDetector } from "./failure-detector.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 const NOBODY = new Map<number, number>();
@@ -10,11 +11,11 @@ const UNWATCHED_NODE = 9;
 
 const member = (nodeId: number): WatchedNode => ({
   nodeId,
-  answersProbes: true,
+  kind: "ours",
   isMember: true,
   isProbedFirst: true,
 });
-const cNode = (nodeId: number): WatchedNode => ({ ...member(nodeId), answersProbes: false });
+const cNode = (nodeId: number): WatchedNode => ({ ...member(nodeId), kind: "c" });
 const candidate = (nodeId: number): WatchedNode => ({ ...member(nodeId), isMember: false });
 const members = (count: number) => Array.from({ length: count }, (_, at) => member(at + 2));
 const silent = (...nodeIds: number[]) => nodeIds.map((nodeId) => ({ nodeId, kind: "silent" }));
@@ -24,8 +25,7 @@ const gaps = (times: number[]) => times.slice(1).map((ms, at) => ms - times[at]!
 function detectorOf(timeoutMs: number, nodes = members(2)): FailureDetector {
   const detector = new FailureDetector(timeoutMs);
   detector.watch(nodes, 0);
-  for (const { nodeId, answersProbes } of nodes)
-    if (answersProbes) detector.reported(nodeId, timeoutMs, NOBODY, 0);
+  for (const { nodeId, kind } of nodes) if (kind === "ours") detector.reported(nodeId, timeoutMs, NOBODY, 0);
   return detector;
 }
 
@@ -436,7 +436,7 @@ describe("a silent node (spec totem 13.6)", () => {
   });
 
   it("is told from a member, or a candidate of ours, that is heard but does not answer", () => {
-    const detector = probing(TIMEOUT_MS, [member(2), candidate(3), { ...candidate(4), answersProbes: null }]);
+    const detector = probing(TIMEOUT_MS, [member(2), candidate(3), { ...candidate(4), kind: "unknown" }]);
     detector.heard(2, 1290);
     expect(detector.unanswering(1299)).toEqual([]);
     expect(detector.unanswering(1300)).toEqual([2, 3]);
@@ -535,7 +535,7 @@ describe("a node that has lost the majority (spec totem 13.6)", () => {
 });
 
 describe("a member whose kind is unknown (spec totem 13.6)", () => {
-  const nodes = [member(2), { ...member(3), answersProbes: null }];
+  const nodes: WatchedNode[] = [member(2), { ...member(3), kind: "unknown" }];
 
   it("has to confirm a failure only if it has sent a probe or an answer", () => {
     const detector = probing(NO_TIMEOUT, nodes);

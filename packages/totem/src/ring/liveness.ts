@@ -3,7 +3,8 @@ import { decodeLivenessProbe, encodeLivenessProbe, type LivenessProbe } from "..
 import { sameRing } from "../wire/ring-id-field.ts";
 import { noteTimedOut } from "./admission.ts";
 import { Timer } from "./deadlines.ts";
-import type { Evidence, Failure } from "./failure-detector.ts";
+import type { Evidence } from "./failure-detector/node-records.ts";
+import type { Failure } from "./failure-detector.ts";
 import { addAll, ascending, without } from "./node-set.ts";
 import { failureCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
@@ -20,7 +21,6 @@ export const GATHER_PART = 1 / 4;
 const SMALL_RING_NODES = 6;
 /** In a larger ring each probes this many of our nodes. They are its witnesses if it can send but not receive. */
 const PROBED_SUCCESSORS = 2;
-const ANSWERS_PROBES = { ours: true, c: false, unknown: null };
 
 /** Updates the detector with the nodes that this one is in a ring with, or wants to be. */
 export function watchNodes(core: RingCore, nodeIds: readonly number[]): void {
@@ -28,7 +28,7 @@ export function watchNodes(core: RingCore, nodeIds: readonly number[]): void {
   const first = probedFirst(core, ascending(nodeIds));
   const nodes = without(nodeIds, [core.nodeId]).map((nodeId) => ({
     nodeId,
-    answersProbes: ANSWERS_PROBES[core.reachability.observe(nodeId).kind],
+    kind: core.reachability.observe(nodeId).kind,
     isMember: core.members.includes(nodeId),
     isProbedFirst: first.includes(nodeId),
   }));

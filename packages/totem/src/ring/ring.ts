@@ -22,7 +22,7 @@ import type { RingCounters } from "./counters.ts";
 import { Timer } from "./deadlines.ts";
 import { receiveMcast } from "./delivery.ts";
 import type { RingEnvironment, UpperLayer } from "./environment.ts";
-import type { Evidence } from "./failure-detector.ts";
+import type { Evidence } from "./failure-detector/node-records.ts";
 import {
   dropUnlisted,
   enterGather,

@@ -1,0 +1,135 @@
+import type { PeerKind } from "../reachability/peer.ts";
+import { LONG_AGO, NEVER } from "../times.ts";
+import { NO_FAILURE_TIMEOUT } from "../totem-config.ts";
+
+/** Evidence that a daemon has ended: its host answers "port unreachable", or a new daemon has replaced it. */
+export type Evidence = "refused" | "restarted";
+
+/** A node to watch. */
+export interface WatchedNode {
+  readonly nodeId: number;
+  /** A C node answers no probes. */
+  readonly kind: PeerKind;
+  /** Whether it is in the last ring that this node has installed. */
+  readonly isMember: boolean;
+  /** Whether an overdue token is reason enough to probe it. */
+  readonly isProbedFirst: boolean;
+}
+
+/** What is known about another node. All times are on this node's clock. */
+export class NodeRecord implements WatchedNode {
+  kind: PeerKind = "unknown";
+  isMember = false;
+  isProbedFirst = false;
+  /** When this node sent the last packet that the other is known to have received. */
+  confirmedMs: number;
+  probedMs = LONG_AGO;
+  /** How long the last answer took. */
+  rttMs = 0;
+  /** When the first probe since the last answer was sent. */
+  unansweredSinceMs = NEVER;
+  #evidence: Evidence | null = null;
+  #evidenceMs = LONG_AGO;
+  /** The failure timeout that the node has declared, or null if it has not declared it yet. */
+  timeoutMs: number | null = null;
+  /** Whether the node has yet to confirm this node's failure timeout. */
+  needsTimeout = false;
+  /** The nodes that it last reported as unresponsive, and when. */
+  report: ReadonlyMap<number, number> = new Map();
+  reportMs = LONG_AGO;
+
+  /** @param heardMs when a packet from the node last arrived */
+  constructor(
+    readonly nodeId: number,
+    public heardMs: number,
+  ) {
+    this.confirmedMs = heardMs;
+  }
+
+  /** The evidence that the node's daemon has ended, unless it has been heard since. */
+  get evidence(): Evidence | null {
+    return this.#evidenceMs >= this.heardMs ? this.#evidence : null;
+  }
+
+  /** When that evidence first arrived. */
+  get evidenceMs(): number {
+    return this.#evidenceMs;
+  }
+
+  suspect(evidence: Evidence, nowMs: number): void {
+    if (this.evidence === evidence) return;
+    this.#evidence = evidence;
+    this.#evidenceMs = nowMs;
+  }
+}
+
+/**
+ * The records of the watched nodes, and of those that have failed since the last ring was installed.
+ *
+ * A rotation of the token is news about every watched node. So that a visit costs the same in a ring of any size, the
+ * rotation is only noted here, and is applied to the records when they are next asked for.
+ */
+export class NodeRecords {
+  readonly #byId = new Map<number, NodeRecord>();
+  #watched: readonly NodeRecord[] = [];
+  #rotationStartMs = LONG_AGO;
+  #rotationEndMs = LONG_AGO;
+  #isRotationApplied = true;
+
+  get watched(): readonly NodeRecord[] {
+    this.#applyRotation();
+    return this.#watched;
+  }
+
+  /** The records of the watched and the failed nodes. */
+  get byId(): ReadonlyMap<number, NodeRecord> {
+    this.#applyRotation();
+    return this.#byId;
+  }
+
+  /** Unlike `watched`, this takes constant time, so a token visit may use it. */
+  get watchedCount(): number {
+    return this.#watched.length;
+  }
+
+  /** When the last complete rotation began. */
+  get rotationStartMs(): number {
+    return this.#rotationStartMs;
+  }
+
+  /** Replaces the watched nodes. The others keep their records, and count as failed. */
+  watch(nodes: readonly WatchedNode[], nowMs: number): void {
+    const known = this.byId;
+    this.#watched = nodes.map(({ nodeId, kind, isMember, isProbedFirst }) => {
+      const record = known.get(nodeId) ?? new NodeRecord(nodeId, nowMs);
+      this.#byId.set(nodeId, record);
+      record.kind = kind;
+      record.isMember = isMember;
+      record.isProbedFirst = isProbedFirst;
+      if (kind === "c") record.timeoutMs = NO_FAILURE_TIMEOUT;
+      return record;
+    });
+  }
+
+  forgetFailed(): void {
+    this.#byId.clear();
+    for (const record of this.#watched) this.#byId.set(record.nodeId, record);
+  }
+
+  /** Records that the token has visited all watched nodes between these two times. */
+  rotated(startMs: number, endMs: number): void {
+    this.#rotationStartMs = startMs;
+    this.#rotationEndMs = endMs;
+    this.#isRotationApplied = false;
+  }
+
+  #applyRotation(): void {
+    if (this.#isRotationApplied) return;
+    this.#isRotationApplied = true;
+    for (const record of this.#watched) {
+      record.heardMs = Math.max(record.heardMs, this.#rotationEndMs);
+      record.confirmedMs = Math.max(record.confirmedMs, this.#rotationStartMs);
+      record.unansweredSinceMs = NEVER;
+    }
+  }
+}
