@@ -19,7 +19,8 @@ import { nextJoinMs, sendPacedJoin } from "./join-pacing.ts";
 import { ignoresCommitToken, isOutdated, isOvertaken, noteRingOf } from "./late-joins.ts";
 import { watchNodes } from "./liveness.ts";
 import { addAll, ascending, sameNodes, without } from "./node-set.ts";
-import { causeOf, notePause, unlistedCause } from "./reasons.ts";
+import { discardIfPaused } from "./pause.ts";
+import { causeOf, unlistedCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { noteAnyJoin, proposeNeeded } from "./stability.ts";
 import { LONG_AGO } from "./times.ts";
@@ -147,11 +148,8 @@ function mayHaveCommitted({ gather, reachability }: RingCore, nodeId: number): b
 /** Handles a join or leave message in any state (spec totem 6.3). */
 export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   const join = decodeJoin(packet);
-  const pausedMs = core.nowMs - core.pause.checkedMs;
-  if (pausedMs > core.config.tokenTimeoutMs / 2) {
-    discardStalePackets(core, pausedMs);
-    return;
-  }
+  // After a pause this join is stale too. Its sender repeats it.
+  if (discardIfPaused(core)) return;
   noteAnyJoin(core, join);
   if (core.ignores(join.systemFrom) && !join.leave) return;
   core.tokenRingSequence = Math.max(core.tokenRingSequence, join.ringSequence);
@@ -303,19 +301,6 @@ export function dropUnlisted(core: RingCore): void {
   if (unlisted.length === 0) return;
   gather.cause ??= unlistedCause(unlisted);
   core.transitions.gather(GatherReason.nodeFailed);
-}
-
-/**
- * Drops the packets that have waited on the sockets while this process was stopped (spec totem 13.3). The join that
- * showed the pause is dropped along with the rest; its sender repeats it.
- */
-function discardStalePackets(core: RingCore, pausedMs: number): void {
-  core.log(
-    "notice",
-    `This process was paused for ${Math.round(pausedMs)} ms, and drops the joins that arrived meanwhile.`,
-  );
-  notePause(core);
-  core.environment.discardPending();
 }
 
 /** Handles a mcast or merge detect of another ring (spec totem 6.6), whose sender may become a member. */

@@ -3,10 +3,10 @@ import { ENCAPSULATED_AT } from "../wire/header.ts";
 import { Encapsulated, Mcast } from "../wire/mcast.ts";
 import { formatRingId, isRingIdAt } from "../wire/ring-id-field.ts";
 import { noteInstalled, noteTimedOut, scheduleHello } from "./admission.ts";
-import { Timer } from "./deadlines.ts";
 import { deliverAfterHoles, deliverReceived } from "./delivery.ts";
 import { logFailureTimeout, watchNodes } from "./liveness.ts";
 import { without } from "./node-set.ts";
+import { watchForPause } from "./pause.ts";
 import { membershipReason, reasonLine } from "./reasons.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceDistance, sequenceLessThan } from "./sequence.ts";
@@ -17,7 +17,7 @@ import { decide } from "./stability.ts";
  * before and after the transitional configuration. The regular configuration comes last.
  */
 export function enterOperational(core: RingCore): void {
-  const { upper, deadlines, messages } = core;
+  const { upper, messages } = core;
   takeRecoveredMessages(core);
 
   const recoveredAru = messages.aru;
@@ -75,8 +75,7 @@ export function enterOperational(core: RingCore): void {
   decide(core);
   core.counters.operational_entered++;
   core.counters.continuous_gather = 0;
-  core.pause.checkedMs = core.nowMs;
-  deadlines.arm(Timer.pause, core.nowMs + core.config.tokenTimeoutMs / 5);
+  watchForPause(core);
 }
 
 /** Moves old-ring packets that arrived encapsulated into the old ring's queue (step 2). */

@@ -12,6 +12,7 @@ import { formatRingId } from "../wire/ring-id-field.ts";
 import { isListed } from "./admission.ts";
 import type { Failure } from "./failure-detector.ts";
 import { ascending } from "./node-set.ts";
+import { pauseSinceTokenMs } from "./pause.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { LONG_AGO } from "./times.ts";
 
@@ -23,7 +24,7 @@ import { LONG_AGO } from "./times.ts";
 /** Returns why this node is forming a new ring. @param by the node that caused it */
 export function causeOf(core: RingCore, reason: GatherReason, by: number): Reason<CauseKind> {
   if (core.members.length === 0) return cause("started");
-  const pausedMs = pauseSinceToken(core);
+  const pausedMs = pauseSinceTokenMs(core);
   if (pausedMs !== null) return cause("paused", [], pausedMs);
   if (core.members.some((id) => core.ignores(id))) return separationCause(core);
   const silentMs = core.nowMs - core.rotation.lastReceivedMs;
@@ -75,23 +76,6 @@ function cause(kind: CauseKind, by: readonly number[] = [], ms = 0): Reason<Caus
 /** The member that has the token before this node. */
 function predecessor({ members, nodeId }: RingCore): number {
   return members.at(members.indexOf(nodeId) - 1) ?? invariantViolated("a ring has no members");
-}
-
-/** Records a pause of this process if far too much time has passed since the last check. */
-export function notePause(core: RingCore): void {
-  const pausedMs = core.nowMs - core.pause.checkedMs;
-  if (pausedMs > core.config.tokenTimeoutMs / 2) {
-    core.pause.ms = pausedMs;
-    core.pause.endMs = core.nowMs;
-  }
-  core.pause.checkedMs = core.nowMs;
-}
-
-/** How long this process was paused since it last had the token; null if it was not. */
-function pauseSinceToken({ nowMs, pause, rotation, config }: RingCore): number | null {
-  const unnoticedMs = nowMs - pause.checkedMs;
-  if (unnoticedMs > config.tokenTimeoutMs / 2) return unnoticedMs;
-  return pause.endMs > rotation.lastReceivedMs ? pause.ms : null;
 }
 
 /** Returns why the members of the ring being installed differ from those of the last one. */

@@ -34,6 +34,7 @@ import {
 } from "./gather.ts";
 import { receiveProbe, suspect } from "./liveness.ts";
 import { enterOperational } from "./operational.ts";
+import { watchForPause } from "./pause.ts";
 import type { Separation } from "./reachability/quarantine.ts";
 import { FORCED, RESTORED } from "./reasons.ts";
 import { enterRecovery } from "./recovery.ts";
@@ -171,8 +172,7 @@ export class Ring {
     core.started = true;
     core.ringId = { representative: core.nodeId, sequence: storedSequence + 1 };
     core.tokenRingSequence = core.ringId.sequence;
-    core.pause.checkedMs = core.nowMs;
-    core.deadlines.arm(Timer.pause, core.nowMs + core.config.tokenTimeoutMs / 5);
+    watchForPause(core);
     core.deadlines.arm(Timer.statistics, core.nowMs + STATISTICS_INTERVAL_MS);
     expectProgress(core);
     core.transitions.gather(GatherReason.interfaceChange);

@@ -2,7 +2,7 @@ import { helloTimerExpired, mergeTimerExpired } from "./admission.ts";
 import { Timer, type TimerId } from "./deadlines.ts";
 import { abandonRecovery, consensusExpired, joinTimerExpired, sendJoin } from "./gather.ts";
 import { logFailureTimeout, probeTimerExpired } from "./liveness.ts";
-import { notePause } from "./reasons.ts";
+import { pauseTimerExpired } from "./pause.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { stabilityTimerExpired } from "./stability.ts";
 import { statisticsTimerExpired } from "./statistics.ts";
@@ -60,11 +60,7 @@ export function timerExpired(core: RingCore, timer: TimerId): void {
       if (core.state === "operational") logFailureTimeout(core);
       break;
     case Timer.pause:
-      // The process was paused beyond the token timeout, so the queued joins list this node as failed. If it handled
-      // them now, it would count their senders as failed in turn and continue alone.
-      if (core.nowMs - core.pause.checkedMs > core.config.tokenTimeoutMs) core.environment.discardPending();
-      notePause(core);
-      core.deadlines.arm(Timer.pause, core.nowMs + core.config.tokenTimeoutMs / 5);
+      pauseTimerExpired(core);
       break;
   }
 }
