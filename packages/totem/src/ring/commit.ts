@@ -8,7 +8,7 @@ import {
 import { sameRing } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
 import { watchNodes } from "./liveness.ts";
-import { sameNodes, without } from "./node-set.ts";
+import { proposedMembers, sameNodes } from "./node-set.ts";
 import { sendInitialToken } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceLessThan } from "./sequence.ts";
@@ -25,7 +25,7 @@ export function receiveCommitToken(core: RingCore, packet: ByteSpan): void {
     case "operational":
       return;
     case "gather": {
-      const hasAgreedMembers = sameNodes(token.members, without(core.gather.processors, core.gather.failed));
+      const hasAgreedMembers = sameNodes(token.members, proposedMembers(core.gather));
       const isNewer = token.ringId.sequence > core.ringId.sequence;
       // Without this check a forged token with absent members would go round from this node to itself forever.
       const isOwnTurn = token.members[token.memberIndex] === core.nodeId;

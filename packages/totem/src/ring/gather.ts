@@ -18,7 +18,7 @@ import { Timer } from "./deadlines.ts";
 import { nextJoinMs, sendPacedJoin } from "./join-pacing.ts";
 import { ignoresCommitToken, isOutdated, isOvertaken, noteRingOf } from "./late-joins.ts";
 import { watchNodes } from "./liveness.ts";
-import { addAll, ascending, sameNodes, without } from "./node-set.ts";
+import { addAll, ascending, proposedMembers, sameNodes, without } from "./node-set.ts";
 import { discardIfPaused } from "./pause.ts";
 import { causeOf, unlistedCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
@@ -47,7 +47,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   proposeNeeded(core);
   if (excludeCandidates(core)) proposeNeeded(core);
   core.detector.tokenNeeded(nowMs);
-  watchNodes(core, without(gather.processors, gather.failed));
+  watchNodes(core, proposedMembers(gather));
   sendJoinSoon(core);
   deadlines.arm(Timer.join, nowMs + config.joinMs);
   deadlines.arm(Timer.consensus, nowMs + core.consensusMs);
@@ -63,7 +63,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   core.counters.gather_entered++;
   if (reason === GatherReason.consensusTimeoutExpired) core.counters.continuous_gather++;
   // A node that has declared itself failed continues alone.
-  const candidates = gather.failedToReceive ? [core.nodeId] : without(gather.processors, gather.failed);
+  const candidates = gather.failedToReceive ? [core.nodeId] : proposedMembers(gather);
   core.upper.ringProposed?.({ candidates: ascending(candidates), tokenTimeoutMs: config.tokenTimeoutMs });
 }
 
@@ -139,10 +139,7 @@ export function consensusExpired(core: RingCore): void {
 /** Whether the latest join of a node proposes the same members as this node does. */
 function mayHaveCommitted({ gather, reachability }: RingCore, nodeId: number): boolean {
   const { join } = reachability.observe(nodeId).attempt;
-  return (
-    join !== null &&
-    sameNodes(without(join.processors, join.failed), without(gather.processors, gather.failed))
-  );
+  return join !== null && sameNodes(proposedMembers(join), proposedMembers(gather));
 }
 
 /** Handles a join or leave message in any state (spec totem 6.3). */
@@ -269,7 +266,7 @@ function formRingIfAgreed(core: RingCore): void {
     gather.processors = [core.nodeId];
     gather.failed = [];
   }
-  const members = ascending(without(gather.processors, gather.failed));
+  const members = ascending(proposedMembers(gather));
   if (members[0] !== core.nodeId) return;
   core.log("debug", "This node is the representative, and sends the commit token");
   const ringId = { representative: core.nodeId, sequence: core.tokenRingSequence + RING_SEQUENCE_STEP };
@@ -297,7 +294,7 @@ export function interfaceChanged(core: RingCore): void {
 /** Forms a new ring at once if this one, or the one that is forming, has a node that is no longer listed (spec totem 6.7). */
 export function dropUnlisted(core: RingCore): void {
   const { gather } = core;
-  const unlisted = without(gather.processors, gather.failed).filter((id) => isRemoved(core, id));
+  const unlisted = proposedMembers(gather).filter((id) => isRemoved(core, id));
   if (unlisted.length === 0) return;
   gather.cause ??= unlistedCause(unlisted);
   core.transitions.gather(GatherReason.nodeFailed);

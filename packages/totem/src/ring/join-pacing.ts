@@ -1,4 +1,4 @@
-import { without } from "./node-set.ts";
+import { proposedMembers } from "./node-set.ts";
 import type { RingCore } from "./ring-core.ts";
 
 /**
@@ -59,7 +59,7 @@ export function nextJoinMs(core: RingCore): number {
 /** Sends a join with this node's present lists, to all nodes or only to those that cannot wait for it. */
 export function sendPacedJoin(core: RingCore, join: Uint8Array): void {
   const { gather, config, environment, nowMs } = core;
-  const representative = Math.min(core.nodeId, ...without(gather.processors, gather.failed));
+  const representative = Math.min(core.nodeId, ...proposedMembers(gather));
   const excluded = excludedNodes(core);
   // Each node decides from the reports in all others' joins whom to exclude, and whom to keep out afterwards.
   const isNewExclusion = excluded.length > 0 && nowMs - gather.changedMs < EXCLUSION_JOINS * config.joinMs;

@@ -1,6 +1,6 @@
 import { type Join, PROCESSOR_COUNT_MAX } from "../wire/join.ts";
 import { GATHER_PART } from "./liveness.ts";
-import { isSubset, sameNodes, without } from "./node-set.ts";
+import { isSubset, proposedMembers, sameNodes } from "./node-set.ts";
 import type { RingCore } from "./ring-core.ts";
 import { NO_FAILURE_TIMEOUT } from "./totem-config.ts";
 
@@ -36,7 +36,7 @@ export function isOvertaken(core: RingCore, { systemFrom, ringSequence, leave }:
  * busy node, so it must also name a node that is new here, which no join from before the agreement does.
  */
 export function ignoresCommitToken(core: RingCore, join: Join): boolean {
-  if (sameNodes(without(join.processors, join.failed), core.newMembers)) return false;
+  if (sameNodes(proposedMembers(join), core.newMembers)) return false;
   const waitedMs = core.nowMs - core.savedToken.passedMs;
   if (core.detector.timeoutMs !== NO_FAILURE_TIMEOUT)
     return waitedMs >= GATHER_PART * core.detector.timeoutMs;

@@ -15,6 +15,14 @@ export function without(list: readonly number[], removed: readonly number[]): nu
   return list.filter((id) => !unwanted.has(id));
 }
 
+/** The members of the ring that a node's two lists propose: the candidates that are not on the failed list. */
+export function proposedMembers(lists: {
+  readonly processors: readonly number[];
+  readonly failed: readonly number[];
+}): number[] {
+  return without(lists.processors, lists.failed);
+}
+
 /** Appends the missing nodes, and returns whether there were any. */
 export function addAll(list: number[], added: readonly number[]): boolean {
   const missing = new Set(without(added, list));

@@ -4,7 +4,7 @@ import { NO_NODE } from "../wire/header.ts";
 import type { Report } from "../wire/merge-detect.ts";
 import { ORF_TOKEN_BYTES_MAX } from "../wire/orf-token.ts";
 import { NO_RING } from "../wire/ring-id-field.ts";
-import { without } from "./node-set.ts";
+import { proposedMembers } from "./node-set.ts";
 import { PacketStore } from "./packet-store.ts";
 import { sequenceAfter, sequenceBefore } from "./sequence.ts";
 import { LONG_AGO } from "./times.ts";
@@ -46,7 +46,7 @@ export class GatherState {
 
   /** Whether every node that has not failed wants the same ring as this one. */
   get isAgreed(): boolean {
-    return without(this.processors, this.failed).every((id) => this.consensus.has(id));
+    return proposedMembers(this).every((id) => this.consensus.has(id));
   }
 }
 

@@ -1,4 +1,4 @@
-import { without } from "../node-set.ts";
+import { proposedMembers, without } from "../node-set.ts";
 import { HarmRecord, type Interval } from "./harm-record.ts";
 import { ProbeHistory } from "./probe-history.ts";
 import type { Situation } from "./situation.ts";
@@ -74,7 +74,7 @@ export class Blame {
    * suspects that only lose some packets are not charged.
    */
   #culprits({ gather }: Situation): readonly number[] {
-    const suspects = without(gather.processors, gather.failed).filter(
+    const suspects = proposedMembers(gather).filter(
       (id) => this.isSuspect(id) && !this.probesOf(id).hasRecovered,
     );
     const down = suspects.filter((id) => this.probesOf(id).isDown);

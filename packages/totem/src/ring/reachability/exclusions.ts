@@ -1,5 +1,5 @@
 import { invariantViolated } from "@corosync/support";
-import { addAll, without } from "../node-set.ts";
+import { addAll, proposedMembers, without } from "../node-set.ts";
 import { isClearlyWorse } from "./instability.ts";
 import { isPathFault, type Observation } from "./peer.ts";
 import { isMajority, type Situation } from "./situation.ts";
@@ -21,7 +21,7 @@ type Conflict = readonly [reporter: number, reported: number];
 
 /** Returns the candidates that are not on the failed list yet, but belong there. */
 export function chooseExclusions(evidence: Evidence): readonly number[] {
-  const candidates = without(evidence.gather.processors, evidence.gather.failed);
+  const candidates = proposedMembers(evidence.gather);
   const excluded: number[] = [];
   for (const rule of [separatedFromThisNode, falseAccusers, inConflict, disputed])
     addAll(excluded, rule(without(candidates, excluded), evidence));

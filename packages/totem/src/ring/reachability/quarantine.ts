@@ -16,7 +16,7 @@
 
 import { invariantViolated } from "@corosync/support";
 import type { Harm, Opinion, Opinions } from "../../wire/stability-probe.ts";
-import { without } from "../node-set.ts";
+import { proposedMembers, without } from "../node-set.ts";
 import { Blame } from "./blame.ts";
 import { rateInstability } from "./instability.ts";
 import { chooseOpposed, type Findings, isComplaint } from "./opposition.ts";
@@ -203,7 +203,7 @@ export class Quarantine {
    * nodes.
    */
   exclusions(now: Situation): readonly number[] {
-    const candidates = without(now.gather.processors, now.gather.failed);
+    const candidates = proposedMembers(now.gather);
     if (now.members.some((id) => this.#separations.get(id)?.kind === "quarantinedBy"))
       return without(candidates, [this.#nodeId]);
     // Do not exclude the nodes that quarantine this one. When this node is needed for quorum, some of them propose it

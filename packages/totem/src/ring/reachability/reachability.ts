@@ -30,7 +30,7 @@
 import { invariantViolated, Probation } from "@corosync/support";
 import { isFromC, type Join, PROCESSOR_COUNT_MAX } from "../../wire/join.ts";
 import type { PeerStatus, Report } from "../../wire/merge-detect.ts";
-import { without } from "../node-set.ts";
+import { proposedMembers, without } from "../node-set.ts";
 import { LONG_AGO } from "../times.ts";
 import { NO_QUARANTINE } from "../totem-config.ts";
 import { chooseExclusions, type Evidence, isResponsive } from "./exclusions.ts";
@@ -120,7 +120,7 @@ export class Reachability {
         this.observe(id).heardMs > sinceMs &&
         this.whyKeptOut(id, { ...now, state: "operational" }) === "probation",
     );
-    return now.wouldBeQuorate(without(now.gather.processors, now.gather.failed)) ? [] : waiting;
+    return now.wouldBeQuorate(proposedMembers(now.gather)) ? [] : waiting;
   }
 
   #faultOf(nodeId: number, now: Situation): PathFault | "reported" | null {
@@ -370,14 +370,14 @@ export class Reachability {
    * Candidates whose joins do not arrive here cannot say so themselves. If this node waited for them, it would keep its
    * quorum for another consensus timeout.
    */
-  #excludedBy({ systemFrom, processors, failed }: Join, now: Situation): void {
+  #excludedBy(join: Join, now: Situation): void {
+    const { systemFrom } = join;
+    const proposed = proposedMembers(join);
     const isNews = now.state !== "operational" && !now.gather.failed.includes(systemFrom);
     const evidence = this.#evidence(now);
     const isDoubtful =
-      now.instabilityOf(systemFrom) > 0 ||
-      !now.members.includes(systemFrom) ||
-      !now.wouldBeQuorate(without(processors, failed));
-    for (const id of without(processors, failed)) {
+      now.instabilityOf(systemFrom) > 0 || !now.members.includes(systemFrom) || !now.wouldBeQuorate(proposed);
+    for (const id of proposed) {
       // If the sender is unstable, is not a member, or proposes a ring without quorum, the others may not follow it. Do
       // not give up on members that still answer this node because of such a join.
       if (isDoubtful && id !== systemFrom && now.members.includes(id) && now.isAnswering(id)) continue;

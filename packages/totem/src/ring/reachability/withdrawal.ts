@@ -1,5 +1,5 @@
 import type { Join } from "../../wire/join.ts";
-import { without } from "../node-set.ts";
+import { proposedMembers } from "../node-set.ts";
 import type { Situation } from "./situation.ts";
 
 /**
@@ -22,9 +22,10 @@ export class Withdrawal {
   }
 
   /** Begins the withdrawal if the join of a C node excludes this node, or ends it if the proposed ring lacks quorum. */
-  cJoinReceived({ processors, failed }: Join, now: Situation): void {
-    if (!now.wouldBeQuorate(without(processors, failed))) this.#untilMs = null;
-    else if (failed.includes(this.#nodeId)) this.#untilMs = now.nowMs + SILENT_FAILOVERS * now.failoverMs;
+  cJoinReceived(join: Join, now: Situation): void {
+    if (!now.wouldBeQuorate(proposedMembers(join))) this.#untilMs = null;
+    else if (join.failed.includes(this.#nodeId))
+      this.#untilMs = now.nowMs + SILENT_FAILOVERS * now.failoverMs;
   }
 
   /**
@@ -42,6 +43,6 @@ export class Withdrawal {
     if (this.#untilMs === null || now.nowMs >= this.#untilMs) return false;
     // Do not stay silent while this node's own candidates would be quorate. The join that excluded it may have come
     // from an unstable node that the others do not follow.
-    return !now.wouldBeQuorate(without(now.gather.processors, now.gather.failed));
+    return !now.wouldBeQuorate(proposedMembers(now.gather));
   }
 }
