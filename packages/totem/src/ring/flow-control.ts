@@ -1,5 +1,5 @@
 import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
-import { OrfToken } from "../wire/orf-token.ts";
+import { hasRequests, isAruComplete, OrfToken } from "../wire/orf-token.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceBefore, sequenceLessThan } from "./sequence.ts";
@@ -18,11 +18,9 @@ const LAG_WINDOWS = 2;
  */
 export function repairFlowControl(core: RingCore, token: DataView): void {
   const { flow } = core;
-  const complete = token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true);
-  const hasRequests = token.getInt32(OrfToken.rtrEntriesAt, true) !== 0;
-  const quiet = complete && core.rotation.seqUnchanged > 0 && !hasRequests;
-  const wrong = quiet && token.getUint32(OrfToken.fccAt, true) !== 0;
-  flow.wrongCounts = wrong ? flow.wrongCounts + 1 : 0;
+  const isQuiet = isAruComplete(token) && core.rotation.seqUnchanged > 0 && !hasRequests(token);
+  const isWrong = isQuiet && token.getUint32(OrfToken.fccAt, true) !== 0;
+  flow.wrongCounts = isWrong ? flow.wrongCounts + 1 : 0;
   if (flow.wrongCounts > QUIET_ROTATIONS) token.setUint32(OrfToken.fccAt, 0, true);
 }
 
@@ -32,7 +30,6 @@ export function repairFlowControl(core: RingCore, token: DataView): void {
  * Nor is it while the others have packets queued but have sent none, because their windows may be very small.
  */
 export function visitScale({ config, flow }: RingCore, token: DataView): number {
-  const hasRequests = token.getInt32(OrfToken.rtrEntriesAt, true) !== 0;
   const lagLimit = sequenceAfter(
     token.getUint32(OrfToken.aruAt, true),
     LAG_WINDOWS * config.windowSizePackets,
@@ -41,7 +38,7 @@ export function visitScale({ config, flow }: RingCore, token: DataView): number 
   const othersWait =
     token.getUint32(OrfToken.backlogAt, true) > flow.previousBacklog &&
     token.getUint32(OrfToken.fccAt, true) === flow.transmitCount;
-  return hasRequests || lags || othersWait ? UNSCALED : (config.windowScale ?? UNSCALED);
+  return hasRequests(token) || lags || othersWait ? UNSCALED : (config.windowScale ?? UNSCALED);
 }
 
 /**
@@ -71,7 +68,10 @@ export function guardWindow(core: RingCore, tokenSeq: number, allowed: number): 
   return sequenceLessThan(limit, tokenSeq) ? 0 : allowed;
 }
 
-/** Replaces this node's share in the token's sums by what it sent and has queued now. */
+/**
+ * Replaces this node's share in the token's sums by what it sent and has queued now.
+ * @param scale the result of `visitScale`
+ */
 export function updateFlowControl(core: RingCore, token: DataView, packets: number, scale: number): void {
   const { flow } = core;
   const sent = Math.ceil(packets / scale);

@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { CommitToken } from "../wire/commit-token.ts";
 import { Encapsulated, Mcast, writeMcastHeader } from "../wire/mcast.ts";
-import { OrfToken, RetransFlg, writeInitialOrfToken } from "../wire/orf-token.ts";
+import { hasRequests, isAruComplete, OrfToken, RetransFlg, writeInitialOrfToken } from "../wire/orf-token.ts";
 import { isRingIdAt, sameRing } from "../wire/ring-id-field.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import type { RingCore } from "./ring-core.ts";
@@ -165,8 +165,8 @@ function isOrphanedFlag(core: RingCore, token: DataView): boolean {
   return (
     core.rotation.seqUnchanged > IDLE_ROTATIONS &&
     !core.recovery.setRetransFlg &&
-    token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true) &&
-    token.getInt32(OrfToken.rtrEntriesAt, true) === 0
+    isAruComplete(token) &&
+    !hasRequests(token)
   );
 }
 

@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import { isFromC, type Join } from "../wire/join.ts";
 import { Mcast } from "../wire/mcast.ts";
-import { OrfToken } from "../wire/orf-token.ts";
+import { isAruComplete, OrfToken } from "../wire/orf-token.ts";
 import { decodeStabilityProbe, encodeStabilityProbe } from "../wire/stability-probe.ts";
 import { continueProbation, scheduleHello, situation, stabilityProbe } from "./admission.ts";
 import { Timer } from "./deadlines.ts";
@@ -39,7 +39,7 @@ function stallLimitMs(core: RingCore): number {
 export function noteVisit(core: RingCore, token: DataView): void {
   const { stall, rotation, hold } = core;
   const aru = token.getUint32(OrfToken.aruAt, true);
-  const isComplete = aru === token.getUint32(OrfToken.seqAt, true);
+  const isComplete = isAruComplete(token);
   // The rotations of RECOVERY have no messages either, but say nothing about the synchronization.
   const ringRotations = sequenceDistance(rotation.installedTokenSeq, rotation.tokenSeq) / core.members.length;
   const hasProgressed = core.waitingTransAck

@@ -1,4 +1,4 @@
-import { OrfToken } from "../wire/orf-token.ts";
+import { hasRequests, isAruComplete, OrfToken } from "../wire/orf-token.ts";
 import type { FlowState, MessageState, RotationState } from "./ring-state.ts";
 import type { RttEstimator } from "./rtt-estimator.ts";
 import { NO_FAILURE_TIMEOUT, type TotemConfig } from "./totem-config.ts";
@@ -103,8 +103,7 @@ export class TokenHold {
     if (flow.transmitCount > 0 || flow.currentBacklog > 0) return false;
     // New packets are from this rotation only if their sender comes before this node.
     if (rotation.seqUnchanged === 0 && messages.lastSender < nodeId) return false;
-    const isComplete = token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true);
-    return isComplete && token.getInt32(OrfToken.rtrEntriesAt, true) === 0;
+    return isAruComplete(token) && !hasRequests(token);
   }
 
   /** Whether the whole last rotation was quiet too, and nothing waits for the token. */

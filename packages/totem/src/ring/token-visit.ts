@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import { invariantViolated } from "@corosync/support";
 import { NO_NODE, NOT_MCAST, PacketType, writeHeader } from "../wire/header.ts";
-import { OrfToken, orfTokenFault, orfTokenLength } from "../wire/orf-token.ts";
+import { hasRequests, isAruComplete, OrfToken, orfTokenFault, orfTokenLength } from "../wire/orf-token.ts";
 import { isRingIdAt } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
 import { deliverReceived, freeMessages, noteSafe } from "./delivery.ts";
@@ -99,7 +99,7 @@ function visit(core: RingCore, token: DataView): void {
   repairFlowControl(core, token);
   const scale = visitScale(core, token);
   const sent = sendPackets(core, token, scale);
-  const isRepairing = sent.retransmitted > 0 || token.getInt32(OrfToken.rtrEntriesAt, true) > 0;
+  const isRepairing = sent.retransmitted > 0 || hasRequests(token);
   updateFlowControl(core, token, sent.retransmitted + sent.fresh, scale);
   updateAru(core, token, lastAru);
   const lacking = token.getUint32(OrfToken.aruAddrAt, true);
@@ -240,8 +240,7 @@ function armAfterVisit(core: RingCore, token: DataView, forward: boolean): void 
   const { deadlines, nowMs } = core;
   awaitToken(core);
   if (!forward) {
-    const isComplete = token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true);
-    const shortensHold = !isComplete && core.behaviour.measureRotation;
+    const shortensHold = !isAruComplete(token) && core.behaviour.measureRotation;
     deadlines.arm(Timer.hold, nowMs + core.hold.durationMs(shortensHold));
   }
   armHeartbeat(core, forward);

@@ -46,6 +46,16 @@ export function orfTokenLength(view: DataView, offset: number): number {
   return OrfToken.rtrListAt + view.getInt32(offset + OrfToken.rtrEntriesAt, true) * RTR_ENTRY_BYTES;
 }
 
+/** Whether the token's aru has reached its seq, so that no member is known to lack a packet. */
+export function isAruComplete(token: DataView): boolean {
+  return token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true);
+}
+
+/** Whether the token requests any retransmission. */
+export function hasRequests(token: DataView): boolean {
+  return token.getInt32(OrfToken.rtrEntriesAt, true) !== 0;
+}
+
 /**
  * Writes the token that starts a ring (spec totem 8.2). Until the representative updates it, aru is one less than the
  * sequence origin, which makes it all ones when the origin is 0.
