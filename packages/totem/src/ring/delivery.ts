@@ -76,9 +76,10 @@ export function deliverReceived(core: RingCore): void {
   const { regular } = messages;
   while (messages.highDelivered !== messages.highSeqReceived) {
     const seq = sequenceAfter(messages.highDelivered);
-    if (!regular.locate(seq)) return;
+    const packet = regular.locate(seq);
+    if (packet === null) return;
     messages.highDelivered = seq;
-    deliver(core, regular.packet);
+    deliver(core, packet);
   }
 }
 
@@ -108,9 +109,10 @@ export function deliverAfterHoles(core: RingCore): void {
   for (let i = 0; i < range; i++) {
     const seq = sequenceAfter(messages.highDelivered);
     messages.highDelivered = seq;
-    if (!regular.locate(seq)) continue;
-    const systemFrom = regular.packet.u32(Mcast.systemFromAt);
-    if (core.recovery.transitionalMembers.includes(systemFrom)) deliver(core, regular.packet);
+    const packet = regular.locate(seq);
+    if (packet === null) continue;
+    const systemFrom = packet.u32(Mcast.systemFromAt);
+    if (core.recovery.transitionalMembers.includes(systemFrom)) deliver(core, packet);
   }
 }
 

@@ -1,3 +1,4 @@
+import type { ByteSpan } from "@corosync/codec";
 import { Encapsulated, Mcast, writeMcastHeader } from "../wire/mcast.ts";
 import { LEAST_BYTES } from "./congestion-window.ts";
 import type { PacketStore } from "./packet-store.ts";
@@ -7,14 +8,19 @@ import { sequenceAfter } from "./sequence.ts";
 
 /** Gives mcasts their sequence numbers, which define the total order, and sends them (spec totem 10.4). */
 
-/** Packs, numbers and sends new packets (spec totem 10.4). */
-export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: number, room: number): number {
-  const window = core.congestion.roomBytes;
-  if (window < LEAST_BYTES) return 0;
+/** Packs, numbers and sends at most `maxPackets` new packets, and returns how many it sent. */
+export function multicastNew(
+  core: RingCore,
+  store: PacketStore,
+  tokenSeq: number,
+  maxPackets: number,
+): number {
+  const roomBytes = core.congestion.roomBytes;
+  if (roomBytes < LEAST_BYTES) return 0;
   // A message of a synchronization should not be split, because the rest of it may be left in its queue.
-  const limitBytes = core.waitingTransAck ? core.netMtuBytes : Math.min(window, core.netMtuBytes);
-  const windowPackets = Math.max(1, Math.floor(window / limitBytes));
-  const allowed = Math.min(room, windowPackets);
+  const limitBytes = core.waitingTransAck ? core.netMtuBytes : Math.min(roomBytes, core.netMtuBytes);
+  const roomPackets = Math.max(1, Math.floor(roomBytes / limitBytes));
+  const allowed = Math.min(maxPackets, roomPackets);
   if (allowed === 0) return 0;
   const hasSlots = store.ensure(sequenceAfter(tokenSeq, allowed));
   if (!hasSlots) return 0;
@@ -35,37 +41,46 @@ export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: numbe
     batch.add(at, Mcast.payloadAt + payloadBytes);
   }
   const count = batch.count;
-  if (count > 0) multicastBatch(core);
+  if (count === 0) return 0;
+  multicastBatch(core);
   core.counters.mcast_tx += count;
-  if (count > 0) messages.unsafeSeq = sequenceAfter(tokenSeq, count);
+  messages.unsafeSeq = sequenceAfter(tokenSeq, count);
   return count;
 }
 
-/** Sends old-ring packets encapsulated (spec totem 8.1, 8.3). */
+/** Sends at most `allowed` old-ring packets encapsulated, and returns how many it sent (spec totem 8.1, 8.3). */
 export function multicastRecovered(core: RingCore, tokenSeq: number, allowed: number): number {
-  const { batch, messages } = core;
-  const { recovery } = messages;
   let count = 0;
   while (count < allowed && core.congestion.roomBytes > 0) {
-    const seq = sequenceAfter(tokenSeq, count + 1);
-    const isStored = encapsulateNext(core, seq);
-    if (!isStored || !recovery.locate(seq)) break;
-    messages.countMcast();
-    batch.bytes = recovery.packet.bytes;
-    batch.count = 0;
-    batch.add(recovery.packet.offset, recovery.packet.length);
-    multicastBatch(core);
-    core.congestion.sent(recovery.packet.length, core.nowMs);
+    const packet = encapsulateNext(core, sequenceAfter(tokenSeq, count + 1));
+    if (packet === null) break;
+    core.messages.countMcast();
+    multicastStored(core, packet);
     count++;
   }
   return count;
 }
 
 /**
+ * Sends one packet of a store as it is.
+ * @param fragmentCopies as in `PacketBatch`
+ */
+export function multicastStored(core: RingCore, packet: ByteSpan, fragmentCopies = 1): void {
+  const { batch } = core;
+  batch.bytes = packet.bytes;
+  batch.count = 0;
+  batch.add(packet.offset, packet.length);
+  batch.fragmentCopies = fragmentCopies;
+  multicastBatch(core);
+  batch.fragmentCopies = 1;
+  core.congestion.sent(packet.length, core.nowMs);
+}
+
+/**
  * Sends the batch to all other members. Its packets also count as received, because in C every packet, even a
  * retransmission, loops back to its sender (spec totem 18). Here the ring already has its own copies.
  */
-export function multicastBatch({ batch, counters, environment }: RingCore): void {
+function multicastBatch({ batch, counters, environment }: RingCore): void {
   counters.mcast_rx += batch.count;
   environment.multicast(batch);
 }

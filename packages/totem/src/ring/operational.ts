@@ -85,8 +85,9 @@ function takeRecoveredMessages(core: RingCore): void {
   const count = sequenceDistance(origin, aru);
   for (let i = 1; i <= count; i++) {
     const seq = sequenceAfter(origin, i);
-    if (!recovery.locate(seq)) continue;
-    const { bytes, view, offset, length } = recovery.packet;
+    const packet = recovery.locate(seq);
+    if (packet === null) continue;
+    const { bytes, view, offset, length } = packet;
     if (view.getInt8(offset + ENCAPSULATED_AT) !== Encapsulated.recovery) continue;
     const inner = offset + Mcast.payloadAt;
     const innerLength = length - Mcast.payloadAt;

@@ -37,10 +37,10 @@ describe("PacketStore", () => {
           }
           for (let i = 0; i < 1100; i++) {
             const seq = sequenceAfter(head, i);
-            const isFound = store.locate(seq);
+            const found = store.locate(seq);
             const expected = model.get(seq);
-            if (isFound !== model.has(seq)) throw new Error(`presence of ${seq} differs`);
-            if (expected !== undefined) expect(Buffer.compare(store.packet.copy(), expected)).toBe(0);
+            if ((found !== null) !== model.has(seq)) throw new Error(`presence of ${seq} differs`);
+            if (expected !== undefined) expect(Buffer.compare(found!.copy(), expected)).toBe(0);
           }
         },
       ),
@@ -63,8 +63,7 @@ describe("PacketStore", () => {
     expect(firstBytes).toBeLessThan(2 ** 21);
     for (let seq = 1; seq <= 100; seq++) store.add(seq, packet(seq, 2000), 0, 2000);
     expect(store.slotCount).toBe(128);
-    expect(store.locate(77)).toBe(true);
-    expect(store.packet.copy()).toEqual(packet(77, 2000));
+    expect(store.locate(77)?.copy()).toEqual(packet(77, 2000));
     store.reset();
     expect(store.slab.length).toBe(firstBytes);
   });
@@ -92,11 +91,9 @@ describe("PacketStore", () => {
     const store = new PacketStore(16);
     const large = packet(3, 5000);
     expect(store.add(3, large, 0, large.length)).toBe(true);
-    expect(store.locate(3)).toBe(true);
-    expect(store.packet.copy()).toEqual(large);
+    expect(store.locate(3)?.copy()).toEqual(large);
     store.ensure(700);
-    expect(store.locate(3)).toBe(true);
-    expect(store.packet.length).toBe(5000);
+    expect(store.locate(3)?.length).toBe(5000);
     store.reset();
     expect(store.has(3)).toBe(false);
   });

@@ -18,8 +18,8 @@ const MISSES_MAX = 0xffff;
  * (a peer may use a larger netmtu) is allocated separately.
  */
 export class PacketStore {
-  /** The packet found by the last successful `locate`; valid until the next call of any method. */
-  readonly packet = new ByteSpan(new Uint8Array(0));
+  /** The span that `locate` returns. It is reused, so that delivering a packet allocates nothing. */
+  readonly #located = new ByteSpan(new Uint8Array(0));
 
   readonly strideBytes: number;
   readonly #firstSlots: number;
@@ -29,12 +29,13 @@ export class PacketStore {
   #seqColumn: Uint32Array = new Uint32Array(0);
   /** Packet length, or `EMPTY`. */
   #lengthColumn: Uint32Array = new Uint32Array(0);
+  /** The missing packet that each slot waits for, and at how many token visits it was missing. */
   #missSeqColumn: Uint32Array = new Uint32Array(0);
   #missColumn: Uint16Array = new Uint16Array(0);
   readonly #oversize = new Map<number, ByteSpan>();
   /** Lowest sequence that can be held. */
   #head: number;
-  readonly #origin;
+  readonly #origin: number;
 
   /**
    * @param strideBytes longest packet that goes into the slab
@@ -87,17 +88,17 @@ export class PacketStore {
     );
   }
 
-  /** Points `packet` at the packet of `seq`; false when it is not there. */
-  locate(seq: number): boolean {
-    if (!this.has(seq)) return false;
+  /** Returns the packet of `seq`, or null if it is not there. The span is valid until the next call of any method. */
+  locate(seq: number): ByteSpan | null {
+    if (!this.has(seq)) return null;
     const slot = this.#slotOf(seq);
     const length = this.#lengthColumn[slot]!;
     if (length > this.strideBytes) {
       const large =
         this.#oversize.get(seq) ?? invariantViolated(`packet ${seq} of ${length} bytes has no buffer`);
-      this.packet.pointAt(large.bytes, large.view, 0, length);
-    } else this.packet.pointAt(this.#slabBytes, this.#slabView, slot * this.strideBytes, length);
-    return true;
+      this.#located.pointAt(large.bytes, large.view, 0, length);
+    } else this.#located.pointAt(this.#slabBytes, this.#slabView, slot * this.strideBytes, length);
+    return this.#located;
   }
 
   /** Whether `seq` lies in the window of the sort queue, without making room for it. */

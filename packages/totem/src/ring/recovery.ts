@@ -15,10 +15,10 @@ import {
 } from "./sequence.ts";
 import { awaitToken, tokenReturned } from "./token-timing.ts";
 
+/** RECOVERY: members from the same old ring exchange the messages that some of them lack (spec totem section 8). */
+
 /** Rotations without a message after which no member of a ring in RECOVERY has one left to send. */
 const IDLE_ROTATIONS = 10;
-
-/** RECOVERY: members from the same old ring exchange the messages that some of them lack (spec totem section 8). */
 
 /** Enters RECOVERY with a full commit token, which it first passes to `forward` (spec totem 8.1). */
 export function enterRecovery(
@@ -131,17 +131,26 @@ export function noteRecovered(core: RingCore, { view, offset, length }: ByteSpan
   core.recovery.recoveredSeqs.add(view.getUint32(inner + Mcast.seqAt, true));
 }
 
-/** Encapsulates the next queued old-ring packet into the recovery store as `seq`. False when none is left. */
-export function encapsulateNext(core: RingCore, seq: number): boolean {
-  const { recovery, messages } = core;
-  let isFound = false;
-  while (!isFound) {
+/** Removes the next old-ring packet from the recovery queue and returns it, or null when none is left. */
+function takeQueued({ recovery, messages }: RingCore): ByteSpan | null {
+  for (;;) {
     const oldSeq = recovery.queue[recovery.queueHead];
-    if (oldSeq === undefined) return false;
+    if (oldSeq === undefined) return null;
     recovery.queueHead++;
-    isFound = messages.regular.locate(oldSeq);
+    const packet = messages.regular.locate(oldSeq);
+    if (packet !== null) return packet;
   }
-  const { bytes, offset, length } = messages.regular.packet;
+}
+
+/**
+ * Encapsulates the next queued old-ring packet into the recovery store as `seq`.
+ * @returns the stored packet, or null if none is left or the store does not take it
+ */
+export function encapsulateNext(core: RingCore, seq: number): ByteSpan | null {
+  const { messages } = core;
+  const old = takeQueued(core);
+  if (old === null) return null;
+  const { bytes, offset, length } = old;
   const packet = new Uint8Array(Mcast.payloadAt + length);
   writeMcastHeader(
     new DataView(packet.buffer),
@@ -153,7 +162,8 @@ export function encapsulateNext(core: RingCore, seq: number): boolean {
     core.ringId,
   );
   packet.set(bytes.subarray(offset, offset + length), Mcast.payloadAt);
-  return messages.recovery.add(seq, packet, 0, packet.length);
+  const isStored = messages.recovery.add(seq, packet, 0, packet.length);
+  return isStored ? messages.recovery.locate(seq) : null;
 }
 
 /**

@@ -1,7 +1,7 @@
 import { NO_NODE } from "../wire/header.ts";
 import { OrfToken, RTR_ENTRIES_MAX, RTR_ENTRY_BYTES } from "../wire/orf-token.ts";
 import { isRingIdAt, RING_ID_BYTES, writeRingId } from "../wire/ring-id-field.ts";
-import { multicastBatch } from "./multicast.ts";
+import { multicastStored } from "./multicast.ts";
 import type { PacketStore } from "./packet-store.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceAtMost, sequenceLessThan } from "./sequence.ts";
@@ -11,6 +11,14 @@ import { sequenceAfter, sequenceAtMost, sequenceLessThan } from "./sequence.ts";
 /** Each time that this many retransmissions of a packet have failed, its fragments get one more copy. */
 const ATTEMPTS_PER_COPY = 2;
 const COPIES_MAX = 3;
+/** The number of rotations to wait for a retransmission while no other node sends anything. */
+const SILENT_ROTATIONS = 5;
+/**
+ * The least time for which a request may stay open while the token shows that others are sending. The wait is long
+ * because they may be retransmitting the message over a path that drops every packet of its length. It is limited
+ * because the token's count may be wrong.
+ */
+const UNANSWERED_MIN_MS = 15_000;
 
 /**
  * Retransmits up to `allowed` requested packets, and removes the requests that this is likely to satisfy.
@@ -25,11 +33,13 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
   let copies = 1;
   for (let i = 0; i < entries; i++) {
     const at = OrfToken.rtrListAt + i * RTR_ENTRY_BYTES;
-    const seq = token.getUint32(at + RING_ID_BYTES, true);
+    const seq = requestedSeq(token, i);
     if (!isOpen(core, token, at, seq)) continue;
-    if (sent < allowed && core.congestion.roomBytes > 0 && store.locate(seq)) {
+    const hasRoom = sent < allowed && core.congestion.roomBytes > 0;
+    const packet = hasRoom ? store.locate(seq) : null;
+    if (packet !== null) {
       if (sent === 0 && core.behaviour.repairEarly) copies = fragmentCopies(countAttempt(core, seq));
-      sendStored(core, store, copies);
+      multicastStored(core, packet, copies);
       sent++;
       // A request that keeps failing stays in the token, because the next member may have a better path to the requester.
       if (copies === 1) continue;
@@ -53,15 +63,6 @@ function isOpen(core: RingCore, token: DataView, at: number, seq: number): boole
     sequenceAtMost(seq, token.getUint32(OrfToken.seqAt, true))
   );
 }
-
-/** The number of rotations to wait for a retransmission while no other node sends anything. */
-const SILENT_ROTATIONS = 5;
-/**
- * The least time for which a request may stay open while the token shows that others are sending. The wait is long
- * because they may be retransmitting the message over a path that drops every packet of its length. It is limited
- * because the token's count may be wrong.
- */
-const UNANSWERED_MIN_MS = 15_000;
 
 /**
  * Counts this visit towards the wait for a retransmission.
@@ -106,18 +107,6 @@ function countAttempt({ repair }: RingCore, seq: number): number {
 function fragmentCopies(failedAttempts: number): number {
   const extraCopies = Math.floor(failedAttempts / ATTEMPTS_PER_COPY);
   return Math.min(1 + extraCopies, COPIES_MAX);
-}
-
-/** Multicasts the packet just located, as it was first sent. */
-function sendStored(core: RingCore, store: PacketStore, copies: number): void {
-  const { batch } = core;
-  batch.bytes = store.packet.bytes;
-  batch.count = 0;
-  batch.add(store.packet.offset, store.packet.length);
-  batch.fragmentCopies = copies;
-  multicastBatch(core);
-  batch.fragmentCopies = 1;
-  core.congestion.sent(store.packet.length, core.nowMs);
 }
 
 function moveEntry(token: DataView, from: number, to: number): void {
