@@ -63,6 +63,7 @@ export function enterCommit(core: RingCore, token: CommitToken): void {
   core.deadlines.cancel(Timer.consensus);
   // Store the sequence before sending the token, so that it is not reused after a crash (spec totem Q5).
   core.environment.persistRingSequence(token.ringId.sequence);
+  // The environment stops the ring if it cannot store the sequence.
   if (!core.started) return;
   core.log("debug", "Now in COMMIT");
   core.counters.commit_entered++;

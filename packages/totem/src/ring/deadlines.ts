@@ -19,7 +19,7 @@ export const Timer = {
 } as const;
 
 export type TimerId = (typeof Timer)[keyof typeof Timer];
-const TIMER_COUNT = 14;
+const TIMER_COUNT = Object.keys(Timer).length;
 
 /**
  * The deadlines of a ring's timers. Arming one only writes a number, because the token timers are re-armed at every
@@ -37,10 +37,7 @@ export class Deadlines {
 
   arm(timer: TimerId, deadlineMs: number): void {
     this.#at[timer] = deadlineMs;
-    if (deadlineMs < this.#wakeAtMs) {
-      this.#wakeAtMs = deadlineMs;
-      this.#requestWake(deadlineMs);
-    }
+    this.#wakeBy(deadlineMs);
   }
 
   isArmed(timer: TimerId): boolean {
@@ -67,10 +64,14 @@ export class Deadlines {
       this.cancel(timer);
       expired(timer);
     }
-    const next = this.nextMs;
-    if (next < this.#wakeAtMs) {
-      this.#wakeAtMs = next;
-      this.#requestWake(next);
+    this.#wakeBy(this.nextMs);
+  }
+
+  /** Requests a wake-up, unless one has been requested for this time or earlier. */
+  #wakeBy(deadlineMs: number): void {
+    if (deadlineMs < this.#wakeAtMs) {
+      this.#wakeAtMs = deadlineMs;
+      this.#requestWake(deadlineMs);
     }
   }
 

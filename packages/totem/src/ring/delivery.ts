@@ -49,7 +49,7 @@ function heardForeign(core: RingCore, { view, offset }: ByteSpan): void {
   const { sequence } = readRingId(view, offset + Mcast.ringIdAt, "mcast");
   if (core.ignores(systemFrom)) return;
   noteForeign(core, systemFrom, sequence);
-  foreignTraffic(core, systemFrom, sequence, false);
+  foreignTraffic(core, systemFrom, sequence, "mcast");
 }
 
 /**
@@ -92,9 +92,7 @@ function deliver(core: RingCore, { bytes, view, offset, length }: ByteSpan): voi
   core.messages.lastSender = nodeId;
   payload.pointAt(bytes, view, offset + Mcast.payloadAt, length - Mcast.payloadAt);
   const fault = core.upper.receive(nodeId, payload);
-  if (fault === null) return;
-  core.counters.malformed_rx++;
-  core.environment.malformed(`node ${nodeId}`, fault);
+  if (fault !== null) core.malformed(`node ${nodeId}`, fault);
 }
 
 /**
@@ -128,7 +126,10 @@ export function freeMessages(core: RingCore, tokenAru: number): void {
   messages.release(releaseTo);
 }
 
-/** A member that lacked a packet would have lowered the aru since this node forwarded the token (spec totem 11.5). */
+/**
+ * Records up to which packet every member has all packets (spec totem 11.5). That is the lower of the aru that this node
+ * forwarded and the one that came back, because a member that lacked a packet would have lowered it in between.
+ */
 export function noteSafe({ messages, savedToken }: RingCore, tokenAru: number): void {
   const forwardedAru = savedToken.view.getUint32(OrfToken.aruAt, true);
   messages.safeSeq = sequenceLessThan(tokenAru, forwardedAru) ? tokenAru : forwardedAru;

@@ -45,6 +45,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   core.health.proposed(gather.processors.length, nowMs);
   if (core.state === "operational") endRing(core, reason, by);
   proposeNeeded(core);
+  // An exclusion may cost the quorum, so that more of the nodes that are kept out are needed.
   if (excludeCandidates(core)) proposeNeeded(core);
   core.detector.tokenNeeded(nowMs);
   watchNodes(core, proposedMembers(gather));
@@ -150,7 +151,7 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   noteAnyJoin(core, join);
   if (core.ignores(join.systemFrom) && !join.leave) return;
   core.tokenRingSequence = Math.max(core.tokenRingSequence, join.ringSequence);
-  const older = join.ringSequence < core.ringId.sequence;
+  const isFromOlderRing = join.ringSequence < core.ringId.sequence;
   if (core.state === "gather" && isOvertaken(core, join)) return;
   noteJoin(core, join);
   if (!join.leave) {
@@ -161,7 +162,7 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   }
   switch (core.state) {
     case "operational":
-      receiveJoinInRing(core, join, older);
+      receiveJoinInRing(core, join, isFromOlderRing);
       return;
     case "gather":
       if (!isRelevant(core, join)) return;
@@ -170,12 +171,12 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
       return;
     case "commit":
       if (!core.newMembers.includes(join.systemFrom)) return;
-      if (older && !ignoresCommitToken(core, join)) return;
+      if (isFromOlderRing && !ignoresCommitToken(core, join)) return;
       processJoin(core, join);
       core.transitions.gather(GatherReason.joinInCommit);
       return;
     case "recovery":
-      if (!core.newMembers.includes(join.systemFrom) || older) return;
+      if (!core.newMembers.includes(join.systemFrom) || isFromOlderRing) return;
       processJoin(core, join);
       abandonRecovery(core);
       core.transitions.gather(GatherReason.joinInRecovery);
@@ -207,6 +208,7 @@ function receiveJoinInRing(core: RingCore, join: Join, isFromOlderRing: boolean)
   else if (mayAdmit(core, sender)) processJoin(core, join);
 }
 
+/** Counts a join as agreement if it has the same lists as this node, or else merges its lists (spec totem 6.3). */
 function processJoin(core: RingCore, join: Join): void {
   const { gather } = core;
   const { processors, failed, systemFrom, leave } = join;
@@ -217,19 +219,17 @@ function processJoin(core: RingCore, join: Join): void {
     gather.leavers.add(leaver);
   }
   const before = core.state;
-  let news = false;
   if (sameNodes(processors, gather.processors) && sameNodes(failed, gather.failed)) {
     if (!leave) gather.consensus.add(systemFrom);
     // In COMMIT and RECOVERY a return to GATHER follows whatever is agreed here.
     if (before === "operational") endRing(core, GatherReason.joinInOperational, systemFrom);
     if (before === "gather" || before === "operational") formRingIfAgreed(core);
   } else if (!isOutdated(core, join) && !gather.failed.includes(systemFrom)) {
-    const listsChanged = learn(core, join);
-    news = listsChanged || !core.behaviour.answerOnlyNews;
-    if (news) core.transitions.gather(GatherReason.mergeDuringJoin, systemFrom);
+    const listsChanged = mergeLists(core, join);
+    if (listsChanged || !core.behaviour.answerOnlyNews)
+      core.transitions.gather(GatherReason.mergeDuringJoin, systemFrom);
   }
-  if (!news && core.state === "operational")
-    core.transitions.gather(GatherReason.joinInOperational, systemFrom);
+  if (core.state === "operational") core.transitions.gather(GatherReason.joinInOperational, systemFrom);
 }
 
 /**
@@ -237,7 +237,7 @@ function processJoin(core: RingCore, join: Join): void {
  * re-enters GATHER even then, so two nodes of different rings, which do not adopt each other's failed lists, answer
  * each other's joins forever and the consensus timer never expires.
  */
-function learn(core: RingCore, { processors, failed, systemFrom }: Join): boolean {
+function mergeLists(core: RingCore, { processors, failed, systemFrom }: Join): boolean {
   const { gather } = core;
   // A forged join with this node's id must not make the node count itself as failed.
   if (systemFrom === core.nodeId) return false;
@@ -286,11 +286,6 @@ export function excludeThisNode(core: RingCore): void {
   core.transitions.gather(GatherReason.failedToReceive);
 }
 
-/** Enters GATHER to find the reachable nodes, after the interface went down or came up (spec totem 4.2). */
-export function interfaceChanged(core: RingCore): void {
-  core.transitions.gather(GatherReason.interfaceChange);
-}
-
 /** Forms a new ring at once if this one, or the one that is forming, has a node that is no longer listed (spec totem 6.7). */
 export function dropUnlisted(core: RingCore): void {
   const { gather } = core;
@@ -305,9 +300,10 @@ export function foreignTraffic(
   core: RingCore,
   systemFrom: number,
   ringSequence: number,
-  isMerge: boolean,
+  packetType: "mcast" | "mergeDetect",
 ): void {
   const { gather } = core;
+  const isMerge = packetType === "mergeDetect";
   if (isMerge && core.state === "gather") excludeMore(core);
   if (gather.processors.length >= PROCESSOR_COUNT_MAX || !mayAdmit(core, systemFrom)) return;
   if (!core.members.includes(systemFrom) && core.quarantine.isIgnoredBy(systemFrom, situation(core))) return;

@@ -8,14 +8,12 @@ import type { Failure } from "./failure-detector.ts";
 import { addAll, ascending, without } from "./node-set.ts";
 import { failureCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
+import { logFailureTimeout, logTokenMismatch } from "./timeout-mismatch.ts";
 import { expectReleasedToken, sendHoldCancel, sendTokenAgain, tokenMissed } from "./token-timing.ts";
-import { NO_FAILURE_TIMEOUT } from "./totem-config.ts";
 
 /** Connects the failure detector to the ring: sends and answers probes, and excludes failed nodes (spec totem 13.6). */
 
-/** Token timeouts that differ by more than this factor are logged. Adding a node changes them by less. */
-const TOKEN_MISMATCH_FACTOR = 1.25;
-/** The part of the failure timeout that is allowed for two hops, so that a join can reach a node by way of another. */
+/** The part of the failure timeout within which a join is expected to reach a node, even by way of another node. */
 export const GATHER_PART = 1 / 4;
 /** In a ring of up to this size, an overdue token makes each node probe all others, which saves a step. */
 const SMALL_RING_NODES = 6;
@@ -62,7 +60,7 @@ export function probeTimerExpired(core: RingCore): void {
   exclude(core, core.detector.failures(core.nowMs));
   separateFromUnanswering(core);
   if (probes.length > 0) {
-    const probe = probeOf(core, false, core.nowMs);
+    const probe = probeOf(core, "question", core.nowMs);
     const bytes = encodeLivenessProbe(probe);
     for (const { nodeId, isRepeat } of probes) {
       if (isRepeat) core.environment.checkLinks?.(nodeId);
@@ -76,11 +74,11 @@ export function probeTimerExpired(core: RingCore): void {
   core.armProbe();
 }
 
-function probeOf(core: RingCore, isAnswer: boolean, sentMs: number): LivenessProbe {
+function probeOf(core: RingCore, kind: "question" | "answer", sentMs: number): LivenessProbe {
   const { detector, config, nowMs } = core;
   return {
     sender: core.nodeId,
-    isAnswer,
+    isAnswer: kind === "answer",
     tokenOverdue: core.state === "operational" && detector.isTokenOverdue(nowMs),
     needsWitnesses: detector.hasEvidence,
     ringId: core.ringId,
@@ -101,7 +99,7 @@ export function receiveProbe(core: RingCore, packet: ByteSpan): void {
   if (probe.needsWitnesses) core.detector.witnessNeeded();
   if (probe.isAnswer) core.detector.answered(sender, sentMs, core.nowMs);
   else {
-    const answer = encodeLivenessProbe(probeOf(core, true, sentMs));
+    const answer = encodeLivenessProbe(probeOf(core, "answer", sentMs));
     core.environment.sendToken(sender, answer, answer.length);
   }
   if (probe.unresponsive.size > 0) exclude(core, core.detector.failures(core.nowMs));
@@ -155,32 +153,4 @@ function exclude(core: RingCore, failures: readonly Failure[]): void {
   // The first join only makes the others adopt the failed list. Agreement takes a second one.
   const agreeMs = Math.min(core.rtt.ptoMs(core.members.length), core.config.joinMs);
   core.deadlines.arm(Timer.join, core.nowMs + agreeMs);
-}
-
-function logTokenMismatch(core: RingCore, { sender, tokenTimeoutMs }: LivenessProbe): void {
-  const ownMs = core.config.tokenTimeoutMs;
-  const differs = Math.max(ownMs, tokenTimeoutMs) > TOKEN_MISMATCH_FACTOR * Math.min(ownMs, tokenTimeoutMs);
-  if (!core.timeoutWarnings.takeTokenWarning(sender, differs, core.nowMs)) return;
-  core.log(
-    "warning",
-    `The token timeout is ${tokenTimeoutMs} ms on node ${sender} and ${ownMs} ms on this node. Set the same totem.token on all nodes.`,
-  );
-}
-
-/** Logs why this node's failure timeout is not the one in effect, and when it is again. */
-export function logFailureTimeout(core: RingCore): void {
-  const { detector, config } = core;
-  const declared = detector.declaredTimeouts;
-  if (declared === null || config.failureTimeoutMs === NO_FAILURE_TIMEOUT) return;
-  const deciding = [...declared.keys()]
-    .filter((id) => declared.get(id) === detector.timeoutMs)
-    .map((id) => `node ${id}`);
-  let text: string | null = null;
-  if (detector.timeoutMs === NO_FAILURE_TIMEOUT)
-    text = `failure_timeout has no effect, because it is not set on ${deciding.join(", ")}. A silent node is excluded after token and consensus, in ${config.tokenTimeoutMs + config.consensusMs} ms.`;
-  else if (detector.timeoutMs !== config.failureTimeoutMs)
-    text = `failure_timeout is ${config.failureTimeoutMs} ms on this node and ${detector.timeoutMs} ms on ${deciding.join(", ")}. The longer one applies.`;
-  if (!core.timeoutWarnings.takeFailureChange(text, core.nowMs)) return;
-  if (text !== null) core.log("warning", text);
-  else core.log("notice", `failure_timeout of ${detector.timeoutMs} ms is in effect.`);
 }

@@ -4,13 +4,14 @@ import { Encapsulated, Mcast } from "../wire/mcast.ts";
 import { formatRingId, isRingIdAt } from "../wire/ring-id-field.ts";
 import { noteInstalled, noteTimedOut, scheduleHello } from "./admission.ts";
 import { deliverAfterHoles, deliverReceived } from "./delivery.ts";
-import { logFailureTimeout, watchNodes } from "./liveness.ts";
+import { watchNodes } from "./liveness.ts";
 import { without } from "./node-set.ts";
 import { watchForPause } from "./pause.ts";
 import { membershipReason, reasonLine } from "./reasons.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceDistance, sequenceLessThan } from "./sequence.ts";
 import { decide } from "./stability.ts";
+import { logFailureTimeout } from "./timeout-mismatch.ts";
 
 /**
  * Installs the new ring, following the steps of spec totem section 9. The old ring's remaining messages are delivered

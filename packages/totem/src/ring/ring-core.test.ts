@@ -2,14 +2,15 @@ import { InvariantError } from "@corosync/support";
 import { describe, expect, it } from "vitest";
 import { TOTEM_BEHAVIOUR } from "../totem-behaviour.ts";
 import type { RingEnvironment, UpperLayer } from "./environment.ts";
-import { RingCore } from "./ring-core.ts";
+import { RingCore, type Transitions } from "./ring-core.ts";
 import { RecoveryState } from "./ring-state.ts";
 import { totemConfig } from "./totem-config.ts";
 
 /** Node 1 in GATHER. A change of state calls nothing in the environment but `log`. */
 function gathering(): RingCore {
   const environment = { log() {} } as unknown as RingEnvironment;
-  const core = new RingCore(1, totemConfig(2), environment, {} as UpperLayer, 1500, TOTEM_BEHAVIOUR);
+  const upper = {} as UpperLayer;
+  const core = new RingCore(1, totemConfig(2), environment, upper, 1500, TOTEM_BEHAVIOUR, {} as Transitions);
   core.becomeGather();
   return core;
 }

@@ -6,7 +6,7 @@ import { Mcast } from "../wire/mcast.ts";
 import { formatRingId, NO_RING } from "../wire/ring-id-field.ts";
 import { AdmissionLog } from "./admission-log.ts";
 import { CongestionWindow } from "./congestion-window.ts";
-import { newRingCounters, TokenTimes } from "./counters.ts";
+import { newRingCounters } from "./counters.ts";
 import { Deadlines, Timer } from "./deadlines.ts";
 import { PacketBatch, type RingEnvironment, type UpperLayer } from "./environment.ts";
 import { FailureDetector } from "./failure-detector.ts";
@@ -18,6 +18,7 @@ import {
   FlowState,
   GatherState,
   HelloState,
+  type MembershipState,
   MessageState,
   type OldRing,
   type RecoveryState,
@@ -29,10 +30,8 @@ import {
 import { RttEstimator } from "./rtt-estimator.ts";
 import { TimeoutWarnings } from "./timeout-warnings.ts";
 import { TokenHold } from "./token-hold.ts";
+import { TokenTimes } from "./token-times.ts";
 import { NO_FAILURE_TIMEOUT, NO_QUARANTINE, type TotemConfig, UNSCALED } from "./totem-config.ts";
-
-/** The state of a node in the membership protocol (spec totem section 4). */
-export type MembershipState = "operational" | "gather" | "commit" | "recovery";
 
 /** The reasons for entering GATHER, each with its number and text for the log (spec totem 4.3). */
 export const GatherReason = {
@@ -80,6 +79,7 @@ const NEXT_STATES: Readonly<Record<MembershipState, readonly MembershipState[]>>
 
 /** One ring member. The modules beside this file work on it, each for one state or one concern. */
 export class RingCore {
+  /** Whether the ring runs. It ignores its inputs before it is started and after it is stopped. */
   started = false;
   /** Time of the input being handled, in milliseconds of a monotonic clock. */
   nowMs = 0;
@@ -91,6 +91,7 @@ export class RingCore {
   members: readonly number[] = [];
   /** Highest ring sequence heard of. */
   tokenRingSequence = 0;
+  /** Whether the services have yet to acknowledge the last configuration change (spec totem 10.5). */
   waitingTransAck = true;
 
   #state: MembershipState = "operational";
@@ -122,8 +123,6 @@ export class RingCore {
   readonly counters = newRingCounters();
   readonly tokenTimes = new TokenTimes();
   readonly deadlines: Deadlines;
-  /** Null until the ring has set them; they need this object. */
-  #transitions: Transitions | null = null;
   batch: PacketBatch;
   /** Largest totempg packet (net_mtu of spec totem 2.9). */
   readonly netMtuBytes: number;
@@ -138,6 +137,7 @@ export class RingCore {
     /** Longest packet that the transport takes. */
     packetBytes: number,
     readonly behaviour: TotemBehaviour,
+    readonly transitions: Transitions,
   ) {
     const origin = config.sequenceOrigin ?? 0;
     this.netMtuBytes = packetBytes - MCAST_HEADERS_BYTES;
@@ -152,14 +152,6 @@ export class RingCore {
     this.batch = packetBatch(config);
     this.congestion.isScaled = isScaled(config);
     this.deadlines = new Deadlines((deadlineMs) => environment.wakeAt(deadlineMs));
-  }
-
-  get transitions(): Transitions {
-    return this.#transitions ?? invariantViolated("the transitions are used before they are set");
-  }
-
-  set transitions(transitions: Transitions) {
-    this.#transitions = transitions;
   }
 
   get state(): MembershipState {
@@ -240,7 +232,7 @@ export class RingCore {
   /** Applies a new configuration. Running timers keep their deadlines, and netmtu does not change. */
   reconfigure(config: TotemConfig): void {
     this.config = config;
-    this.hold.limitMs = Number.POSITIVE_INFINITY;
+    this.hold.reconfigured();
     this.timeoutWarnings.reconfigured(this.nowMs);
     this.detector.reconfigure(config.failureTimeoutMs, this.nowMs);
     if (this.started) this.armProbe();
@@ -266,6 +258,7 @@ export class RingCore {
     return timeoutMs === NO_FAILURE_TIMEOUT ? Number.POSITIVE_INFINITY : timeoutMs;
   }
 
+  /** How long a node may be silent before the others start to exclude it. */
   get silenceLimitMs(): number {
     return Math.min(this.config.tokenTimeoutMs, this.#failureLimitMs);
   }
@@ -284,6 +277,12 @@ export class RingCore {
 
   log(level: LogLevel, text: string): void {
     this.environment.log(level, text);
+  }
+
+  /** Counts and reports a packet or message that was dropped as malformed. */
+  malformed(from: string, reason: string): void {
+    this.counters.malformed_rx++;
+    this.environment.malformed(from, reason);
   }
 
   armTokenTimers(): void {
@@ -310,6 +309,7 @@ export class RingCore {
     return total >= tokenTimeoutMs ? null : total;
   }
 
+  /** Arms the timer for the next poll of the failure detector. */
   armProbe(): void {
     const { deadlines, detector, nowMs } = this;
     const dueMs = detector.schedulePoll(nowMs);

@@ -15,6 +15,9 @@ import { LONG_AGO } from "./times.ts";
  * the member.
  */
 
+/** The state of a node in the membership protocol (spec totem section 4). */
+export type MembershipState = "operational" | "gather" | "commit" | "recovery";
+
 /** The search for the next ring. It starts from the installed ring and lasts, across failed attempts, until the next. */
 export class GatherState {
   /** The candidates, and those among them that are to be excluded. */
@@ -61,8 +64,11 @@ export interface OldRing {
 export class RecoveryState {
   /** Whether this node, as the representative, has sent the ring's first token. */
   originatedOrfToken = false;
+  /** Consecutive visits at which the token's retransmission flag was clear. */
   retransFlgCount = 0;
+  /** Consecutive visits at which, in addition, the token's aru had reached `installSeq`. */
   rotationCounter = 0;
+  /** Whether this node has set that flag, and so has to clear it. */
   setRetransFlg = false;
   /** Old-ring sequences that this node still has to multicast, in order, from `queueHead` on. */
   queue: number[] = [];
@@ -73,6 +79,7 @@ export class RecoveryState {
   /**
    * @param memberRings the old ring of each new member, in the same order
    * @param transitionalMembers the new members that come from this node's old ring
+   * @param installSeq the last packet that every member needs before the ring is installed
    */
   constructor(
     readonly memberRings: readonly RingId[],
@@ -91,15 +98,19 @@ export class MessageState {
   recovery: PacketStore;
   /** The ring whose normal mcasts `regular` holds (spec totem Q9). */
   regularRingId: RingId = NO_RING;
+  /** "All received up to": the last packet before the first hole. */
   aru: number;
+  /** The last packets that have been received, delivered and freed. */
   highSeqReceived: number;
   highDelivered: number;
   lastReleased: number;
+  /** The last packet that every member is known to have (spec totem 11.5). */
   safeSeq: number;
   /** The sender of the packet `highDelivered`. */
   lastSender = NO_NODE;
   /** The last packet that this node has multicast, until every member has it. */
   unsafeSeq: number | null = null;
+  /** This node's own count of its mcasts, which each of them carries. */
   thisSeqno: number;
 
   /** @param origin the sequence before a ring's first message, which is also the sequence of its first token */
@@ -243,6 +254,7 @@ export class StallState {
   aru = 0;
   /** When probes were last sent, and when there was last a reason for probes. */
   probing: { sentMs: number; neededMs: number } | null = null;
+  /** The number of the last probe, which decides whether the next is padded. */
   probeCount = 0;
   /** What measures the path to each peer: its answers to probes, or else the transport's pings, if there are any. */
   readonly measuredBy = new Map<number, "probes" | "pings">();

@@ -28,18 +28,19 @@ import {
   enterGather,
   excludeThisNode,
   foreignTraffic,
-  interfaceChanged,
   receiveJoin,
   sendLeave,
 } from "./gather.ts";
 import { receiveProbe, suspect } from "./liveness.ts";
 import { enterOperational } from "./operational.ts";
 import { watchForPause } from "./pause.ts";
+import type { PathFault } from "./reachability/peer.ts";
 import type { Separation } from "./reachability/quarantine.ts";
 import { FORCED, RESTORED } from "./reasons.ts";
 import { enterRecovery } from "./recovery.ts";
-import { GatherReason, type MembershipState, RingCore } from "./ring-core.ts";
+import { GatherReason, RingCore } from "./ring-core.ts";
 import { type RingObservation, RingView } from "./ring-observation.ts";
+import type { MembershipState } from "./ring-state.ts";
 import { expectProgress, receiveStabilityProbe } from "./stability.ts";
 import { clearCounters, STATISTICS_INTERVAL_MS } from "./statistics.ts";
 import { timerExpired, tokenLost } from "./timer-expiry.ts";
@@ -69,13 +70,12 @@ export class Ring {
     packetBytes = config.netMtuBytes,
     behaviour: TotemBehaviour = TOTEM_BEHAVIOUR,
   ) {
-    const core = new RingCore(nodeId, config, environment, upper, packetBytes, behaviour);
-    core.transitions = {
+    const core: RingCore = new RingCore(nodeId, config, environment, upper, packetBytes, behaviour, {
       gather: (reason, by = nodeId) => enterGather(core, reason, by),
       commit: (token) => enterCommit(core, token),
       recovery: (token) => enterRecovery(core, token, (t) => forwardCommitToken(core, t)),
       operational: () => enterOperational(core),
-    };
+    });
     this.core = core;
   }
 
@@ -89,7 +89,7 @@ export class Ring {
   }
 
   /** The nodes with which this one does not form a ring: they are not listed, are not heard, or do not hear it. */
-  get excluded(): ReadonlyMap<number, "unlisted" | "unheard" | "oneWay"> {
+  get excluded(): ReadonlyMap<number, PathFault> {
     return this.core.reachability.verdicts;
   }
 
@@ -180,17 +180,13 @@ export class Ring {
 
   /** Reports that the interface went down or came up, once the transport has its members again (spec totem 4.2). */
   interfaceChanged(): void {
-    const { core } = this;
-    if (!core.started) return;
-    core.nowMs = core.environment.now();
-    interfaceChanged(core);
+    if (this.#beginInput()) this.core.transitions.gather(GatherReason.interfaceChange);
   }
 
   /** Acts as if the token were lost, whatever the state (spec totem 13.5). */
   forceGather(): void {
+    if (!this.#beginInput()) return;
     const { core } = this;
-    if (!core.started) return;
-    core.nowMs = core.environment.now();
     core.gather.cause ??= FORCED;
     tokenLost(core);
   }
@@ -198,18 +194,14 @@ export class Ring {
   /** Forms a new ring, unless one is being formed already. Unlike `forceGather`, it does not count as a lost token. */
   requestRing(): void {
     const { core } = this;
-    if (!core.started || core.state !== "operational") return;
-    core.nowMs = core.environment.now();
+    if (core.state !== "operational" || !this.#beginInput()) return;
     core.gather.cause ??= FORCED;
     core.transitions.gather(GatherReason.joinInOperational);
   }
 
   /** Reports that the member list has changed. A ring with a node that is no longer listed would only wait for it. */
   memberListChanged(): void {
-    const { core } = this;
-    if (!core.started) return;
-    core.nowMs = core.environment.now();
-    dropUnlisted(core);
+    if (this.#beginInput()) dropUnlisted(this.core);
   }
 
   /**
@@ -217,19 +209,16 @@ export class Ring {
    * forgotten messages that the others count as delivered (spec totem 13.2).
    */
   restored(): void {
+    if (!this.#beginInput()) return;
     const { core } = this;
-    if (!core.started) return;
-    core.nowMs = core.environment.now();
     core.gather.cause = RESTORED;
     excludeThisNode(core);
   }
 
   /** Sends a leave message and stops, so that the others need not wait for a timeout (spec totem 13.1). */
   leave(): void {
-    const { core } = this;
-    if (!core.started) return;
-    core.nowMs = core.environment.now();
-    sendLeave(core);
+    if (!this.#beginInput()) return;
+    sendLeave(this.core);
     this.stop();
   }
 
@@ -259,10 +248,7 @@ export class Ring {
 
   /** Reports that packets to a node take another link from now on, so the last token may have been lost. */
   pathChanged(nodeId: number): void {
-    const { core } = this;
-    if (!core.started) return;
-    core.nowMs = core.environment.now();
-    pathChanged(core, nodeId);
+    if (this.#beginInput()) pathChanged(this.core, nodeId);
   }
 
   /** Records whether the transport could pass a multicast to the kernel (spec totem 15.2). */
@@ -287,9 +273,7 @@ export class Ring {
    * @param from the sender, for the log
    */
   receive(packet: ByteSpan, from: string): void {
-    const { core } = this;
-    if (!core.started) return;
-    core.nowMs = core.environment.now();
+    if (!this.#beginInput()) return;
     const type = checkHeader(packet.view, packet.offset, packet.length);
     if (isHeaderFault(type)) {
       this.#refuse(type, packet, from);
@@ -307,8 +291,7 @@ export class Ring {
 
   /** Counts and reports a packet or message that was dropped as malformed. */
   malformed(from: string, reason: string): void {
-    this.core.counters.malformed_rx++;
-    this.core.environment.malformed(from, reason);
+    this.core.malformed(from, reason);
   }
 
   /** Counts and logs that the process-group layer did not assemble data of that node. */
@@ -320,7 +303,15 @@ export class Ring {
     if (line !== null) this.core.log(level, line);
   }
 
-  #dispatch(type: number, packet: ByteSpan): string | null {
+  /** Reads the clock for an input. Returns false if the ring is not running, and so ignores the input. */
+  #beginInput(): boolean {
+    const { core } = this;
+    if (core.started) core.nowMs = core.environment.now();
+    return core.started;
+  }
+
+  /** Passes a packet to its handler. Returns a description of the fault, or null. */
+  #dispatch(type: PacketType, packet: ByteSpan): string | null {
     const { core } = this;
     if (type === PacketType.holdCancel && isStabilityProbe(packet)) {
       receiveStabilityProbe(core, packet);
@@ -341,7 +332,7 @@ export class Ring {
         const mergeDetect = decodeMergeDetect(packet);
         const { systemFrom, ringId } = mergeDetect;
         noteMergeDetect(core, mergeDetect);
-        if (!sameRing(ringId, core.ringId)) foreignTraffic(core, systemFrom, ringId.sequence, true);
+        if (!sameRing(ringId, core.ringId)) foreignTraffic(core, systemFrom, ringId.sequence, "mergeDetect");
         return null;
       }
       case PacketType.join:
@@ -352,7 +343,7 @@ export class Ring {
         core.counters.memb_commit_token_rx++;
         receiveCommitToken(core, packet);
         return null;
-      default:
+      case PacketType.holdCancel:
         if (isLivenessProbe(packet)) {
           receiveProbe(core, packet);
           return null;
@@ -363,7 +354,7 @@ export class Ring {
     }
   }
 
-  #refuse(fault: number, packet: ByteSpan, from: string): void {
+  #refuse(fault: HeaderFault, packet: ByteSpan, from: string): void {
     const { core } = this;
     if (fault === HeaderFault.badType) core.counters.rx_msg_dropped++;
     this.malformed(from, describeHeaderFault(fault, packet));
@@ -390,9 +381,7 @@ export class Ring {
   /** Requests the token if it is held, because this node has something to send (spec totem 10.2). */
   wakeHeldToken(): void {
     const { core } = this;
-    if (!core.hold.needsRequest || !core.started) return;
-    core.nowMs = core.environment.now();
-    requestToken(core);
+    if (core.hold.needsRequest && this.#beginInput()) requestToken(core);
   }
 
   /** Reports that the service layer has synchronized (spec totem section 9, end). */
@@ -415,9 +404,8 @@ export class Ring {
 
   /** Runs the timers that are due. Call it at the time requested by `wakeAt`; early calls are harmless. */
   wake(): void {
+    if (!this.#beginInput()) return;
     const { core } = this;
-    if (!core.started) return;
-    core.nowMs = core.environment.now();
     const delayMs = core.nowMs - core.deadlines.nextMs;
     const isLate = core.health.timersRan(delayMs, core.nowMs);
     if (isLate && this.isOverloaded) this.#warnOfDelay(delayMs);

@@ -1,11 +1,12 @@
 import { helloTimerExpired, mergeTimerExpired } from "./admission.ts";
 import { Timer, type TimerId } from "./deadlines.ts";
 import { abandonRecovery, consensusExpired, joinTimerExpired, sendJoin } from "./gather.ts";
-import { logFailureTimeout, probeTimerExpired } from "./liveness.ts";
+import { probeTimerExpired } from "./liveness.ts";
 import { pauseTimerExpired } from "./pause.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { stabilityTimerExpired } from "./stability.ts";
 import { statisticsTimerExpired } from "./statistics.ts";
+import { logFailureTimeout } from "./timeout-mismatch.ts";
 import { retransmitTimerExpired, sendTokenAgain } from "./token-timing.ts";
 
 /** Handles a timer that has expired (spec totem section 5). */

@@ -56,7 +56,7 @@ export class TokenHold {
   /** How long the token had been held when a C member last gave up on it. */
   #abandonedMs = 0;
   /** The longest hold, once `abandoned` has shortened it. */
-  limitMs = Number.POSITIVE_INFINITY;
+  #limitMs = Number.POSITIVE_INFINITY;
 
   constructor(readonly core: Member) {}
 
@@ -78,7 +78,12 @@ export class TokenHold {
     return this.core.isRepresentative ? this.isHolding : this.#state !== "circulating";
   }
 
-  /** Records that the token counts this many new packets. */
+  /** Forgets the limit that `abandoned` has set, because the token timeouts may agree now. */
+  reconfigured(): void {
+    this.#limitMs = Number.POSITIVE_INFINITY;
+  }
+
+  /** Records that the token counts this many new packets. The more there are, the closer the average moves to now. */
   noteActivity(packets: number): void {
     const newWeight = 1 - EARLIER_WEIGHT ** packets;
     this.#activeMs += (this.core.nowMs - this.#activeMs) * newWeight;
@@ -153,7 +158,7 @@ export class TokenHold {
       detector.timeoutMs !== NO_FAILURE_TIMEOUT
         ? detector.timeoutMs / ROTATIONS_PER_FAILURE_TIMEOUT
         : Infinity;
-    const longestMs = Math.min(config.holdMs, aliveMs, this.limitMs, this.#earlyMs);
+    const longestMs = Math.min(config.holdMs, aliveMs, this.#limitMs, this.#earlyMs);
     if (!isLacking) return longestMs;
     // A missing message is requested once in each rotation, so the hold grows by only 1 ms per rotation meanwhile.
     return Math.min(longestMs, rotation.seqUnchanged - config.seqnoUnchangedConst);
@@ -183,7 +188,7 @@ export class TokenHold {
     const isRepeat = Math.abs(heldMs - this.#abandonedMs) < heldMs / 10;
     this.#abandonedMs = heldMs;
     if (!isRepeat || heldMs <= 2 * HOLD_MIN_MS) return null;
-    this.limitMs = Math.max(HOLD_MIN_MS, heldMs / 5);
+    this.#limitMs = Math.max(HOLD_MIN_MS, heldMs / 5);
     return heldMs;
   }
 }

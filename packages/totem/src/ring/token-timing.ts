@@ -1,5 +1,5 @@
 import { encodeHoldCancel } from "../wire/hold-cancel.ts";
-import type { Join } from "../wire/join.ts";
+import { isFromC, type Join } from "../wire/join.ts";
 import { Timer } from "./deadlines.ts";
 import { sameNodes } from "./node-set.ts";
 import type { RingCore } from "./ring-core.ts";
@@ -78,7 +78,7 @@ export function retransmitTimerExpired(core: RingCore): void {
     core.environment.checkLinks?.(core.savedToken.target);
     // A hold cancel may have been lost. Or the token was lost, and its sender does not repeat it because it believes
     // it to be held. Only the representative knows that it is not, so it tells all members.
-    if (core.isRepresentative && core.hold.isEarly) sendHoldCancel(core, true);
+    if (core.isRepresentative && core.hold.isEarly) sendHoldCancel(core, "all");
     else if (core.hold.state === "requested" && core.state === "operational") sendHoldCancel(core);
   }
   sendTokenAgain(core);
@@ -100,11 +100,14 @@ export function pathChanged(core: RingCore, nodeId: number): void {
   sendTokenAgain(core);
 }
 
-/** Asks the representative to release the token. */
-export function sendHoldCancel(core: RingCore, toAll = !core.hold.isEarly): void {
+/** Asks the representative to release the token. In a ring that does not hold it early, all members are told, as in C. */
+export function sendHoldCancel(
+  core: RingCore,
+  to: "all" | "representative" = core.hold.isEarly ? "representative" : "all",
+): void {
   core.counters.token_hold_cancel_tx++;
   const cancel = encodeHoldCancel(core.nodeId, core.ringId);
-  if (toAll) core.environment.multicastControl(cancel);
+  if (to === "all") core.environment.multicastControl(cancel);
   else core.environment.sendToken(core.ringId.representative, cancel, cancel.length);
 }
 
@@ -127,8 +130,9 @@ export function expectReleasedToken(core: RingCore): void {
 }
 
 /** Handles the join of a member of the running ring, which may be a C node that has given up on a held token. */
-export function noteJoinDuringHold(core: RingCore, { systemFrom, processors, failed, unlisted }: Join): void {
-  const isTokenLoss = unlisted === null && failed.length === 0 && sameNodes(processors, core.members);
+export function noteJoinDuringHold(core: RingCore, join: Join): void {
+  const { systemFrom, processors, failed } = join;
+  const isTokenLoss = isFromC(join) && failed.length === 0 && sameNodes(processors, core.members);
   if (!isTokenLoss || !core.behaviour.measureRotation) return;
   const heldMs = core.hold.abandoned();
   if (heldMs === null) return;

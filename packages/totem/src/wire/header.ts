@@ -37,6 +37,8 @@ export const PacketType = {
   holdCancel: 5,
 } as const;
 
+export type PacketType = (typeof PacketType)[keyof typeof PacketType];
+
 /** Why a header is refused; the values are negative so that they never collide with a packet type. */
 export const HeaderFault = {
   tooShort: -1,
@@ -46,18 +48,24 @@ export const HeaderFault = {
   badType: -5,
 } as const;
 
-/** The packet type, or a negative `HeaderFault`. Checks in the order of spec totem 2.1. */
-export function checkHeader(view: DataView, offset: number, length: number): number {
+export type HeaderFault = (typeof HeaderFault)[keyof typeof HeaderFault];
+
+/** Returns the type of a packet, or why its header is refused. It checks in the order of spec totem 2.1. */
+export function checkHeader(view: DataView, offset: number, length: number): PacketType | HeaderFault {
   if (length < HEADER_BYTES) return HeaderFault.tooShort;
   const magic = view.getUint16(offset, true);
   if (magic !== MAGIC) return magic === MAGIC_SWAPPED ? HeaderFault.otherByteOrder : HeaderFault.badMagic;
   if (view.getInt8(offset + VERSION_AT) !== VERSION) return HeaderFault.badVersion;
   const type = view.getInt8(offset + TYPE_AT);
-  return type >= PacketType.orfToken && type <= PacketType.holdCancel ? type : HeaderFault.badType;
+  return isPacketType(type) ? type : HeaderFault.badType;
+}
+
+function isPacketType(type: number): type is PacketType {
+  return type >= PacketType.orfToken && type <= PacketType.holdCancel;
 }
 
 /** Whether a result of `checkHeader` is a `HeaderFault`. */
-export function isHeaderFault(result: number): boolean {
+export function isHeaderFault(result: PacketType | HeaderFault): result is HeaderFault {
   return result < 0;
 }
 
@@ -89,7 +97,7 @@ export function writeHeader(
 }
 
 /** Describes a header fault (spec totem 2.1). */
-export function describeHeaderFault(fault: number, packet: ByteSpan): string {
+export function describeHeaderFault(fault: HeaderFault, packet: ByteSpan): string {
   switch (fault) {
     case HeaderFault.tooShort:
       return `message is too short (${packet.length} bytes)`;
@@ -99,7 +107,7 @@ export function describeHeaderFault(fault: number, packet: ByteSpan): string {
       return `message is of the unknown version ${packet.view.getInt8(packet.offset + VERSION_AT)}`;
     case HeaderFault.badType:
       return `message is of the unknown type ${packet.view.getInt8(packet.offset + TYPE_AT)}`;
-    default:
+    case HeaderFault.badMagic:
       if (isCorosync2Message(packet.bytes.subarray(packet.offset, packet.offset + packet.length)))
         return "the sender runs Corosync 2, which cannot share a ring with this node. Such a cluster cannot be migrated one node at a time";
       return `message is not in Totem's format (likely sender: ${guessSender(packet)})`;

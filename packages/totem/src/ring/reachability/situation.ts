@@ -1,7 +1,9 @@
+import type { MembershipState } from "../ring-state.ts";
+
 /** The state of the ring at the time of a call to `Reachability`. Times are in milliseconds of this node's clock. */
 export interface Situation {
   readonly nowMs: number;
-  readonly state: "operational" | "gather" | "commit" | "recovery";
+  readonly state: MembershipState;
   /** The members of the last installed ring, and the sequence of the current ring id. */
   readonly members: readonly number[];
   readonly ringSequence: number;

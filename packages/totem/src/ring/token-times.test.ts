@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { newRingCounters, TokenTimes } from "./counters.ts";
+import { newRingCounters } from "./counters.ts";
+import { TokenTimes } from "./token-times.ts";
 
 it("has averages of 0 before the first token", () => {
   const times = new TokenTimes();
