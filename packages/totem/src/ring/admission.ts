@@ -29,6 +29,7 @@ function helloIntervalMs({ config, members }: RingCore): number {
   return Math.max(config.mergeMs, HELLO_SPACING_PER_NODE_MS * members.length);
 }
 
+/** Describes the present state of the ring for `Reachability` and `Quarantine`. */
 export function situation(core: RingCore): Situation {
   const { nowMs, config, gather, environment, detector } = core;
   const { blame } = core.quarantine;
@@ -109,7 +110,7 @@ export function noteTimedOut(core: RingCore, nodeIds: readonly number[]): void {
   core.reachability.timedOut(recorded, situation(core));
 }
 
-/** Records that the new members are about to replace the old ones. */
+/** Records that the new members are about to replace the old ones, which `core.members` still holds. */
 export function noteInstalled(core: RingCore): void {
   const suspects = core.environment.peers().filter((id) => core.quarantine.blame.isSuspect(id));
   core.reachability.installed(core.newMembers, situation(core), suspects);
@@ -226,9 +227,9 @@ export function helloTimerExpired(core: RingCore): void {
 
 /** Probes a node if it is on probation. Each answer brings the next probe, and each hello replaces a lost one. */
 export function continueProbation(core: RingCore, nodeId: number, now: Situation): void {
-  const { reachability, nowMs } = core;
-  if (!reachability.isOnProbation(nodeId, now) || core.ignores(nodeId)) return;
-  const probe = stabilityProbe(core, reachability.observe(nodeId).probation!.nextProbe(nowMs));
+  const probation = core.reachability.probationOf(nodeId, now);
+  if (probation === null || core.ignores(nodeId)) return;
+  const probe = stabilityProbe(core, probation.nextProbe(core.nowMs));
   core.environment.sendToken(nodeId, probe, probe.length);
 }
 

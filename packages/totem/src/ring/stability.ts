@@ -14,10 +14,11 @@ import { NO_QUARANTINE } from "./totem-config.ts";
 
 /** Connects `Quarantine` to the ring: detects stalls, sends the stability probes, and acts on decisions (spec totem 6.8). */
 
-/** A longer gap is no time of delivery, and forgives nothing, even if it is not yet a stall. */
+/** After this time without progress an interval no longer reduces penalties, even if the ring is not yet stalled. */
 const DELIVERY_GAP_MS = 1000;
+/** How many probes are sent within the time after which the ring counts as stalled. */
 const PROBES_PER_STALL = 5;
-/** A long token timeout must not prolong a quarantine, which ends after a number of probes. */
+/** The longest wanted interval. A quarantine ends after a number of probes, and a long token timeout must not prolong it. */
 const INTERVAL_MAX_MS = 500;
 /** What each peer adds to the interval. A node then sends at most 50 probes and answers a second. */
 const INTERVAL_PER_PEER_MS = 40;
@@ -25,14 +26,20 @@ const INTERVAL_PER_PEER_MS = 40;
 const QUEUED_MS = 500;
 /** After so many rotations without a message, a synchronization waits for something other than the ring. */
 const IDLE_SYNC_ROTATIONS = 4;
+/** The `sentMs` of an answer that only carries news. No probe was sent then, so it does not count as a measurement. */
+const ANSWERS_NO_PROBE = Number.POSITIVE_INFINITY;
 
 function isEnabled({ behaviour, config }: RingCore): boolean {
   return behaviour.handlePartialPartitions && config.quarantineMs !== NO_QUARANTINE;
 }
 
-/** A longer time without delivery is a stall. */
+/** The time without progress after which the ring counts as stalled. */
 function stallLimitMs(core: RingCore): number {
   return core.silenceLimitMs / 2;
+}
+
+function isStall(core: RingCore, stallMs: number): boolean {
+  return stallMs >= stallLimitMs(core);
 }
 
 /** Records whether the ring has made progress up to this token visit: all members deliver, or have nothing to deliver. */
@@ -77,17 +84,8 @@ export function stabilityTimerExpired(core: RingCore): void {
   const wasPaused = elapsedMs > intervalMs(core, now) + stallLimitMs(core);
   if (wasPaused) expectProgress(core);
   const stallMs = nowMs - stall.sinceMs;
-  const isStalled = stallMs >= stallLimitMs(core);
-  if (!wasPaused) {
-    const excessMs = Math.min(elapsedMs, Math.max(0, stallMs - now.allowedPauseMs));
-    for (const id of now.peers) if (exchangePing(core, id)) quarantine.blame.answered(id);
-    const deliveredMs = isStalled || stallMs >= DELIVERY_GAP_MS ? 0 : elapsedMs;
-    quarantine.blame.endInterval({ excessMs, deliveredMs }, now);
-    quarantine.split.review(stallMs, now);
-    // Without pings, the answers of a C node are only assumed, and say nothing about its path.
-    const answering = [...stall.measuredBy.keys()].filter((id) => quarantine.blame.probesOf(id).isUp);
-    quarantine.withdrawal.review(answering, now);
-  }
+  const isStalled = isStall(core, stallMs);
+  if (!wasPaused) endInterval(core, elapsedMs, stallMs, now);
   decide(core);
   enforce(core);
 
@@ -98,6 +96,23 @@ export function stabilityTimerExpired(core: RingCore): void {
     return;
   }
   stopProbing(core, stall.sinceMs + stallLimitMs(core));
+}
+
+/**
+ * Evaluates the probe interval that has just ended.
+ * @param elapsedMs the length of the interval
+ * @param stallMs for how long the ring has made no progress
+ */
+function endInterval(core: RingCore, elapsedMs: number, stallMs: number, now: Situation): void {
+  const { stall, quarantine } = core;
+  const excessMs = Math.min(elapsedMs, Math.max(0, stallMs - now.allowedPauseMs));
+  for (const id of now.peers) if (exchangePing(core, id)) quarantine.blame.answered(id);
+  const deliveredMs = isStall(core, stallMs) || stallMs >= DELIVERY_GAP_MS ? 0 : elapsedMs;
+  quarantine.blame.endInterval({ excessMs, deliveredMs }, now);
+  quarantine.split.review(stallMs, now);
+  // Without pings, the answers of a C node are only assumed, and say nothing about its path.
+  const answering = [...stall.measuredBy.keys()].filter((id) => quarantine.blame.probesOf(id).isUp);
+  quarantine.withdrawal.review(answering, now);
 }
 
 /** Whether this node is too far behind to measure others. It continues if only probes can end a penalty or a separation. */
@@ -176,7 +191,7 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
   if (!isAnswer) answer(core, [sender], sentMs, packet.length);
 }
 
-/** Records a join, even from a node that is ignored. */
+/** Records a join if it is from a C node, even from one that is ignored. Such a join can begin or end a withdrawal. */
 export function noteAnyJoin(core: RingCore, join: Join): void {
   if (!isFromC(join) || !core.environment.peers().includes(join.systemFrom)) return;
   core.stall.measuredBy.delete(join.systemFrom);
@@ -199,8 +214,7 @@ export function noteCommitted(core: RingCore): void {
 export function decide(core: RingCore, now = situation(core)): void {
   if (!isEnabled(core)) return;
   const { quarantine, stall } = core;
-  // News goes out as an answer to no probe, so that it does not change the measurements.
-  if (quarantine.decide(now)) answer(core, now.peers, Number.POSITIVE_INFINITY);
+  if (quarantine.decide(now)) answer(core, now.peers, ANSWERS_NO_PROBE);
   core.admissionLog.separationsChanged(quarantine.separations, now);
   for (const id of quarantine.separations.keys()) core.gather.consensus.delete(id);
   if (stall.probing === null && quarantine.needsProbes(now) && !defersProbes(core)) startProbing(core, now);
@@ -226,6 +240,7 @@ export function proposeNeeded(core: RingCore): void {
   addAll(gather.processors, needed);
 }
 
+/** Enters GATHER if the last decision excludes a candidate. */
 function enforce(core: RingCore): void {
   const excluded = core.quarantine.exclusions(situation(core));
   if (excluded.length === 0) return;

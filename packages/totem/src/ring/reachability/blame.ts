@@ -7,6 +7,7 @@ import type { Situation } from "./situation.ts";
 const SUSPECT_FACTOR = 3;
 const CHANCE_MISSES = 4;
 
+/** What this node has observed about one peer. */
 class Observed {
   probes = new ProbeHistory();
   harm = new HarmRecord();

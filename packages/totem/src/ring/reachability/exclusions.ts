@@ -135,7 +135,7 @@ function connectedMajority(
  * has the higher id. A chosen node that still sends joins stays after all, if every node with which it conflicts was
  * excluded later.
  *
- * Here a node's `opponents` are the nodes with which it conflicts. They are unrelated to the vote on a quarantine.
+ * A node's `rivals` are the nodes with which it conflicts.
  * @param spared candidates that stay, and have no conflict with each other
  */
 function excludeByRank(
@@ -147,7 +147,7 @@ function excludeByRank(
   const { nodeId, observe, members, ringSequence } = evidence;
   const rankOf = (id: number) => ({
     id,
-    opponents: new Set<number>(),
+    rivals: new Set<number>(),
     // A member counts as in this node's ring, unless it has restarted and was heard in a later one.
     ring: Math.max(observe(id).ringSequence, members.includes(id) ? ringSequence : 0),
     isResponsive: id === nodeId || isResponsive(id, evidence),
@@ -156,32 +156,34 @@ function excludeByRank(
   });
   const kept = new Map(candidates.map((id) => [id, rankOf(id)]));
   for (const [one, other] of conflicts) {
-    if (!kept.has(one) || !kept.has(other)) continue;
-    kept.get(one)!.opponents.add(other);
-    kept.get(other)!.opponents.add(one);
+    const ofOne = kept.get(one);
+    const ofOther = kept.get(other);
+    if (ofOne === undefined || ofOther === undefined) continue;
+    ofOne.rivals.add(other);
+    ofOther.rivals.add(one);
   }
   const losers = [];
   for (;;) {
     const ringSizes = new Map<number, number>();
     for (const { ring } of kept.values()) ringSizes.set(ring, (ringSizes.get(ring) ?? 0) + 1);
     const [first] = [...kept.values()]
-      .filter(({ id, opponents }) => opponents.size > 0 && !spared.includes(id))
+      .filter(({ id, rivals }) => rivals.size > 0 && !spared.includes(id))
       .sort(
         (a, b) =>
           Number(a.isResponsive) - Number(b.isResponsive) ||
           Number(a.isInMajority) - Number(b.isInMajority) ||
           b.instability - a.instability ||
-          b.opponents.size - a.opponents.size ||
+          b.rivals.size - a.rivals.size ||
           ringSizes.get(a.ring)! - ringSizes.get(b.ring)! ||
           b.id - a.id,
       );
     if (first === undefined) break;
     losers.push(first);
     kept.delete(first.id);
-    for (const { opponents } of kept.values()) opponents.delete(first.id);
+    for (const { rivals } of kept.values()) rivals.delete(first.id);
   }
   for (const loser of losers.toReversed())
-    if (loser.isResponsive && ![...loser.opponents].some((id) => kept.has(id))) kept.set(loser.id, loser);
+    if (loser.isResponsive && ![...loser.rivals].some((id) => kept.has(id))) kept.set(loser.id, loser);
   return losers.map(({ id }) => id).filter((id) => !kept.has(id));
 }
 

@@ -33,21 +33,23 @@ export function rateInstability(
   nodeIds: readonly number[],
   opinions: ReadonlyMap<number, Opinions>,
 ): ReadonlyMap<number, number> {
-  // Only the paths with misses are visited, because they are few.
+  // For each node, the misses on its path to each other node. Only the paths with misses are listed, which are few.
   const paths = new Map(nodeIds.map((id) => [id, new Map<number, number>()]));
   for (const [observer, observed] of opinions)
     for (const [id, { misses }] of observed) {
-      if (id === observer || !paths.has(id) || !paths.has(observer)) continue;
-      const most = Math.max(misses, paths.get(id)!.get(observer) ?? 0);
-      paths.get(id)!.set(observer, most);
-      paths.get(observer)!.set(id, most);
+      const ofNode = paths.get(id);
+      const ofObserver = paths.get(observer);
+      if (id === observer || ofNode === undefined || ofObserver === undefined) continue;
+      const most = Math.max(misses, ofNode.get(observer) ?? 0);
+      ofNode.set(observer, most);
+      ofObserver.set(id, most);
     }
   const ratings = new Map<number, number>();
   for (;;) {
-    const remaining = nodeIds.filter((id) => !ratings.has(id));
-    const unstable = remaining.flatMap((id) => {
+    const remaining = [...paths].filter(([id]) => !ratings.has(id));
+    const unstable = remaining.flatMap(([id, ofNode]) => {
       let misses = 0;
-      for (const [other, count] of paths.get(id)!) if (!ratings.has(other)) misses += count;
+      for (const [other, count] of ofNode) if (!ratings.has(other)) misses += count;
       return misses < MISSES_MIN ? [] : { id, mean: misses / (remaining.length - 1) };
     });
     if (unstable.length === 0) return ratings;

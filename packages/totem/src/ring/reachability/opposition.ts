@@ -1,6 +1,8 @@
+import { invariantViolated } from "@corosync/support";
 import type { Harm, Opinion } from "../../wire/stability-probe.ts";
 
-type Finding = Pick<Opinion, "isSuspect" | "accusation">;
+/** What one node has observed about another. */
+export type Finding = Pick<Opinion, "isSuspect" | "accusation">;
 
 /** What each node has observed about the others, by the id of the observer and then of the observed. */
 export type Findings = ReadonlyMap<number, ReadonlyMap<number, Finding>>;
@@ -47,9 +49,12 @@ export function chooseOpposed(
   const kept = new Set([nodeId]);
   const opposed = new Map<number, Harm>();
   for (const id of ranked) {
-    if (!rivals.get(id)!.some((other) => kept.has(other))) kept.add(id);
-    else
-      opposed.set(id, [...kept].flatMap((other) => accusation(other, id) ?? accusation(id, other) ?? [])[0]!);
+    if (!rivals.get(id)!.some((other) => kept.has(other))) {
+      kept.add(id);
+      continue;
+    }
+    const [harm] = [...kept].flatMap((other) => accusation(other, id) ?? accusation(id, other) ?? []);
+    opposed.set(id, harm ?? invariantViolated(`node ${id} has a rival, but no accusation`));
   }
   return opposed;
 }

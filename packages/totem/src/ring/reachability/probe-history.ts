@@ -22,6 +22,7 @@ export class ProbeHistory {
   readonly #results: boolean[] = [];
   /** How many probes have been sent since the last outage ended. */
   #sinceRepair = 0;
+  /** How many intervals the answers received so far still cover. */
   #credit = 0;
 
   /** Records an answer that has come in time. */
@@ -31,7 +32,8 @@ export class ProbeHistory {
 
   /** Ends the interval of one probe. */
   endInterval(): void {
-    if (this.#results.unshift(this.#credit > 0) > PROBES_KEPT) this.#results.pop();
+    this.#results.unshift(this.#credit > 0);
+    if (this.#results.length > PROBES_KEPT) this.#results.pop();
     this.#credit = Math.max(0, this.#credit - 1);
     const isRepaired =
       this.#endsWith(true, REPAIR_PROBES) && this.#endsWith(false, DOWN_PROBES, REPAIR_PROBES);
@@ -69,8 +71,9 @@ export class ProbeHistory {
     return this.#endsWith(false, DOWN_PROBES);
   }
 
-  #endsWith(result: boolean, count: number, skipped = 0): boolean {
-    const end = skipped + count;
-    return this.#results.length >= end && this.#results.lastIndexOf(!result, end - 1) < skipped;
+  /** Whether the latest `count` probes all had this result, not counting the `skipped` very latest. */
+  #endsWith(isAnswered: boolean, count: number, skipped = 0): boolean {
+    const latest = this.#results.slice(skipped, skipped + count);
+    return latest.length === count && !latest.includes(!isAnswered);
   }
 }

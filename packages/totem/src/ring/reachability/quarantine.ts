@@ -19,7 +19,7 @@ import type { Harm, Opinion, Opinions } from "../../wire/stability-probe.ts";
 import { proposedMembers, without } from "../node-set.ts";
 import { Blame } from "./blame.ts";
 import { rateInstability } from "./instability.ts";
-import { chooseOpposed, type Findings, isComplaint } from "./opposition.ts";
+import { chooseOpposed, type Finding, type Findings, isComplaint } from "./opposition.ts";
 import type { Observation } from "./peer.ts";
 import { BAD_PATH_MISSES, PROBES_KEPT } from "./probe-history.ts";
 import { isMajority, type Situation } from "./situation.ts";
@@ -165,7 +165,8 @@ export class Quarantine {
       if (now.nowMs - atMs >= now.failoverMs || !peers.has(id)) this.#received.delete(id);
     this.#inquorateSinceMs = now.wouldBeQuorate(now.members) ? null : (this.#inquorateSinceMs ?? now.nowMs);
 
-    const findings = this.#findings(now);
+    const own = this.#ownFindings(now);
+    const findings = this.#findings(own, now);
     const opposed = chooseOpposed(this.#nodeId, now.peers, findings, (id) => this.#isQuarantined(id));
     const quarantined = this.#quarantined(opposed, now);
     if (!isMajority(1 + now.peers.length - quarantined.size, now))
@@ -175,7 +176,7 @@ export class Quarantine {
 
     const before = this.#opinions;
     const opinions = new Map<number, Opinion>();
-    for (const [id, finding] of findings.get(this.#nodeId)!) {
+    for (const [id, finding] of own) {
       const isOpposed = opposed.has(id);
       const isIgnored = this.#separations.has(id);
       const misses = this.blame.probesOf(id).missesSinceRepair;
@@ -233,10 +234,10 @@ export class Quarantine {
     return state.name === "unheard" || state.name === "oneWay" || report.get(this.#nodeId) === "unheard";
   }
 
-  /** Collects the suspicions and accusations of this node, and of the peers that it neither suspects nor accuses. */
-  #findings(now: Situation): Findings {
+  /** This node's own suspicions and accusations, for each peer. */
+  #ownFindings(now: Situation): ReadonlyMap<number, Finding> {
     const lacksQuorum = now.nowMs - (this.#inquorateSinceMs ?? now.nowMs) >= INQUORATE_PART * now.failoverMs;
-    const own = new Map(
+    return new Map(
       now.peers.map((id) => {
         const isSuspect = this.blame.isSuspect(id);
         const preventsQuorum = lacksQuorum && isSuspect && this.blame.probesOf(id).isDown;
@@ -245,10 +246,15 @@ export class Quarantine {
         return [id, { isSuspect, accusation }];
       }),
     );
+  }
+
+  /** Adds to this node's findings those of the peers that it neither suspects nor accuses. */
+  #findings(own: ReadonlyMap<number, Finding>, now: Situation): Findings {
     const findings = new Map([[this.#nodeId, own]]);
+    const trusted = new Set([...own].filter(([, finding]) => !isComplaint(finding)).map(([id]) => id));
     const members = new Set(now.members);
     for (const [author, { opinions }] of this.#received) {
-      if (isComplaint(own.get(author)!)) continue;
+      if (!trusted.has(author)) continue;
       // A quorate node disregards accusations from outside its ring, so that outsiders cannot break up a working ring.
       if (this.#inquorateSinceMs === null && !members.has(author)) continue;
       const relevant = [...opinions].filter(
@@ -259,6 +265,7 @@ export class Quarantine {
     return findings;
   }
 
+  /** The opposed nodes whose opponents are a quorate majority. */
   #quarantined(opposed: ReadonlyMap<number, Harm>, now: Situation): ReadonlyMap<number, Harm> {
     const remaining = without(now.peers, [...opposed.keys(), ...now.gather.failed]);
     // A C member proposes every node that it hears, and cannot be told to ignore one.
@@ -274,6 +281,7 @@ export class Quarantine {
     );
   }
 
+  /** The nodes to ignore. If several reasons apply to one node, the later one here counts. */
   #separate(quarantined: ReadonlyMap<number, Harm>, now: Situation): ReadonlyMap<number, Separation> {
     const separations = new Map<number, Separation>();
     for (const id of now.peers) {

@@ -96,18 +96,22 @@ export class Reachability {
     return this.observe(nodeId).refuses(this.#nodeId) ? "refuses" : null;
   }
 
+  isOnProbation(nodeId: number, now: Situation): boolean {
+    return this.probationOf(nodeId, now) !== null;
+  }
+
   /**
-   * Whether a peer is kept out until it passes its probation. C nodes are exempt, because they answer no probes.
+   * The probation that a peer has to pass before it is admitted, or null if there is none. C nodes are exempt, because they answer no probes.
    * Probation is also waived while this ring lacks quorum or is changing, because the peer may be needed.
    */
-  isOnProbation(nodeId: number, now: Situation): boolean {
+  probationOf(nodeId: number, now: Situation): Probation | null {
     const { probation, kind } = this.observe(nodeId);
     // A peer whose implementation is unknown is not exempt. If it runs C, it soon reveals that by answering the first
     // hello with a join.
-    if (probation === null || probation.isPassed || kind === "c") return false;
-    return (
-      now.quarantineMs !== NO_QUARANTINE && now.state === "operational" && now.wouldBeQuorate(now.members)
-    );
+    if (probation === null || probation.isPassed || kind === "c") return null;
+    const applies =
+      now.quarantineMs !== NO_QUARANTINE && now.state === "operational" && now.wouldBeQuorate(now.members);
+    return applies ? probation : null;
   }
 
   /** The nodes on probation to propose in GATHER, because the ring is about to lose its quorum without them. */
@@ -219,16 +223,20 @@ export class Reachability {
     }
   }
 
-  /** Records that a ring with these members is being installed. `now` still describes the old ring. */
+  /**
+   * Records that a ring with these members is being installed. `now` still describes the old ring.
+   * @param suspects the peers that miss far more probes than others. Those that are not members are put on probation.
+   */
   installed(members: readonly number[], now: Situation, suspects: readonly number[] = []): void {
     const absent = without(now.gather.processors, members).filter((id) => this.#isAbsent(id, members, now));
     for (const id of absent) this.#peers.set(id, new Peer(this.observe(id).kind));
     for (const id of suspects) this.#record(id, now).probation = new Probation(PROOF_ANSWERS, PROOF_GAPS);
     for (const [id, peer] of this.#peers) {
       const settled = members.includes(id) ? [...absent, ...members] : absent;
-      if (members.includes(id)) peer.probation = null;
-      if (members.includes(id)) peer.state = REACHABLE;
-      else if (peer.attempt.join !== null && now.gather.failed.includes(id) && !now.members.includes(id))
+      if (members.includes(id)) {
+        peer.probation = null;
+        peer.state = REACHABLE;
+      } else if (peer.attempt.join !== null && now.gather.failed.includes(id) && !now.members.includes(id))
         peer.failedToMergeMs = now.nowMs;
       // No hellos are sent while a ring forms, so the remaining verdicts and reports get a new lifetime.
       peer.renew(now);
