@@ -11,14 +11,12 @@ import {
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { RingIdFileError } from "./ring-id-file-error.ts";
-import { RING_SEQUENCE_MAX } from "./wire/ring-id-field.ts";
+import { RING_SEQUENCE_MAX, RING_SEQUENCE_STEP } from "./wire/ring-id-field.ts";
 
 const FILE_BYTES = 8;
 const FILE_MODE = 0o600;
 /** The file is not truncated first, so that the old sequence survives a full disk or a crash. */
 const WRITE_IN_PLACE = constants.O_WRONLY | constants.O_CREAT;
-/** Each new ring adds this to the sequence. */
-const SEQUENCE_STEP = 4;
 /** A sequence that follows the clock advances as if a ring had formed at this interval since `CLOCK_ORIGIN_MS`. */
 const CLOCK_STEP_MS = 250;
 const CLOCK_ORIGIN_MS = Date.UTC(2026, 0);
@@ -50,13 +48,13 @@ export class RingIdFile {
    */
   load(): number {
     const nowMs = Date.now();
-    const stored = this.#read();
+    const stored = this.#readOrCreate();
     if (!this.#mustGrow || nowMs >= CLOCK_MAX_MS) return stored;
     const clockSteps = Math.floor((nowMs - CLOCK_ORIGIN_MS) / CLOCK_STEP_MS);
-    return Math.max(stored, SEQUENCE_STEP * clockSteps);
+    return Math.max(stored, RING_SEQUENCE_STEP * clockSteps);
   }
 
-  #read(): number {
+  #readOrCreate(): number {
     try {
       const bytes = readFileSync(this.path);
       if (bytes.length >= FILE_BYTES) {

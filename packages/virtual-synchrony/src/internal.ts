@@ -3,7 +3,7 @@ export { orderDifference, type View, ViewAgreement, viewDifference } from "./agr
 export { describeCause, describeLeft } from "./describe-reason.ts";
 export { isPlanned } from "./membership-reason.ts";
 export { describeObservation } from "./observation.ts";
-export { type BlobFetch, blobBytesMax, OutOfBandChannel } from "./out-of-band-channel.ts";
+export { ANNOUNCEMENT_CODE, type BlobFetch, blobBytesMax, OutOfBandChannel } from "./out-of-band-channel.ts";
 export { nextQueueLevel } from "./process-group.ts";
 export {
   describeQuarantine,

@@ -18,6 +18,9 @@ const BLOB_KINDS = {
   history: { code: 8, chunksMax: 60 },
 } as const;
 
+/** The first byte of an announcement, which replay protection has to recognize (spec replay 5). */
+export const ANNOUNCEMENT_CODE = DATAGRAM_KINDS.announcement.code;
+
 /** A message that fits into one packet, and may be lost. */
 export type DatagramKind = "echo" | "echoReply" | "offer" | "decline" | "announcement";
 /** Bytes that a node fetches from another, in chunks and with retries. */

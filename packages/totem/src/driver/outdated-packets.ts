@@ -2,7 +2,6 @@ import type { ByteSpan } from "@corosync/codec";
 import type { Totem } from "../totem.ts";
 import type { Transport } from "../transport/transport.ts";
 import { senderInEarlierRing } from "../wire/earlier-ring.ts";
-import { NO_NODE } from "../wire/header.ts";
 
 /** Keeps the packets of earlier rings from ending the present one, with the transport's replay protection (spec replay 2). */
 export class OutdatedPackets {
@@ -25,7 +24,7 @@ export class OutdatedPackets {
   includes(packet: ByteSpan): boolean {
     const totem = this.#totem;
     const sender = senderInEarlierRing(packet, totem.ringId);
-    if (sender === NO_NODE || totem.state !== "operational" || !totem.members.includes(sender)) return false;
+    if (sender === null || totem.state !== "operational" || !totem.members.includes(sender)) return false;
     return this.#transport.isProven?.(sender) === true && !this.#restarted.has(sender);
   }
 

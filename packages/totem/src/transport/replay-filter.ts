@@ -17,15 +17,8 @@ import {
   isAnnouncement,
   RECEIPT_AT,
 } from "../wire/challenge.ts";
-import {
-  checkHeader,
-  HEADER_BYTES,
-  introduces,
-  isHeaderFault,
-  NODE_ID_AT,
-  PacketType,
-  TYPE_AT,
-} from "../wire/header.ts";
+import { checkHeader, introduces, isHeaderFault, NODE_ID_AT, PacketType, TYPE_AT } from "../wire/header.ts";
+import { joinSender } from "../wire/join.ts";
 import type { Peer } from "./udp-options.ts";
 
 /** For how long a join is sent again to a node that has refused it for lack of proof. */
@@ -127,7 +120,7 @@ export class ReplayFilter {
    * Whether to accept an unproven packet, once, because it tells where to send the challenge: an announcement of an
    * embedded node, or a join from an unlisted node and address, which udpu lets in only without `block_unlisted_ips`.
    */
-  #introduces(packet: ByteSpan, type: number, sender: number, from: string): boolean {
+  #introduces(packet: ByteSpan, type: PacketType, sender: number, from: string): boolean {
     const isStranger =
       type === PacketType.join &&
       !this.#host.sendsToAll &&
@@ -146,10 +139,10 @@ export class ReplayFilter {
   }
 
   /** The node that has sealed a packet. A leave message has no id in its header, and a mcast that of its originator. */
-  #senderOf(packet: ByteSpan, label: ReceivedLabel, type: number, from: string): number {
+  #senderOf(packet: ByteSpan, label: ReceivedLabel, type: PacketType, from: string): number {
     const { guard } = this;
-    const hasSystemFrom = type === PacketType.join && packet.length >= HEADER_BYTES + 4;
-    const named = packet.u32(hasSystemFrom ? HEADER_BYTES : NODE_ID_AT);
+    const systemFrom = type === PacketType.join ? joinSender(packet) : null;
+    const named = systemFrom ?? packet.u32(NODE_ID_AT);
     if (label.kind === "labelled") return guard.senderOr(label, named);
     if (type !== PacketType.mcast) return named;
     for (const { nodeId, address } of this.#host.peers())

@@ -1,6 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import { STAMP_BYTES, withStamp } from "@corosync/codec/internal";
 import { NONCE_BYTES, RECEIPT_BYTES } from "@corosync/crypto/internal";
+import { ANNOUNCEMENT_CODE } from "@corosync/virtual-synchrony/internal";
 import { decodeOutOfBand, encodeOutOfBand, OUT_OF_BAND_BYTES } from "./out-of-band.ts";
 
 /**
@@ -11,7 +12,6 @@ const KINDS = {
   challenge: { code: 16, bytes: NONCE_BYTES + RECEIPT_BYTES },
   answer: { code: 17, bytes: NONCE_BYTES },
 } as const;
-const ANNOUNCEMENT_CODE = 5;
 
 export type ChallengeKind = keyof typeof KINDS;
 

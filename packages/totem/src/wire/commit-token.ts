@@ -2,6 +2,7 @@ import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { NOT_MCAST, PacketType, writeHeader } from "./header.ts";
 import { PROCESSOR_COUNT_MAX } from "./join.ts";
+import { requireLength } from "./require-length.ts";
 import { NO_RING, readRingId, writeRingId } from "./ring-id-field.ts";
 
 const TOKEN_SEQ_AT = 13;
@@ -47,8 +48,7 @@ export function decodeCommitToken({ view, offset, length }: ByteSpan): CommitTok
   const fault = (field: string, reason: string): never => {
     throw new CodecError("memb_commit_token", field, reason);
   };
-  if (length < ADDRESSES_AT)
-    fault("length", `${length} bytes is too short; expected at least ${ADDRESSES_AT}`);
+  requireLength("memb_commit_token", length, ADDRESSES_AT);
   const memberIndex = view.getInt32(offset + MEMBER_INDEX_AT, true);
   const count = view.getInt32(offset + COUNT_AT, true);
   if (count < 1 || count > PROCESSOR_COUNT_MAX)

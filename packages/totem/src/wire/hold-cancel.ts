@@ -1,18 +1,24 @@
-import { type ByteSpan, CodecError } from "@corosync/codec";
+import type { ByteSpan } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
-import { HEADER_BYTES, NOT_MCAST, PacketType, writeHeader } from "./header.ts";
+import { HEADER_BYTES, NO_NODE, NOT_MCAST, PacketType, writeHeader } from "./header.ts";
+import { requireLength } from "./require-length.ts";
 import { RING_ID_BYTES, readRingId, writeRingId } from "./ring-id-field.ts";
 
 const LENGTH = HEADER_BYTES + RING_ID_BYTES;
 
+/**
+ * The packets that C lacks are sent as hold cancels for these rings, and so C ignores them. No ring has such an id,
+ * because every ring has a representative.
+ */
+export const HoldCancelMark = {
+  livenessProbe: { representative: NO_NODE, sequence: 0 },
+  outOfBand: { representative: NO_NODE, sequence: 1 },
+  stabilityProbe: { representative: NO_NODE, sequence: 2 },
+} as const satisfies Record<string, RingId>;
+
 /** Returns the ring whose token is requested (spec totem 2.7). @throws CodecError naming the field at fault */
 export function decodeHoldCancel({ view, offset, length }: ByteSpan): RingId {
-  if (length < LENGTH)
-    throw new CodecError(
-      "token_hold_cancel",
-      "length",
-      `${length} bytes is too short; expected at least ${LENGTH}`,
-    );
+  requireLength("token_hold_cancel", length, LENGTH);
   return readRingId(view, offset + HEADER_BYTES, "token_hold_cancel");
 }
 

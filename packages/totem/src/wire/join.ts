@@ -1,10 +1,12 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
-import { HEADER_BYTES, NODE_ID_AT, NOT_MCAST, PacketType, writeHeader } from "./header.ts";
+import { NODE_ID_AT, NOT_MCAST, PacketType, writeHeader } from "./header.ts";
+import { requireLength } from "./require-length.ts";
 import { readRingSequence, writeRingSequence } from "./ring-id-field.ts";
 
 /** The most members of a ring, and the most entries in each list of a join. */
 export const PROCESSOR_COUNT_MAX = 384;
 
+const SYSTEM_FROM_AT = 13;
 const PROCESSOR_COUNT_AT = 17;
 const FAILED_COUNT_AT = 21;
 const RING_SEQUENCE_AT = 25;
@@ -37,6 +39,11 @@ export function isFromC({ unlisted }: Join): boolean {
   return unlisted === null;
 }
 
+/** The sender of a join or leave message that has not been decoded, or null if it is too short to name one. */
+export function joinSender(packet: ByteSpan): number | null {
+  return packet.length < SYSTEM_FROM_AT + WORD_BYTES ? null : packet.u32(SYSTEM_FROM_AT);
+}
+
 function readNodeIds(view: DataView, offset: number, count: number): number[] {
   const ids = new Array<number>(count);
   for (let i = 0; i < count; i++) ids[i] = view.getUint32(offset + WORD_BYTES * i, true);
@@ -49,12 +56,7 @@ function writeNodeIds(view: DataView, offset: number, ids: readonly number[]): v
 
 /** @throws CodecError naming the field at fault */
 export function decodeJoin({ view, offset, length }: ByteSpan): Join {
-  if (length < LISTS_AT)
-    throw new CodecError(
-      "memb_join",
-      "length",
-      `${length} bytes is too short; expected at least ${LISTS_AT}`,
-    );
+  requireLength("memb_join", length, LISTS_AT);
   const processors = view.getUint32(offset + PROCESSOR_COUNT_AT, true);
   const failed = view.getUint32(offset + FAILED_COUNT_AT, true);
   if (processors > PROCESSOR_COUNT_MAX)
@@ -79,7 +81,7 @@ export function decodeJoin({ view, offset, length }: ByteSpan): Join {
   const listsEnd = LISTS_AT + WORD_BYTES * (processors + failed);
   const { unlisted, unheard } = readExtension(view, offset + listsEnd, length - listsEnd);
   return {
-    systemFrom: view.getUint32(offset + HEADER_BYTES, true),
+    systemFrom: view.getUint32(offset + SYSTEM_FROM_AT, true),
     leave: view.getUint32(offset + NODE_ID_AT, true) === LEAVE_NODE_ID,
     ringSequence: readRingSequence(view, offset + RING_SEQUENCE_AT, "memb_join"),
     processors: readNodeIds(view, offset + LISTS_AT, processors),
@@ -109,7 +111,7 @@ export function encodeJoin(join: Join): Uint8Array {
   const bytes = new Uint8Array(LISTS_AT + WORD_BYTES * words.length);
   const view = new DataView(bytes.buffer);
   writeHeader(view, 0, PacketType.join, NOT_MCAST, join.leave ? LEAVE_NODE_ID : join.systemFrom);
-  view.setUint32(HEADER_BYTES, join.systemFrom, true);
+  view.setUint32(SYSTEM_FROM_AT, join.systemFrom, true);
   view.setUint32(PROCESSOR_COUNT_AT, processors.length, true);
   view.setUint32(FAILED_COUNT_AT, failed.length, true);
   writeRingSequence(view, RING_SEQUENCE_AT, join.ringSequence);

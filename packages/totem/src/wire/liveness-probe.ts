@@ -1,8 +1,10 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { HEADER_BYTES, NODE_ID_AT, NOT_MCAST, PacketType, writeHeader } from "./header.ts";
+import { HoldCancelMark } from "./hold-cancel.ts";
 import { PROCESSOR_COUNT_MAX } from "./join.ts";
-import { isRingIdAt, NO_RING, readRingId, writeRingId } from "./ring-id-field.ts";
+import { requireLength } from "./require-length.ts";
+import { isRingIdAt, readRingId, writeRingId } from "./ring-id-field.ts";
 
 const FLAGS_AT = 25;
 const RING_ID_AT = 26;
@@ -42,17 +44,12 @@ export interface LivenessProbe {
 
 /** Whether a packet of the type hold cancel is a probe. */
 export function isLivenessProbe({ view, offset, length }: ByteSpan): boolean {
-  return length > FLAGS_AT && isRingIdAt(view, offset + HEADER_BYTES, NO_RING);
+  return length > FLAGS_AT && isRingIdAt(view, offset + HEADER_BYTES, HoldCancelMark.livenessProbe);
 }
 
 /** @throws CodecError naming the field at fault */
 export function decodeLivenessProbe({ view, offset, length }: ByteSpan): LivenessProbe {
-  if (length < ENTRIES_AT)
-    throw new CodecError(
-      "liveness_probe",
-      "length",
-      `${length} bytes is too short; expected at least ${ENTRIES_AT}`,
-    );
+  requireLength("liveness_probe", length, ENTRIES_AT);
   const count = view.getUint16(offset + COUNT_AT, true);
   if (count > PROCESSOR_COUNT_MAX || ENTRIES_AT + count * ENTRY_BYTES > length)
     throw new CodecError(
@@ -83,7 +80,7 @@ export function encodeLivenessProbe(probe: LivenessProbe): Uint8Array {
   const bytes = new Uint8Array(ENTRIES_AT + probe.unresponsive.size * ENTRY_BYTES);
   const view = new DataView(bytes.buffer);
   writeHeader(view, 0, PacketType.holdCancel, NOT_MCAST, probe.sender);
-  writeRingId(view, HEADER_BYTES, NO_RING);
+  writeRingId(view, HEADER_BYTES, HoldCancelMark.livenessProbe);
   let flags = 0;
   if (probe.isAnswer) flags |= IS_ANSWER;
   if (probe.tokenOverdue) flags |= TOKEN_OVERDUE;

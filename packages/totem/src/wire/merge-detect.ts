@@ -1,11 +1,12 @@
-import { type ByteSpan, CodecError } from "@corosync/codec";
+import type { ByteSpan } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { NOT_MCAST, PacketType, writeHeader } from "./header.ts";
 import { PROCESSOR_COUNT_MAX } from "./join.ts";
+import { requireLength } from "./require-length.ts";
 import { readRingId, writeRingId } from "./ring-id-field.ts";
 
-const SYSTEM_FROM_AT = 13;
-const RING_ID_AT = 17;
+/** The offsets of the fields that C reads (spec totem 2.5). */
+export const MergeDetectFields = { systemFromAt: 13, ringIdAt: 17 } as const;
 const REPORT_AT = 29;
 /** An entry of the report is a node id and a status. */
 const STATUS_AT = 4;
@@ -41,12 +42,7 @@ export interface MergeDetect {
  * @throws CodecError naming the field at fault
  */
 export function decodeMergeDetect({ view, offset, length }: ByteSpan): MergeDetect {
-  if (length < REPORT_AT)
-    throw new CodecError(
-      "memb_merge_detect",
-      "length",
-      `${length} bytes is too short; expected at least ${REPORT_AT}`,
-    );
+  requireLength("memb_merge_detect", length, REPORT_AT);
   const report = new Map<number, PeerStatus>();
   const count = Math.min(Math.floor((length - REPORT_AT) / ENTRY_BYTES), PROCESSOR_COUNT_MAX);
   for (let i = 0; i < count; i++) {
@@ -55,8 +51,8 @@ export function decodeMergeDetect({ view, offset, length }: ByteSpan): MergeDete
     if (status !== undefined) report.set(view.getUint32(at, true), status);
   }
   return {
-    systemFrom: view.getUint32(offset + SYSTEM_FROM_AT, true),
-    ringId: readRingId(view, offset + RING_ID_AT, "memb_merge_detect"),
+    systemFrom: view.getUint32(offset + MergeDetectFields.systemFromAt, true),
+    ringId: readRingId(view, offset + MergeDetectFields.ringIdAt, "memb_merge_detect"),
     report,
   };
 }
@@ -70,8 +66,8 @@ export function encodeMergeDetect({
   const bytes = new Uint8Array(REPORT_AT + entries.length * ENTRY_BYTES);
   const view = new DataView(bytes.buffer);
   writeHeader(view, 0, PacketType.mergeDetect, NOT_MCAST, systemFrom);
-  view.setUint32(SYSTEM_FROM_AT, systemFrom, true);
-  writeRingId(view, RING_ID_AT, ringId);
+  view.setUint32(MergeDetectFields.systemFromAt, systemFrom, true);
+  writeRingId(view, MergeDetectFields.ringIdAt, ringId);
   for (const [i, [nodeId, status]] of entries.entries()) {
     const at = REPORT_AT + i * ENTRY_BYTES;
     view.setUint32(at, nodeId, true);

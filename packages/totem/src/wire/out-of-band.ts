@@ -1,20 +1,17 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { RingId } from "@corosync/virtual-synchrony";
 import {
   checkHeader,
   HEADER_BYTES,
   isHeaderFault,
-  NO_NODE,
   NODE_ID_AT,
   NOT_MCAST,
   PacketType,
   TYPE_AT,
   writeHeader,
 } from "./header.ts";
+import { HoldCancelMark } from "./hold-cancel.ts";
 import { isRingIdAt, RING_ID_BYTES, writeRingId } from "./ring-id-field.ts";
 
-/** No ring has this id, because every ring has a representative. */
-const MARK: RingId = { representative: NO_NODE, sequence: 1 };
 /** The length of the packet around the datagram. */
 export const OUT_OF_BAND_BYTES = HEADER_BYTES + RING_ID_BYTES;
 
@@ -26,7 +23,7 @@ export function encodeOutOfBand(sender: number, payload: Uint8Array): Uint8Array
   const bytes = new Uint8Array(OUT_OF_BAND_BYTES + payload.length);
   const view = new DataView(bytes.buffer);
   writeHeader(view, 0, PacketType.holdCancel, NOT_MCAST, sender);
-  writeRingId(view, HEADER_BYTES, MARK);
+  writeRingId(view, HEADER_BYTES, HoldCancelMark.outOfBand);
   bytes.set(payload, OUT_OF_BAND_BYTES);
   return bytes;
 }
@@ -35,7 +32,10 @@ export function encodeOutOfBand(sender: number, payload: Uint8Array): Uint8Array
 export function decodeOutOfBand(packet: ByteSpan): { sender: number; payload: Uint8Array } | null {
   const { view, offset, length } = packet;
   if (length < OUT_OF_BAND_BYTES || view.getInt8(offset + TYPE_AT) !== PacketType.holdCancel) return null;
-  if (isHeaderFault(checkHeader(view, offset, length)) || !isRingIdAt(view, offset + HEADER_BYTES, MARK))
+  if (
+    isHeaderFault(checkHeader(view, offset, length)) ||
+    !isRingIdAt(view, offset + HEADER_BYTES, HoldCancelMark.outOfBand)
+  )
     return null;
   return {
     sender: view.getUint32(offset + NODE_ID_AT, true),

@@ -1,11 +1,9 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
-import type { RingId } from "@corosync/virtual-synchrony";
-import { HEADER_BYTES, NO_NODE, NODE_ID_AT, NOT_MCAST, PacketType, writeHeader } from "./header.ts";
+import { HEADER_BYTES, NODE_ID_AT, NOT_MCAST, PacketType, writeHeader } from "./header.ts";
+import { HoldCancelMark } from "./hold-cancel.ts";
 import { PROCESSOR_COUNT_MAX } from "./join.ts";
 import { isRingIdAt, writeRingId } from "./ring-id-field.ts";
 
-/** No ring has this id, because every ring has a representative. */
-const MARK: RingId = { representative: NO_NODE, sequence: 2 };
 const IS_ANSWER_AT = 25;
 const SENT_AT = 26;
 const COUNT_AT = 34;
@@ -18,7 +16,7 @@ const ENTRY_BYTES = 7;
 const IS_SUSPECT = 1;
 const IS_OPPOSED = 2;
 const IS_IGNORED = 4;
-/** The remaining bits of the flags. */
+/** The five remaining bits of the flags hold the number of misses. */
 const MISSES_SHIFT = 3;
 const MISSES_MAX = 31;
 
@@ -66,7 +64,7 @@ export interface StabilityProbe {
 
 /** Whether a packet of the type hold cancel is a stability probe. */
 export function isStabilityProbe({ view, offset, length }: ByteSpan): boolean {
-  return length >= ENTRIES_AT && isRingIdAt(view, offset + HEADER_BYTES, MARK);
+  return length >= ENTRIES_AT && isRingIdAt(view, offset + HEADER_BYTES, HoldCancelMark.stabilityProbe);
 }
 
 /**
@@ -110,7 +108,7 @@ export function encodeStabilityProbe(
   const bytes = new Uint8Array(Math.max(paddedBytes, ENTRIES_AT + opinions.size * ENTRY_BYTES));
   const view = new DataView(bytes.buffer);
   writeHeader(view, 0, PacketType.holdCancel, NOT_MCAST, sender);
-  writeRingId(view, HEADER_BYTES, MARK);
+  writeRingId(view, HEADER_BYTES, HoldCancelMark.stabilityProbe);
   view.setUint8(IS_ANSWER_AT, Number(isAnswer));
   view.setFloat64(SENT_AT, sentMs, true);
   view.setUint16(COUNT_AT, opinions.size, true);
