@@ -1,8 +1,8 @@
 import type { ByteSpan } from "@corosync/codec";
-import { LENGTH_BYTES, NO_FRAGMENT, TotempgHeader } from "./packer.ts";
+import { LENGTH_BYTES, MESSAGE_BYTES_MAX, NO_FRAGMENT, TotempgHeader } from "./packer.ts";
 
 /** Longest message that is assembled: the largest application message, its headers and group names. */
-const ASSEMBLY_BYTES_MAX = 1_048_576 + 65_536;
+const ASSEMBLY_BYTES_MAX = MESSAGE_BYTES_MAX + 65_536;
 const FIRST_BYTES = 16 * 1024;
 
 /** Checks a totempg packet (spec totem 14.1). Returns a description of the fault, or null. */
@@ -44,7 +44,9 @@ export class Assembly {
   #bytes = new Uint8Array(0);
   #view = new DataView(this.#bytes.buffer);
   #keptBytes = 0;
+  /** The fragment that the next packet must continue. */
   #lastFragment = NO_FRAGMENT;
+  /** Whether packets are ignored until one ends with a whole message. */
   #throwAway = false;
 
   /** Bytes of the message that is not complete yet. */
@@ -54,6 +56,7 @@ export class Assembly {
 
   /**
    * Handles a packet that `totempgFault` has accepted; calls `deliver` for each message that is complete.
+   * @param message is pointed at each such message before the call, so that none needs an object of its own
    * @returns why data was discarded, or null if none was
    */
   receive(packet: ByteSpan, message: ByteSpan, deliver: () => void): Discard | null {
@@ -72,6 +75,7 @@ export class Assembly {
     }
     const hadFragments = this.#keptBytes > 0;
     this.#release();
+    // A sender that starts its message over first sends a packet with one empty piece.
     const isAbandonment = packet.length === TotempgHeader.lengthsAt + LENGTH_BYTES;
     if (!isAbandonment) return "mismatch";
     return hadFragments ? "restarted" : null;

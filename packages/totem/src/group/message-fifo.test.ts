@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { MessageFifo } from "./packer.ts";
+import { MessageFifo } from "./message-fifo.ts";
 
 const NOTHING = new Uint8Array(0);
 

@@ -12,18 +12,15 @@ import { nextQueueLevel } from "@corosync/virtual-synchrony/internal";
 import type { UpperLayer } from "../ring/environment.ts";
 import type { GroupSizes } from "../totem-observation.ts";
 import { NO_NODE } from "../wire/header.ts";
+import { PROCESSOR_COUNT_MAX } from "../wire/join.ts";
 import { Assembly, type Discard, totempgFault } from "./assembly.ts";
 import { groupListLength, groupPrefix, namesGroup, startsWithPrefix } from "./group-header.ts";
-import { LENGTH_BYTES, Packer, TotempgHeader } from "./packer.ts";
+import type { MessageFifo } from "./message-fifo.ts";
+import { LENGTH_BYTES, MESSAGE_BYTES_MAX, Packer, TotempgHeader } from "./packer.ts";
 import { type RingProgress, SafeWaiters } from "./safe-waiters.ts";
 
-/** The size of each of the two queues: the 4 MiB of C (spec totem 3.3), plus room for the end of a large message. */
+/** The size of each of the two queues, as in C (spec totem 3.3). */
 const QUEUE_BYTES = 4 * 1024 * 1024;
-/** The longest message that can be multicast: MESSAGE_SIZE_MAX in C. */
-const MESSAGE_BYTES_MAX = 1_048_576;
-
-/** The most senders whose messages are assembled: PROCESSOR_COUNT_MAX. */
-const SENDERS_MAX = 384;
 
 /** The ring below, as the process-group layer uses it. */
 export interface RingPort extends RingProgress {
@@ -81,13 +78,16 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   readonly safeWaiters = new SafeWaiters(this);
   readonly #normal = new Packer();
   readonly #transitional = new Packer();
-  #normalAssemblies = new Map<number, Assembly>();
-  #transitionalAssemblies = new Map<number, Assembly>();
+  readonly #normalAssemblies = new Map<number, Assembly>();
+  readonly #transitionalAssemblies = new Map<number, Assembly>();
   /** Which family of assemblies is in use; switches later than the queues (spec totem section 9 step 8). */
   #assemblingTransitional = true;
+  /** How many more packets this visit may send, and whether it has yet to send its first. */
   #packetsLeft = 0;
   #firstOfVisit = false;
+  /** The limit on the length of the last packet that the ring asked for. */
   #packetBytes = 0;
+  /** The message that is being delivered, and its sender. They are fields so that a packet needs no closure. */
   readonly #message = new ByteSpan(new Uint8Array(0));
   #sender = NO_NODE;
   readonly #deliverToSender = (): void => this.#deliverMessage(this.#sender);
@@ -118,7 +118,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     const { fifo } = this.#queueInUse;
     const perPacket = this.ring.netMtuBytes - PACKET_OVERHEAD_BYTES;
     return {
-      msg_reserved: Math.ceil((fifo.byteLength + LENGTH_BYTES * fifo.count) / perPacket),
+      msg_reserved: packetsFilledBy(fifo, perPacket),
       msg_queue_avail: Math.floor((QUEUE_BYTES - fifo.byteLength) / perPacket),
     };
   }
@@ -242,7 +242,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     const { fifo } = this.#queueInUse;
     if (fifo.count === 0) return 0;
     const perPacket = Math.max(1, this.#packetBytes - PACKET_OVERHEAD_BYTES);
-    return Math.ceil((fifo.byteLength + LENGTH_BYTES * fifo.count) / perPacket);
+    return packetsFilledBy(fifo, perPacket);
   }
 
   beginVisit(packets: number): void {
@@ -286,7 +286,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     const family = this.#assemblingTransitional ? this.#transitionalAssemblies : this.#normalAssemblies;
     let assembly = family.get(nodeId);
     if (!assembly) {
-      if (family.size >= SENDERS_MAX) return `totempg: more than ${SENDERS_MAX} senders`;
+      if (family.size >= PROCESSOR_COUNT_MAX) return `totempg: more than ${PROCESSOR_COUNT_MAX} senders`;
       assembly = new Assembly();
       family.set(nodeId, assembly);
     }
@@ -345,6 +345,11 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   ringProposed(proposal: Proposal): void {
     for (const { receiver } of this.#joined) receiver.ringProposed?.(proposal);
   }
+}
+
+/** @param perPacketBytes the bytes of messages, and of their lengths, that one packet carries */
+function packetsFilledBy(fifo: MessageFifo, perPacketBytes: number): number {
+  return Math.ceil((fifo.byteLength + LENGTH_BYTES * fifo.count) / perPacketBytes);
 }
 
 function longestUnfinished(family: ReadonlyMap<number, Assembly>): number {
