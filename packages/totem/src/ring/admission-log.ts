@@ -6,10 +6,16 @@ import {
 } from "@corosync/virtual-synchrony/internal";
 import type { Join } from "../wire/join.ts";
 import type { RingEnvironment } from "./environment.ts";
+import {
+  OVERLOAD_ADVICE,
+  oneWayText,
+  repairedText,
+  sendRefusalText,
+  UNHEARD_ADVICE,
+} from "./path-warnings.ts";
 import type { Separation } from "./reachability/quarantine.ts";
 import type { Reachability } from "./reachability/reachability.ts";
 import { isMajority, type Situation } from "./reachability/situation.ts";
-import { OVERLOAD_ADVICE, sendRefusalText, UNHEARD_ADVICE } from "./send-refusal.ts";
 import { NO_QUARANTINE } from "./totem-config.ts";
 
 /** A warning about a node that is kept out. It is logged once, when it has been true for its delay. */
@@ -19,10 +25,7 @@ interface Warning {
   readonly delayMs: number;
 }
 
-interface LogEnvironment extends Pick<RingEnvironment, "log" | "portOf" | "sendError"> {
-  /** Receives each quarantine event that is logged. */
-  quarantineChanged?(event: QuarantineEvent): void;
-}
+type LogEnvironment = Pick<RingEnvironment, "log" | "portOf" | "sendError" | "quarantineChanged">;
 
 /** Tells the administrator why a node stays out of the ring, and what to check (spec totem 6.7). */
 export class AdmissionLog {
@@ -60,7 +63,7 @@ export class AdmissionLog {
     const warning = this.#warnings.get(nodeId);
     if (warning?.kind !== "oneWay" || this.#reachability.observe(nodeId).answeredMs < now.nowMs) return;
     this.#warnings.delete(nodeId);
-    if (warning.isLogged) this.#environment.log("notice", `Node ${nodeId} receives our packets again.`);
+    if (warning.isLogged) this.#environment.log("notice", repairedText(nodeId));
   }
 
   /** Forgets the warnings about the members of a new ring. `review` cannot, because a complete ring sends no hellos. */
@@ -123,7 +126,7 @@ export class AdmissionLog {
       const port = number === undefined ? "its UDP port" : `UDP port ${number}`;
       const pathAdvice = this.#isUnheard(now) ? UNHEARD_ADVICE : `Check that ${port} is open there.`;
       const advice = now.isOverloaded ? OVERLOAD_ADVICE : pathAdvice;
-      const text = `Node ${id} reaches this node but does not receive our packets. ${advice}`;
+      const text = oneWayText(id, advice);
       const doubt = " It is a C node and gives no reason, so it may instead be cut off from another member.";
       return { kind: "oneWay", text: peer.kind === "c" ? text + doubt : text, delayMs };
     }

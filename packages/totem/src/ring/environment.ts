@@ -1,6 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { LogLevel } from "@corosync/support";
-import type { ConfigurationChange, Proposal } from "@corosync/virtual-synchrony";
+import type { ConfigurationChange, Proposal, QuarantineEvent } from "@corosync/virtual-synchrony";
 
 /** Packets that are sent together, as slices of one buffer. A batch is reused, so it is valid only during a call. */
 export class PacketBatch {
@@ -51,7 +51,7 @@ export interface RingEnvironment {
   multicast(batch: PacketBatch): void;
   /** Sends a join, leave, merge detect or, in a ring with C nodes, hold cancel to all members, this node included. */
   multicastControl(packet: Uint8Array): void;
-  /** Sends a token, hold cancel or liveness probe to one node, possibly this one. False if it is not configured. */
+  /** Sends a token or any other control packet to one node, possibly this one. False if it is not configured. */
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean;
   /** Milliseconds of a monotonic clock. */
   now(): number;
@@ -88,6 +88,8 @@ export interface RingEnvironment {
   random(limit: number): number;
   /** Writes a log line. */
   log(level: LogLevel, text: string): void;
+  /** Reports that a quarantine has begun or ended, on either side of it. */
+  quarantineChanged?(event: QuarantineEvent): void;
   /** Reports that a malformed packet was dropped. `reason` names the packet type and the field. */
   malformed(from: string, reason: string): void;
 }

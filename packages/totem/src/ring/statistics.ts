@@ -1,7 +1,7 @@
 import { newRingCounters } from "./counters.ts";
 import { Timer } from "./deadlines.ts";
+import { OVERLOAD_ADVICE } from "./path-warnings.ts";
 import type { RingCore } from "./ring-core.ts";
-import { OVERLOAD_ADVICE } from "./send-refusal.ts";
 
 /** How often the means are computed (spec totem section 18). */
 export const STATISTICS_INTERVAL_MS = 1500;

@@ -1,6 +1,7 @@
 import { fillSystemRandom } from "@corosync/crypto";
 import type { AddressBinding } from "@corosync/knet/internal";
-import { PacketReceiver, PendingDiscard } from "./packet-receiver.ts";
+import { PacketReceiver } from "./packet-receiver.ts";
+import { PendingDiscard } from "./pending-discard.ts";
 import { ReplayFilter } from "./replay-filter.ts";
 import { type PacketSeal, packetSeal } from "./sealed-sender.ts";
 import type { Transport, TransportReceiver } from "./transport.ts";

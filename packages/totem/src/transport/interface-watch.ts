@@ -59,12 +59,14 @@ export class InterfaceWatch {
   }
 
   #judge(up: boolean, error: NodeJS.ErrnoException | null): void {
-    if (this.#up !== up) {
+    const hasChanged = this.#up !== up;
+    if (hasChanged) {
       this.#up = up;
       if (up) this.#log("notice", `The address ${this.#address} is available.`);
       else this.#log("notice", `The address of this node is unavailable. (${error?.message})`);
-      this.#refresh();
-    } else if (!up) this.#refresh();
+    }
+    // While the interface is down, it may be recreated at any time.
+    if (hasChanged || !up) this.#refresh();
   }
 }
 

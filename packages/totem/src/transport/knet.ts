@@ -14,9 +14,15 @@ import {
   STRING,
 } from "@corosync/support";
 import type { PacketBatch } from "../ring/environment.ts";
-import { OVERLOAD_ADVICE, sendRefusalText, UNHEARD_ADVICE } from "../ring/send-refusal.ts";
+import {
+  OVERLOAD_ADVICE,
+  oneWayText,
+  repairedText,
+  sendRefusalText,
+  UNHEARD_ADVICE,
+} from "../ring/path-warnings.ts";
 import { HEADER_BYTES, PacketType, TARGET_NODE_ID_AT, TYPE_AT } from "../wire/header.ts";
-import { PendingDiscard } from "./packet-receiver.ts";
+import { PendingDiscard } from "./pending-discard.ts";
 import type { LinkStatus, Member, Transport, TransportInput, TransportReceiver } from "./transport.ts";
 import { refuseMemberPorts, SOCKET_SETTINGS } from "./udp-options.ts";
 
@@ -107,6 +113,7 @@ export class KnetTransport implements Transport {
 
   /** Use `knet` instead of calling this. */
   static async open(settings: KnetSettings, input: TransportInput): Promise<KnetTransport> {
+    // Knet needs its callbacks before the transport exists. What arrives until then is dropped.
     let transport: KnetTransport | null = null;
     const receiver = () => (transport === null ? null : transport.#receiver);
     const envelope = settings.envelope ?? input.envelope?.("knet") ?? null;
@@ -195,20 +202,21 @@ export class KnetTransport implements Transport {
     const { links } = this.#links;
     const linkCount = links.filter((one) => one !== null).length;
     const where = linkCount > 1 ? ` on link ${link}` : "";
-    let advice = `Check that UDP port ${links[link]?.port} is open there.`;
-    if (this.#envelope instanceof ChangingEnvelope && this.#envelope.isChanging)
-      advice =
-        "A change of key is under way, and that node may have only the other key. Install the same key on all nodes, and reload.";
-    else if (this.#receiver?.isOverloaded?.()) advice = OVERLOAD_ADVICE;
-    else if (this.knet.core.isUnheard(link)) advice = UNHEARD_ADVICE;
+    if (!isOneWay) {
+      this.#log("notice", repairedText(nodeId, where));
+      return;
+    }
     const error = this.knet.core.hosts.get(nodeId)?.links[link]?.counters.pingError;
-    if (!isOneWay) this.#log("notice", `Node ${nodeId} receives our packets again${where}.`);
-    else
-      this.#log(
-        "warning",
-        sendRefusalText(nodeId, error, where) ??
-          `Node ${nodeId} reaches this node${where} but does not receive our packets. ${advice}`,
-      );
+    const refusal = sendRefusalText(nodeId, error, where);
+    this.#log("warning", refusal ?? oneWayText(nodeId, this.#oneWayAdvice(link), where));
+  }
+
+  #oneWayAdvice(link: number): string {
+    if (this.#envelope instanceof ChangingEnvelope && this.#envelope.isChanging)
+      return "A change of key is under way, and that node may have only the other key. Install the same key on all nodes, and reload.";
+    if (this.#receiver?.isOverloaded?.()) return OVERLOAD_ADVICE;
+    if (this.knet.core.isUnheard(link)) return UNHEARD_ADVICE;
+    return `Check that UDP port ${this.#links.links[link]?.port} is open there.`;
   }
 
   sendError(nodeId: number): string | null {

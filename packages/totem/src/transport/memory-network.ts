@@ -52,10 +52,8 @@ class MemoryEnd implements Transport {
     this.#receiver = receiver;
   }
 
-  multicast({ bytes, offsets, lengths, count }: PacketBatch): void {
-    for (let i = 0; i < count; i++) {
-      this.multicastControl(bytes.slice(offsets[i]!, offsets[i]! + lengths[i]!));
-    }
+  multicast(batch: PacketBatch): void {
+    for (const packet of batch.packets()) this.multicastControl(packet);
   }
 
   multicastControl(packet: Uint8Array): void {

@@ -9,7 +9,13 @@ import {
 } from "@corosync/crypto/internal";
 import { ReplayReport } from "@corosync/knet/internal";
 import type { LogLevel } from "@corosync/support";
-import { OVERLOAD_ADVICE, sendRefusalText, UNHEARD_ADVICE } from "../ring/send-refusal.ts";
+import {
+  OVERLOAD_ADVICE,
+  oneWayText,
+  repairedText,
+  sendRefusalText,
+  UNHEARD_ADVICE,
+} from "../ring/path-warnings.ts";
 import {
   type ChallengeKind,
   decodeChallenge,
@@ -88,13 +94,14 @@ export class ReplayFilter {
   judge(packet: ByteSpan, label: ReceivedLabel, from: string): "pass" | "drop" {
     const { guard } = this;
     const type = checkHeader(packet.view, packet.offset, packet.length);
-    // The ring only reports these.
+    // The ring does nothing with such a packet but report it.
     if (isHeaderFault(type)) return "pass";
     const sender = this.#senderOf(packet, label, type, from);
+    // Another process that uses this node's id is passed on, so that the driver can warn of it.
     if (sender === this.#host.nodeId)
       return !guard.isOwn(label) && introduces(packet, sender) ? "pass" : "drop";
     const control = type === PacketType.holdCancel ? decodeChallenge(packet) : null;
-    // These are what the filters of other nodes send to each other.
+    // Over multicast, this node also gets the challenges and answers that other nodes send to each other.
     if (control !== null && guard.isMisdirected(label) && this.#host.sendsToAll) return "drop";
     if (control?.kind === "answer" && label.kind === "labelled")
       this.#takeProof(label, sender, control.nonce);
@@ -156,6 +163,7 @@ export class ReplayFilter {
     if (proof === "replaced") this.#host.restarted(sender);
   }
 
+  /** Answers a challenge, and repeats this node's last join if the challenger must have refused it. */
   #answer(
     label: ReceivedLabel,
     sender: number,
@@ -202,14 +210,13 @@ export class ReplayFilter {
     this.#host.log(
       "warning",
       label.kind === "labelled"
-        ? (sendRefusalText(nodeId, this.#host.sendError?.(nodeId)) ??
-            `Node ${nodeId} reaches this node but does not receive our packets. ${advice}`)
+        ? (sendRefusalText(nodeId, this.#host.sendError?.(nodeId)) ?? oneWayText(nodeId, advice))
         : `Node ${nodeId} is kept out: its packets no longer have replay protection, and it answers no challenge. Either its old packets are being replayed, or it now runs C Corosync, which this daemon accepts only after its own restart.`,
     );
   }
 
   #heard(nodeId: number): void {
-    if (this.isOneWay(nodeId)) this.#host.log("notice", `Node ${nodeId} receives our packets again.`);
+    if (this.isOneWay(nodeId)) this.#host.log("notice", repairedText(nodeId));
     this.#unanswered.delete(nodeId);
   }
 

@@ -132,8 +132,8 @@ function isSamePeer(a: Peer, b: Peer): boolean {
   return a.nodeId === b.nodeId && a.address === b.address && a.port === b.port;
 }
 
-/** Peers of one list that are not in another, or not with the same address and port. */
-export function unlisted(peers: readonly Peer[], other: readonly Peer[]): readonly Peer[] {
+/** Returns the `peers` that `other` lacks, or has with a different address or port. */
+export function missingFrom(other: readonly Peer[], peers: readonly Peer[]): readonly Peer[] {
   return peers.filter((peer) => !other.some((one) => isSamePeer(one, peer)));
 }
 

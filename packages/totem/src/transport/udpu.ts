@@ -20,6 +20,7 @@ import type { Member, OpenTransport, Transport, TransportReceiver } from "./tran
 import {
   checkPort,
   DEFAULT_DSCP,
+  missingFrom,
   nextPeers,
   type Peer,
   PORT_MIN,
@@ -29,7 +30,6 @@ import {
   type SocketSettings,
   type UdpOptions,
   udpOptions,
-  unlisted,
 } from "./udp-options.ts";
 
 /** The settings of the udpu transport. */
@@ -199,8 +199,8 @@ class UdpuTransport extends DatagramTransport<PeerSocket> implements Transport {
   async setMemberList(members: readonly Member[]): Promise<void> {
     if (this.binding === null) return;
     const peers = nextPeers(this.#options, members);
-    this.#logPeers("Removed", unlisted(this.peers, peers));
-    this.#logPeers("Added", unlisted(peers, this.peers));
+    this.#logPeers("Removed", missingFrom(peers, this.peers));
+    this.#logPeers("Added", missingFrom(this.peers, peers));
     this.#members = members;
     this.#sendErrors.clear();
     this.peers = peers;

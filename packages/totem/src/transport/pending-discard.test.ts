@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { PendingDiscard } from "./packet-receiver.ts";
+import { PendingDiscard } from "./pending-discard.ts";
 
 /** Offers one packet in each of `turns` turns, and returns how many are discarded. */
 async function countDiscarded(discard: PendingDiscard, turns: number): Promise<number> {

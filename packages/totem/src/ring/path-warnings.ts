@@ -1,3 +1,5 @@
+/** The wording for a broken path. The ring, knet and the replay filter can each be the first to notice one. */
+
 /** The errors of a send whose cause is on this machine. Others may come from a peer's ICMP messages, or from load. */
 const LOCAL_CAUSES: ReadonlyMap<string, string> = new Map([
   ["EPERM", "Operation not permitted. Check this host's firewall for outgoing packets."],
@@ -12,6 +14,16 @@ const LOCAL_CAUSES: ReadonlyMap<string, string> = new Map([
 export function sendRefusalText(nodeId: number, code: string | null | undefined, where = ""): string | null {
   const cause = LOCAL_CAUSES.get(code ?? "");
   return cause === undefined ? null : `This host refuses to send to node ${nodeId}${where}: ${cause}`;
+}
+
+/** @param where names the link, such as " on link 1", if there are several */
+export function oneWayText(nodeId: number, advice: string, where = ""): string {
+  return `Node ${nodeId} reaches this node${where} but does not receive our packets. ${advice}`;
+}
+
+/** Says that a path is no longer one-way. */
+export function repairedText(nodeId: number, where = ""): string {
+  return `Node ${nodeId} receives our packets again${where}.`;
 }
 
 /** The advice when several nodes reach this one and none hears it. One fault here is likelier than one on each of them. */
