@@ -13,8 +13,9 @@ export function warnWhileAlone(ring: TotemDriver, warn: (text: string) => void):
   const timer = setInterval(() => {
     const [nodeId, ...others] = ring.totem.members;
     const isAlone = nodeId !== undefined && others.length === 0 && ring.members.length > 1;
+    const hasWarned = aloneMs >= ALONE_MS;
     aloneMs = isAlone ? aloneMs + CHECK_MS : 0;
-    if (aloneMs !== ALONE_MS) return;
+    if (hasWarned || aloneMs < ALONE_MS) return;
     warn(
       `members: node ${nodeId} has been alone for about ${ALONE_MS / 1000} s. Check that the other members run and can be reached, and that all have the same member list.`,
     );

@@ -11,6 +11,7 @@ import {
   STRING,
 } from "@corosync/support";
 import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
+import type { RingIdStore } from "../driver/ring-id-pause.ts";
 import { TotemDriver, type TotemDriverOptions } from "../driver.ts";
 import { type Logger, subsystemLogs } from "../logger.ts";
 import { memberList, requireDistinctAddresses } from "../member-list.ts";
@@ -26,12 +27,13 @@ import { protectedTransport } from "./protected-transport.ts";
 import { RingError } from "./ring-error.ts";
 import { isSetting, ringConfig } from "./ring-settings.ts";
 import { withScaledWindow } from "./scaled-window.ts";
-import { warningOfUnlisted } from "./sender-warnings.ts";
+import { emitClusterWarning, warningOfUnlisted } from "./sender-warnings.ts";
 
 /** A packet of this length fits one Ethernet frame, with the headers of IPv6, UDP and knet and with encryption. */
 const UNFRAGMENTED_BYTES = 1360;
 
-const FROM_THE_CLOCK = { load: () => Date.now(), store: () => undefined };
+/** Stores nothing. Each run begins at the time of day in milliseconds, which grows faster than a ring sequence does. */
+const FROM_THE_CLOCK: RingIdStore = { load: () => Date.now(), store: () => undefined };
 
 /** What an executive needs of its ring, and users of the ring do not see. */
 interface UnstartedRing {
@@ -44,6 +46,7 @@ interface UnstartedRing {
   onMemberList: () => void;
 }
 
+/** The rings that wait for an executive. They are kept here so that `JoinedRing` need not expose its driver. */
 const UNSTARTED_RINGS = new WeakMap<JoinedRing, UnstartedRing>();
 
 /** Options of `createRing`. */
@@ -126,19 +129,20 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
   signal?.throwIfAborted();
   if (options.maxQueuedBytes !== undefined) checkQueuedBytes(options.maxQueuedBytes);
   requireDistinctAddresses(members);
+  // The transport is opened before the driver exists, which from then on has the present member list.
   let listed = () => members;
-  const warn = (text: string) => process.emitWarning(text, "ClusterWarning");
   const open = warningOfUnlisted(
     protectedTransport(options, () => listed()),
-    warn,
+    emitClusterWarning,
   );
   const logs = subsystemLogs(options.logger);
   const log = (level: LogLevel, text: string) => logs("TOTEM", level, text);
   // A service may derive fencing tokens from the ring sequence, which must then survive a power cut.
-  const durable = forExecutive;
+  const mustGrow = forExecutive;
   const ringIds =
-    ringIdDirectory === undefined ? FROM_THE_CLOCK : new RingIdFile(ringIdDirectory, nodeId, durable);
-  // A transport may size its buffers by this configuration, so its own packet length can only lower the scale.
+    ringIdDirectory === undefined ? FROM_THE_CLOCK : new RingIdFile(ringIdDirectory, nodeId, mustGrow);
+  // The window's scale depends on the packet length, which only the open transport knows. The transport may size its
+  // buffers by the configuration that it is opened with, so the final one must not have a larger scale.
   const { netMtuBytes } = ringConfig(members.length, settings);
   const input = {
     nodeId,
@@ -157,7 +161,7 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
     onFatal: (error) => ring.fail(new RingError("CS_ERR_LIBRARY", error.message, { cause: error })),
     onStalled: () => handover.onStalled(),
     onQuarantine: (event) => {
-      if (event.event === "began") warn(describeQuarantine(event));
+      if (event.event === "began") emitClusterWarning(describeQuarantine(event));
     },
   };
   const driver = new TotemDriver(driverOptions, transport);
@@ -169,7 +173,8 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
     forExecutive,
     onMemberList: () => handover.onMemberList(),
   });
-  void ring.closed.then(warnWhileAlone(driver, warn));
+  const stopWatching = warnWhileAlone(driver, emitClusterWarning);
+  void ring.closed.then(stopWatching);
   const handover: UnstartedRing = {
     driver,
     directory: ringIdDirectory,

@@ -4,6 +4,16 @@ import { RingError } from "./ring-error.ts";
 
 type Listeners = { readonly [T in keyof RingEvents]: Set<(event: RingEvents[T]) => void> };
 
+/**
+ * How the program takes the events. Once it has chosen iteration or listeners, it cannot use the other.
+ *
+ * - "waiting": it has not chosen yet, and events are queued
+ * - "iterated": an iteration takes them from the queue
+ * - "flushing": the first listener has been added, and gets the queued events in a microtask
+ * - "listened": listeners get each event at once
+ */
+type Mode = "waiting" | "iterated" | "flushing" | "listened";
+
 /** Queues events for iteration until the first listener is added, then passes them to the listeners. */
 export class EventDispatcher {
   readonly #queue: EventQueue;
@@ -11,10 +21,11 @@ export class EventDispatcher {
   readonly #listeners: Listeners = { message: new Set(), membership: new Set(), error: new Set() };
   /** The error that ended the ring, until listeners have been told. */
   #unreported: RingError | null = null;
-  #mode: "waiting" | "iterated" | "flushing" | "listened" = "waiting";
+  #mode: Mode = "waiting";
   /**
-   * What the last turn of the event loop added beyond half of the queue. It is read before the next turn, which slows
-   * the ring to the reader's pace. An older backlog is not, because that would stall the ring without need.
+   * The bytes that the last turn of the event loop added to a queue that was more than half full, less those read
+   * since. The reader may work them off before the next turn, which slows the ring to its pace. An older backlog does
+   * not count, because waiting for it would stall the ring without need.
    */
   #overdueBytes = 0;
 
@@ -44,6 +55,7 @@ export class EventDispatcher {
       throw new RingError("CS_ERR_INVALID_PARAM", "cannot add a listener to a ring that is being iterated");
     }
     if (!Object.hasOwn(this.#listeners, type)) throw new TypeError(`unknown ring event "${type}"`);
+    // The wrapper lets the same function be added twice, and removed once for each.
     const take = (event: RingEvents[T]) => listener(event);
     this.#listeners[type].add(take);
     if (this.#mode === "waiting" && type !== "error") {

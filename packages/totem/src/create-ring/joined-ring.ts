@@ -14,7 +14,7 @@ import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";
 import type { TotemDriver } from "../driver.ts";
 import { requireDistinctAddresses } from "../member-list.ts";
 import type { RingCounters } from "../ring/counters.ts";
-import type { TotemConfig, TotemSettings } from "../ring/totem-config.ts";
+import { NO_FAILURE_TIMEOUT, type TotemConfig, type TotemSettings } from "../ring/totem-config.ts";
 import type { Totem } from "../totem.ts";
 import type { Member } from "../transport/transport.ts";
 import { sameRing } from "../wire/ring-id-field.ts";
@@ -30,6 +30,9 @@ const DEFAULT_QUEUED_BYTES = 64 * 1024 * 1024;
 /** How long `leave` waits by default. A few nodes with Corosync's defaults recover from a lost token in this time. */
 const LEAVE_TIMEOUT_MS = 5000;
 
+/** A node either leaves, which notifies the others, or stops as if its process had died. */
+type Ending = "leave" | "stop";
+
 /**
  * This node's membership in a ring. Iterate it, or add listeners, to get messages and memberships in the one order that
  * all members share. The first event is the membership of the first ring.
@@ -43,12 +46,15 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   readonly nodeId: number;
   /** Resolves when the node has left the ring: with the error that made it leave, or else with null. */
   readonly closed: Promise<RingError | null>;
-  readonly #running: TotemDriver;
+  readonly #driver: TotemDriver;
   readonly #onMemberList: () => void;
   readonly #dispatcher: EventDispatcher;
   readonly #multicasts: MulticastQueue;
+  /** Resolves the pending calls of `whenSafe`. */
   readonly #safeWaits = new Set<(isSafe: boolean) => void>();
+  /** Null while this node is in the ring. Resolves when it has left, and the transport is closed. */
   #ended: Promise<void> | null = null;
+  /** The nodes that left with the last transitional configuration, for the membership event that follows it. */
   #left: readonly number[] = [];
   /** The number of members in the last membership event. */
   #memberCount = 0;
@@ -62,7 +68,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
 
   /** Use `createRing` instead of calling this. */
   constructor(
-    running: TotemDriver,
+    driver: TotemDriver,
     options: {
       settings: TotemSettings;
       packetBytes: number;
@@ -72,17 +78,19 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     },
   ) {
     const { settings, maxQueuedBytes = DEFAULT_QUEUED_BYTES, forExecutive } = options;
-    const { groups } = running.totem;
+    const { groups } = driver.totem;
     this.nodeId = groups.nodeId;
-    this.#running = running;
+    this.#driver = driver;
     this.#onMemberList = options.onMemberList;
     this.#settings = { ...settings };
     this.#packetBytes = options.packetBytes;
     this.#config = this.#configOf(settings);
     this.#dispatcher = new EventDispatcher(maxQueuedBytes, () => {
       const { tokenTimeoutMs, failureTimeoutMs } = this.#config;
+      const limitMs =
+        failureTimeoutMs === NO_FAILURE_TIMEOUT ? tokenTimeoutMs : Math.min(tokenTimeoutMs, failureTimeoutMs);
       // The token must return in time even if every member reads for this long.
-      return Math.min(tokenTimeoutMs, failureTimeoutMs || tokenTimeoutMs) / (this.#memberCount + 1);
+      return limitMs / (this.#memberCount + 1);
     });
     const group = groups.join("ring", {
       deliver: (nodeId, message) => this.#deliver(nodeId, message),
@@ -111,7 +119,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   ): Promise<void> {
     checkArgument("count", count, NUMBER);
     checkOptions(options, { signal: SIGNAL });
-    const listed = this.#running.members.length;
+    const listed = this.#driver.members.length;
     if (!Number.isInteger(count) || count < 1 || count > listed)
       throw new RangeError(
         `count must be an integer between 1 and ${listed}, the length of the member list, but is ${count}`,
@@ -126,15 +134,15 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
 
   /** The current members. Their membership event may not have been read yet. */
   get members(): readonly number[] {
-    return this.#running.totem.members;
+    return this.#driver.totem.members;
   }
 
   get ringId(): RingId {
-    return this.#running.totem.ringId;
+    return this.#driver.totem.ringId;
   }
 
   get counters(): Readonly<RingCounters> {
-    return this.#running.totem.counters;
+    return this.#driver.totem.counters;
   }
 
   /**
@@ -170,7 +178,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     if (this.#ended !== null || !sameRing(ringId, this.ringId)) return Promise.resolve(false);
     return new Promise((resolve) => {
       this.#safeWaits.add(resolve);
-      this.#running.totem.groups.whenSafe((isSafe) => {
+      this.#driver.totem.groups.whenSafe((isSafe) => {
         this.#safeWaits.delete(resolve);
         resolve(isSafe);
       });
@@ -219,7 +227,8 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     // The settings must suit the new length, and a refusal must come before any change.
     this.#configOf(this.#settings, members.length);
     // The ring has the new list even if the transport then fails.
-    await this.#running.setMemberList(members).finally(this.#onMemberList);
+    await this.#driver.setMemberList(members).finally(this.#onMemberList);
+    // The default timeouts depend on the length of the list.
     this.reconfigure({});
   }
 
@@ -237,17 +246,17 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     this.#settings = settings;
     this.#config = config;
     // Deferred, because a listener may call this during a delivery, when the ring must not be reconfigured.
-    queueMicrotask(() => this.#running.totem.reconfigure(config));
+    queueMicrotask(() => this.#driver.totem.reconfigure(config));
   }
 
-  #configOf(settings: TotemSettings, memberCount = this.#running.members.length): TotemConfig {
+  #configOf(settings: TotemSettings, memberCount = this.#driver.members.length): TotemConfig {
     return ringConfig(memberCount, withScaledWindow(settings, this.#packetBytes));
   }
 
   /** Drops packets from and to these nodes, to test partitions. Each call replaces the previous list. */
   block(nodeIds: readonly number[]): void {
     checkArgument("nodeIds", nodeIds, NODE_IDS);
-    this.#running.transport.block(nodeIds);
+    this.#driver.transport.block(nodeIds);
   }
 
   /**
@@ -262,13 +271,13 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     const timeoutMs = options.timeoutMs ?? LEAVE_TIMEOUT_MS;
     checkTimeout(timeoutMs);
     this.#multicasts.close(wasClosed());
-    await whenMulticastsAreSafe(this.#running.totem, this.closed, timeoutMs);
-    await this.#end(null, true);
+    await whenMulticastsAreSafe(this.#driver.totem, this.closed, timeoutMs);
+    await this.#end(null, "leave");
   }
 
   /** Stops at once without notifying the others, as if the process had died. Also works while `leave` waits. */
   close(): Promise<void> {
-    return this.#end(null, false);
+    return this.#end(null, "stop");
   }
 
   /** Leaves the ring at the end of an `await using` block. */
@@ -278,23 +287,23 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
 
   /** Leaves the ring because of a fatal error. Used by `createRing`. */
   fail(error: RingError): void {
-    void this.#end(error, true);
+    void this.#end(error, "leave");
   }
 
-  #end(error: RingError | null, notifiesOthers: boolean): Promise<void> {
-    this.#ended ??= this.#finish(error, notifiesOthers);
+  #end(error: RingError | null, ending: Ending): Promise<void> {
+    this.#ended ??= this.#finish(error, ending);
     return this.#ended;
   }
 
-  async #finish(error: RingError | null, notifiesOthers: boolean): Promise<void> {
+  async #finish(error: RingError | null, ending: Ending): Promise<void> {
     this.#multicasts.close(error ?? wasClosed());
     this.#dispatcher.end(error);
     this.#changes.resolve();
     for (const resolve of this.#safeWaits) resolve(false);
     // Failures are detected during a token visit, so let the visit finish first.
     if (error !== null) await Promise.resolve();
-    if (notifiesOthers) this.#running.totem.leave();
-    await this.#running.close();
+    if (ending === "leave") this.#driver.totem.leave();
+    await this.#driver.close();
     this.#whenClosed.resolve(error);
   }
 

@@ -17,6 +17,7 @@ interface Waiting {
 export class MulticastQueue {
   readonly #waiting = new Set<Waiting>();
   readonly #slice = new TimeSlice();
+  /** Why no more messages are accepted. Its code is CS_ERR_BAD_HANDLE if the node has left without an error. */
   #closed: RingError | null = null;
   #drainScheduled = false;
 
@@ -47,6 +48,7 @@ export class MulticastQueue {
     signal?.throwIfAborted();
     if (this.#closed !== null) throw this.#closed;
     const isQueued = this.trySend(bytes);
+    // A program that sends in a loop must let the event loop turn now and then, or the ring would not run.
     if (isQueued) return this.#slice.turnIfDue() ?? undefined;
     if (this.#waiting.size >= WAITING_MAX) {
       throw new RingError("CS_ERR_TRY_AGAIN", `multicast: ${WAITING_MAX} calls are already waiting`);

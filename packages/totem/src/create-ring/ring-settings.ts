@@ -1,3 +1,4 @@
+import { defaultHoldMs } from "@corosync/support/defaults";
 import { SORT_QUEUE_SLOTS } from "../ring/packet-store.ts";
 import {
   NO_FAILURE_TIMEOUT,
@@ -30,7 +31,7 @@ const LIMITS: Readonly<Record<SettingOfType<number>, Limits>> = {
   tokenWarningPercent: { min: 0, max: 100 },
   tokenRetransmitMs: { min: TIMEOUT_MIN_MS, max: U32_MAX },
   tokenRetransmitsBeforeLossConst: { min: 1, max: U32_MAX },
-  holdMs: { min: 14, max: U32_MAX },
+  holdMs: { min: defaultHoldMs(TIMEOUT_MIN_MS), max: U32_MAX },
   joinMs: { min: TIMEOUT_MIN_MS, max: U32_MAX },
   sendJoinMs: { min: 0, max: U32_MAX },
   consensusMs: { min: TIMEOUT_MIN_MS, max: U32_MAX },

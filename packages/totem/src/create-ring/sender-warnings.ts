@@ -19,6 +19,11 @@ interface FaultLimits {
   readonly sendersMax: number;
 }
 
+/** Warns the program's user of a mistake in the setup of the cluster. */
+export function emitClusterWarning(text: string): void {
+  process.emitWarning(text, "ClusterWarning");
+}
+
 /** Returns a function that takes the sender of each refused packet, and reports a sender once if its fault lasts. */
 function onceItLasts(limits: FaultLimits, report: (sender: string) => void): (sender: string) => void {
   const faults = new Map<string, { readonly firstMs: number; lastMs: number; isReported: boolean }>();
@@ -40,9 +45,8 @@ function onceItLasts(limits: FaultLimits, report: (sender: string) => void): (se
 export function wrongSecretWarner(members: () => readonly Member[]): (address: string) => void {
   const limits = { lastsMs: WRONG_SECRET_MS, gapMs: GAP_MS, rememberedMs: GAP_MS, sendersMax: Infinity };
   const refused = onceItLasts(limits, (address) =>
-    process.emitWarning(
+    emitClusterWarning(
       `secret: the member at ${address} has a different secret from this one, or none, so its packets are ignored. Give all members the same.`,
-      "ClusterWarning",
     ),
   );
   return (address) => {

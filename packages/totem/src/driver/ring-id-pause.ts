@@ -75,7 +75,7 @@ export class RingIdPause {
     this.#incoming.length = 0;
   }
 
-  /** The host is not called any more. */
+  /** After this, the host is no longer called, even when a write ends. */
   close(): void {
     this.#state = "closed";
   }
@@ -127,9 +127,10 @@ export class RingIdPause {
     // Timers come first, as after a pause of the process: they decide whether the packets are too old.
     this.#host.wake();
     // Each packet may begin the next pause, or cause the rest to be discarded.
-    while (this.#state === "running" && this.#incoming.length > 0) {
-      const { packet, from } = this.#incoming.shift()!;
-      this.#host.receive(packet, from);
+    while (this.#state === "running") {
+      const held = this.#incoming.shift();
+      if (held === undefined) return;
+      this.#host.receive(held.packet, held.from);
     }
   }
 }

@@ -68,10 +68,11 @@ export class TokenPacer {
 
   readonly #stateEnded = (): void => {
     if (this.#host.hasLeftRing()) this.#waiting.length = 0;
-    if (this.#waiting.length === 0) this.#state = "ready";
+    const next = this.#waiting[0];
+    if (next === undefined) this.#state = "ready";
     else if (this.#advance() === "visited") {
-      const { token, from } = this.#waiting.shift()!;
-      this.#host.visit(token, from);
+      this.#waiting.shift();
+      this.#host.visit(next.token, next.from);
     }
   };
 }
