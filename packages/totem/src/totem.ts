@@ -49,7 +49,10 @@ export class Totem extends Ring {
     return this.groups.counters;
   }
 
-  /** Whether several messages were queued in a short rotation, so more will follow soon, and a visit has room for more. */
+  /**
+   * Whether it pays to delay the next visit a little. It does if the visit has room for more messages, and several were
+   * queued during a short rotation, which suggests that more will follow soon.
+   */
   get couldSendMore(): boolean {
     const { config, environment, savedToken } = this.core;
     if (this.groups.queuedMessages <= 1) return false;

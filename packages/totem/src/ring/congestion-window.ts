@@ -10,8 +10,9 @@ export const LEAST_BYTES = 4096;
 const QUEUE_PART = 1 / 4;
 
 /**
- * Limits the bytes of a visit, whether new, retransmitted or recovered, so that load does not make a rotation outlast the failure timeout or the token
- * timeout (spec totem 10.8). A visit may send a megabyte, which takes seconds on a slow line or a slow processor.
+ * Limits the bytes of a visit, whether new, retransmitted or recovered, so that load does not make a rotation outlast
+ * the failure timeout or the token timeout (spec totem 10.8). Otherwise a visit could send a megabyte, which takes
+ * seconds on a slow line or a slow processor.
  *
  * It follows delay and not loss: a window that is halved for each loss carries less than C does on a long line with
  * random loss. A failure timeout is so short that the window has to begin with a slow start (RFC 9002, section 7.3).
@@ -42,7 +43,11 @@ export class CongestionWindow {
     return this.isScaled ? SCALED_INITIAL_BYTES : INITIAL_BYTES;
   }
 
-  /** Begins a visit, and returns the window in bytes. */
+  /**
+   * Begins a visit, and returns the window in bytes.
+   * @param startsSlowly whether a window that has not been in use begins with a slow start, or else without a limit
+   * @param timeoutMs the timeout that a rotation must not outlast
+   */
   open(startsSlowly: boolean, timeoutMs: number, nowMs: number): number {
     // A window that is not in use says nothing about the path as it is now.
     if (nowMs - this.#usedMs >= timeoutMs) this.#bytes = startsSlowly ? this.#initialBytes : Infinity;
@@ -71,12 +76,17 @@ export class CongestionWindow {
     return 2 * this.#sentBytes >= this.#bytes;
   }
 
-  /** @param isWhole whether the wait for the token was a whole rotation, and not only the time since a hold */
+  /**
+   * Adjusts the window when the token comes back. It is halved if queues have prolonged the rotation too much, and
+   * doubled if it was used up without doing so.
+   * @param isWhole whether the wait for the token was a whole rotation, and not only the time since a hold
+   */
   returned(waitedMs: number, isWhole: boolean, timeoutMs: number, nowMs: number): void {
     const limitMs = QUEUE_PART * timeoutMs;
     // A part of a rotation can show only that rotations have become longer.
     const rotationMs = isWhole ? waitedMs : Math.max(waitedMs, this.#baseMs);
-    // A node that took the load of the others for the base would open its window while they close theirs.
+    // The base may rise only in a rotation without load. If this node mistook the delay from the others' load for the
+    // base, it would open its window while they close theirs.
     const wasUnloaded = this.#sentBytes <= LEAST_BYTES && this.#othersBytes <= 2 * LEAST_BYTES;
     if (wasUnloaded || rotationMs < this.#baseMs) this.#baseMs = Math.min(rotationMs, timeoutMs / 2);
     const queueMs = rotationMs - this.#baseMs;

@@ -18,7 +18,7 @@ const UNPACED_NODES_MAX = 6;
 const SPACING_PER_NODE_MS = 20;
 /** A node counts as failed if none of its joins arrives within a timeout, so this many spacings must fit into one. */
 const SPACINGS_PER_TIMEOUT = 12;
-/** The same for a node that is behind (spec totem 6.9). */
+/** The smaller number that applies while this node is short of processor time (spec totem 6.9). */
 const SPARSE_SPACINGS_PER_TIMEOUT = 4;
 /** How many joins in a row tell all nodes of an exclusion. */
 const EXCLUSION_JOINS = 4;
@@ -31,7 +31,8 @@ export function joinSpacingMs(core: RingCore): number {
   const timeoutMs = Math.min(core.consensusMs, config.tokenTimeoutMs);
   if (furtherNodes > 0 && health.defersJudgement(nowMs)) {
     const sparseMs = timeoutMs / SPARSE_SPACINGS_PER_TIMEOUT;
-    // If the timeout may come, all its second half has the usual spacing, or a few lost joins would cost a healthy host.
+    // Until all agree, the timeout may expire. Its second half then has the usual spacing, because otherwise a few lost
+    // joins would get this node excluded.
     const isEarly = gather.joinToAllMs + sparseMs <= gather.changedMs + timeoutMs / 2;
     if (isEarly || gather.isAgreed) return sparseMs;
   }

@@ -21,6 +21,7 @@ export function enterOperational(core: RingCore): void {
   const { upper, messages } = core;
   takeRecoveredMessages(core);
 
+  // Until the regular configuration, the counters of `messages` describe the old ring again.
   const recoveredAru = messages.aru;
   const recoveredHigh = messages.highSeqReceived;
   messages.highSeqReceived = core.oldRing.highSeqReceived;

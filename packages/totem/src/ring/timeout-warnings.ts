@@ -5,10 +5,12 @@ const RELOAD_SPREAD_MS = 2000;
 
 /** Decides when a difference between the members' timeouts has lasted too long to be part of a reload. */
 export class TimeoutWarnings {
-  /** Since when the token timeout of each member has differed. */
+  /** Since when the token timeout of each member has differed, until that is logged. */
   readonly #tokens = new Map<number, number | "logged">();
   #reconfiguredMs = LONG_AGO;
+  /** The present warning about the failure timeout, with null as the text for none, and since when it applies. */
   #failure: { readonly text: string | null; readonly sinceMs: number } | null = null;
+  /** The last of those texts that was logged. */
   #loggedFailure: string | null = null;
 
   /** Forgets the differences from this node's old settings. */

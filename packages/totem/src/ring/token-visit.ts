@@ -86,6 +86,7 @@ export function releaseToken(core: RingCore): void {
   }
 }
 
+/** Sends this node's packets, updates the token, passes it on or holds it, and then delivers messages. */
 function visit(core: RingCore, token: DataView): void {
   const { rotation, hold } = core;
   const lastAru = rotation.lastAru;
@@ -126,8 +127,9 @@ function visit(core: RingCore, token: DataView): void {
   armAfterVisit(core, token, forward);
   core.upper.safeWaiters?.tokenVisited();
   if (core.tokenSent.length > 0) runTokenCallbacks(core);
-  // Whatever still waits needs further visits, so prevent an early hold until C would hold the token too.
-  // The representative needs no request: before an early hold it checks its callbacks, and all its packets are safe.
+  // Callbacks and safe waiters that remain need further visits. This node therefore asks for the token, which prevents
+  // an early hold, until the ring has been idle for so long that C would hold it too. The representative need not ask:
+  // it checks its own callbacks before an early hold, and by then all its packets are safe.
   const needsVisit =
     !core.isRepresentative && (core.tokenSent.length > 0 || core.upper.safeWaiters?.isWaiting);
   if (needsVisit && rotation.seqUnchanged < core.config.seqnoUnchangedConst) requestToken(core);
@@ -161,7 +163,7 @@ function judgeToken(core: RingCore, packet: ByteSpan): void {
   if (core.state === "operational") freeMessages(core, packet.u32(OrfToken.aruAt));
 }
 
-/** The packets that a visit sent, reused from visit to visit. */
+/** The result of `sendPackets`. One object is reused, so that a visit allocates nothing. */
 const sent = { retransmitted: 0, fresh: 0 };
 
 /** Steps 9 to 12: retransmissions first, then new packets, both within the flow control's allowance. */

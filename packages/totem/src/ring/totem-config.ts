@@ -22,6 +22,7 @@ export const USUAL_FAILURE_TIMEOUT_MS = 800;
 
 /** The values that govern a ring (spec totem section 5). All of them are positive unless noted. */
 export interface TotemConfig {
+  /** How long the token may stay away before it counts as lost, and a new ring is formed. */
   readonly tokenTimeoutMs: number;
   /**
    * How long a node may be silent before it is excluded, whatever the size of the ring. With 0, or while a member has
@@ -42,13 +43,19 @@ export interface TotemConfig {
   readonly tokenWarningPercent: number;
   /** The longest time until a token is sent again. The time in use is derived from measured rotations. */
   readonly tokenRetransmitMs: number;
+  /** How often a token is sent again within the token timeout. It gives the default of `tokenRetransmitMs`. */
   readonly tokenRetransmitsBeforeLossConst: number;
+  /** The longest time for which the representative holds the token of an idle ring. */
   readonly holdMs: number;
+  /** The interval at which a join is repeated while a ring forms. */
   readonly joinMs: number;
   /** The longest random delay before a join is sent, in milliseconds; 0 for no delay. */
   readonly sendJoinMs: number;
+  /** How long to wait for agreement on the members before the nodes that have not agreed count as failed. */
   readonly consensusMs: number;
+  /** How long a ring must be idle before it announces itself to other rings. */
   readonly mergeMs: number;
+  /** The interval at which a missing local address is looked for. */
   readonly downcheckMs: number;
   /** The number of rotations without receiving a missing message after which a node leaves the ring. */
   readonly failRecvConst: number;
@@ -68,10 +75,13 @@ export interface TotemConfig {
   readonly windowScale?: number;
   /** 0 turns the heartbeat off. */
   readonly heartbeatFailuresAllowed: number;
+  /** The longest time that a packet is expected to take. A packet that is missing for longer is requested. */
   readonly maxNetworkDelayMs: number;
   /** The configured netmtu; the largest totempg packet follows from it (spec totem 2.9). */
   readonly netMtuBytes: number;
+  /** Whether the token is not held while packets are being retransmitted. */
   readonly cancelTokenHoldOnRetransmit: boolean;
+  /** Whether udpu drops packets from addresses that no member has. */
   readonly blockUnlistedIps: boolean;
   /**
    * The number from which each new ring counts messages and tokens; all members must agree on it. It is 0 by default
