@@ -22,7 +22,7 @@ import { addAll, ascending, proposedMembers, sameNodes, without } from "./node-s
 import { discardIfPaused } from "./pause.ts";
 import { causeOf, unlistedCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
-import { noteAnyJoin, proposeNeeded } from "./stability.ts";
+import { noteJoinIfFromC, proposeNeeded } from "./stability.ts";
 import { LONG_AGO } from "./times.ts";
 import { noteJoinDuringHold } from "./token-timing.ts";
 
@@ -148,7 +148,7 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   const join = decodeJoin(packet);
   // After a pause this join is stale too. Its sender repeats it.
   if (discardIfPaused(core)) return;
-  noteAnyJoin(core, join);
+  noteJoinIfFromC(core, join);
   if (core.ignores(join.systemFrom) && !join.leave) return;
   core.tokenRingSequence = Math.max(core.tokenRingSequence, join.ringSequence);
   const isFromOlderRing = join.ringSequence < core.ringId.sequence;

@@ -192,7 +192,7 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
 }
 
 /** Records a join if it is from a C node, even from one that is ignored. Such a join can begin or end a withdrawal. */
-export function noteAnyJoin(core: RingCore, join: Join): void {
+export function noteJoinIfFromC(core: RingCore, join: Join): void {
   if (!isFromC(join) || !core.environment.peers().includes(join.systemFrom)) return;
   core.stall.measuredBy.delete(join.systemFrom);
   const now = situation(core);
