@@ -81,7 +81,7 @@ export const wireTargets: readonly Target[] = [
   decoderTarget("wire-header", -1, "header", (packet) => {
     const type = wire.header.checkHeader(packet.view, packet.offset, packet.length);
     check(type >= -5 && type <= 5, `header of type ${type}`);
-    if (type < 0)
+    if (wire.header.isHeaderFault(type))
       check(/message/.test(wire.header.describeHeaderFault(type, packet)), "an error has no description");
   }),
   decoderTarget("wire-orf-token", 0, "orf-token", ({ view, offset, length }) => {
