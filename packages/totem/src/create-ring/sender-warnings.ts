@@ -11,13 +11,17 @@ const UNLISTED_REMEMBERED_MS = 3_600_000;
 
 const now = () => performance.now();
 
+/** Warns the program's user of a mistake in the setup of the cluster. */
+export function emitClusterWarning(text: string): void {
+  process.emitWarning(text, "ClusterWarning");
+}
+
 /** Returns a function that takes the addresses of packets that cannot be opened, and warns once about each member. */
 export function wrongSecretWarner(members: () => readonly Member[]): (address: string) => void {
   const limits = { lastsMs: WRONG_SECRET_MS, gapMs: GAP_MS, rememberedMs: GAP_MS, sendersMax: Infinity };
   const refused = onceItLasts(limits, now, (address: string) =>
-    process.emitWarning(
+    emitClusterWarning(
       `secret: the member at ${address} has a different secret from this one, or none, so its packets are ignored. Give all members the same.`,
-      "ClusterWarning",
     ),
   );
   return (address) => {

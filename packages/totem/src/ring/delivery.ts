@@ -49,7 +49,7 @@ function heardForeign(core: RingCore, { view, offset }: ByteSpan): void {
   const { sequence } = readRingId(view, offset + Mcast.ringIdAt, "mcast");
   if (core.ignores(systemFrom)) return;
   noteForeign(core, systemFrom, sequence);
-  foreignTraffic(core, systemFrom, sequence, false);
+  foreignTraffic(core, systemFrom, sequence, "mcast");
 }
 
 /**
@@ -76,9 +76,10 @@ export function deliverReceived(core: RingCore): void {
   const { regular } = messages;
   while (messages.highDelivered !== messages.highSeqReceived) {
     const seq = sequenceAfter(messages.highDelivered);
-    if (!regular.locate(seq)) return;
+    const packet = regular.locate(seq);
+    if (packet === null) return;
     messages.highDelivered = seq;
-    deliver(core, regular.packet);
+    deliver(core, packet);
   }
 }
 
@@ -91,9 +92,7 @@ function deliver(core: RingCore, { bytes, view, offset, length }: ByteSpan): voi
   core.messages.lastSender = nodeId;
   payload.pointAt(bytes, view, offset + Mcast.payloadAt, length - Mcast.payloadAt);
   const fault = core.upper.receive(nodeId, payload);
-  if (fault === null) return;
-  core.counters.malformed_rx++;
-  core.environment.malformed(`node ${nodeId}`, fault);
+  if (fault !== null) core.malformed(`node ${nodeId}`, fault);
 }
 
 /**
@@ -108,9 +107,10 @@ export function deliverAfterHoles(core: RingCore): void {
   for (let i = 0; i < range; i++) {
     const seq = sequenceAfter(messages.highDelivered);
     messages.highDelivered = seq;
-    if (!regular.locate(seq)) continue;
-    const systemFrom = regular.packet.u32(Mcast.systemFromAt);
-    if (core.recovery.transitionalMembers.includes(systemFrom)) deliver(core, regular.packet);
+    const packet = regular.locate(seq);
+    if (packet === null) continue;
+    const systemFrom = packet.u32(Mcast.systemFromAt);
+    if (core.recovery.transitionalMembers.includes(systemFrom)) deliver(core, packet);
   }
 }
 
@@ -126,7 +126,10 @@ export function freeMessages(core: RingCore, tokenAru: number): void {
   messages.release(releaseTo);
 }
 
-/** A member that lacked a packet would have lowered the aru since this node forwarded the token (spec totem 11.5). */
+/**
+ * Records up to which packet every member has all packets (spec totem 11.5). That is the lower of the aru that this node
+ * forwarded and the one that came back, because a member that lacked a packet would have lowered it in between.
+ */
 export function noteSafe({ messages, savedToken }: RingCore, tokenAru: number): void {
   const forwardedAru = savedToken.view.getUint32(OrfToken.aruAt, true);
   messages.safeSeq = sequenceLessThan(tokenAru, forwardedAru) ? tokenAru : forwardedAru;

@@ -18,10 +18,12 @@ import { Timer } from "./deadlines.ts";
 import { nextJoinMs, sendPacedJoin } from "./join-pacing.ts";
 import { ignoresCommitToken, isOutdated, isOvertaken, noteRingOf } from "./late-joins.ts";
 import { watchNodes } from "./liveness.ts";
-import { addAll, ascending, sameNodes, without } from "./node-set.ts";
-import { causeOf, notePause, unlistedCause } from "./reasons.ts";
+import { addAll, ascending, proposedMembers, sameNodes, without } from "./node-set.ts";
+import { discardIfPaused } from "./pause.ts";
+import { causeOf, unlistedCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
-import { noteAnyJoin, proposeNeeded } from "./stability.ts";
+import { noteJoinIfFromC, proposeNeeded } from "./stability.ts";
+import { LONG_AGO } from "./times.ts";
 import { noteJoinDuringHold } from "./token-timing.ts";
 
 /**
@@ -37,15 +39,16 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   addAll(gather.processors, [core.nodeId]);
   if (core.state !== "gather") {
     gather.enteredMs = nowMs;
-    gather.joinToAllMs = Number.NEGATIVE_INFINITY;
+    gather.joinToAllMs = LONG_AGO;
   }
   gather.changedMs = nowMs;
   core.health.proposed(gather.processors.length, nowMs);
   if (core.state === "operational") endRing(core, reason, by);
   proposeNeeded(core);
+  // An exclusion may cost the quorum, so that more of the nodes that are kept out are needed.
   if (excludeCandidates(core)) proposeNeeded(core);
   core.detector.tokenNeeded(nowMs);
-  watchNodes(core, without(gather.processors, gather.failed));
+  watchNodes(core, proposedMembers(gather));
   sendJoinSoon(core);
   deadlines.arm(Timer.join, nowMs + config.joinMs);
   deadlines.arm(Timer.consensus, nowMs + core.consensusMs);
@@ -61,7 +64,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   core.counters.gather_entered++;
   if (reason === GatherReason.consensusTimeoutExpired) core.counters.continuous_gather++;
   // A node that has declared itself failed continues alone.
-  const candidates = gather.failedToReceive ? [core.nodeId] : without(gather.processors, gather.failed);
+  const candidates = gather.failedToReceive ? [core.nodeId] : proposedMembers(gather);
   core.upper.ringProposed?.({ candidates: ascending(candidates), tokenTimeoutMs: config.tokenTimeoutMs });
 }
 
@@ -137,24 +140,18 @@ export function consensusExpired(core: RingCore): void {
 /** Whether the latest join of a node proposes the same members as this node does. */
 function mayHaveCommitted({ gather, reachability }: RingCore, nodeId: number): boolean {
   const { join } = reachability.observe(nodeId).attempt;
-  return (
-    join !== null &&
-    sameNodes(without(join.processors, join.failed), without(gather.processors, gather.failed))
-  );
+  return join !== null && sameNodes(proposedMembers(join), proposedMembers(gather));
 }
 
 /** Handles a join or leave message in any state (spec totem 6.3). */
 export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   const join = decodeJoin(packet);
-  const pausedMs = core.nowMs - core.pause.checkedMs;
-  if (pausedMs > core.config.tokenTimeoutMs / 2) {
-    discardStalePackets(core, pausedMs);
-    return;
-  }
-  noteAnyJoin(core, join);
+  // After a pause this join is stale too. Its sender repeats it.
+  if (discardIfPaused(core)) return;
+  noteJoinIfFromC(core, join);
   if (core.ignores(join.systemFrom) && !join.leave) return;
   core.tokenRingSequence = Math.max(core.tokenRingSequence, join.ringSequence);
-  const older = join.ringSequence < core.ringId.sequence;
+  const isFromOlderRing = join.ringSequence < core.ringId.sequence;
   if (core.state === "gather" && isOvertaken(core, join)) return;
   noteJoin(core, join);
   if (!join.leave) {
@@ -165,7 +162,7 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   }
   switch (core.state) {
     case "operational":
-      receiveJoinInRing(core, join, older);
+      receiveJoinInRing(core, join, isFromOlderRing);
       return;
     case "gather":
       if (!isRelevant(core, join)) return;
@@ -174,12 +171,12 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
       return;
     case "commit":
       if (!core.newMembers.includes(join.systemFrom)) return;
-      if (older && !ignoresCommitToken(core, join)) return;
+      if (isFromOlderRing && !ignoresCommitToken(core, join)) return;
       processJoin(core, join);
       core.transitions.gather(GatherReason.joinInCommit);
       return;
     case "recovery":
-      if (!core.newMembers.includes(join.systemFrom) || older) return;
+      if (!core.newMembers.includes(join.systemFrom) || isFromOlderRing) return;
       processJoin(core, join);
       abandonRecovery(core);
       core.transitions.gather(GatherReason.joinInRecovery);
@@ -211,6 +208,7 @@ function receiveJoinInRing(core: RingCore, join: Join, isFromOlderRing: boolean)
   else if (mayAdmit(core, sender)) processJoin(core, join);
 }
 
+/** Counts a join as agreement if it has the same lists as this node, or else merges its lists (spec totem 6.3). */
 function processJoin(core: RingCore, join: Join): void {
   const { gather } = core;
   const { processors, failed, systemFrom, leave } = join;
@@ -221,19 +219,17 @@ function processJoin(core: RingCore, join: Join): void {
     gather.leavers.add(leaver);
   }
   const before = core.state;
-  let news = false;
   if (sameNodes(processors, gather.processors) && sameNodes(failed, gather.failed)) {
     if (!leave) gather.consensus.add(systemFrom);
     // In COMMIT and RECOVERY a return to GATHER follows whatever is agreed here.
     if (before === "operational") endRing(core, GatherReason.joinInOperational, systemFrom);
     if (before === "gather" || before === "operational") formRingIfAgreed(core);
   } else if (!isOutdated(core, join) && !gather.failed.includes(systemFrom)) {
-    const listsChanged = learn(core, join);
-    news = listsChanged || !core.behaviour.answerOnlyNews;
-    if (news) core.transitions.gather(GatherReason.mergeDuringJoin, systemFrom);
+    const listsChanged = mergeLists(core, join);
+    if (listsChanged || !core.behaviour.answerOnlyNews)
+      core.transitions.gather(GatherReason.mergeDuringJoin, systemFrom);
   }
-  if (!news && core.state === "operational")
-    core.transitions.gather(GatherReason.joinInOperational, systemFrom);
+  if (core.state === "operational") core.transitions.gather(GatherReason.joinInOperational, systemFrom);
 }
 
 /**
@@ -241,7 +237,7 @@ function processJoin(core: RingCore, join: Join): void {
  * re-enters GATHER even then, so two nodes of different rings, which do not adopt each other's failed lists, answer
  * each other's joins forever and the consensus timer never expires.
  */
-function learn(core: RingCore, { processors, failed, systemFrom }: Join): boolean {
+function mergeLists(core: RingCore, { processors, failed, systemFrom }: Join): boolean {
   const { gather } = core;
   // A forged join with this node's id must not make the node count itself as failed.
   if (systemFrom === core.nodeId) return false;
@@ -270,7 +266,7 @@ function formRingIfAgreed(core: RingCore): void {
     gather.processors = [core.nodeId];
     gather.failed = [];
   }
-  const members = ascending(without(gather.processors, gather.failed));
+  const members = ascending(proposedMembers(gather));
   if (members[0] !== core.nodeId) return;
   core.log("debug", "This node is the representative, and sends the commit token");
   const ringId = { representative: core.nodeId, sequence: core.tokenRingSequence + RING_SEQUENCE_STEP };
@@ -290,31 +286,13 @@ export function excludeThisNode(core: RingCore): void {
   core.transitions.gather(GatherReason.failedToReceive);
 }
 
-/** Enters GATHER to find the reachable nodes, after the interface went down or came up (spec totem 4.2). */
-export function interfaceChanged(core: RingCore): void {
-  core.transitions.gather(GatherReason.interfaceChange);
-}
-
 /** Forms a new ring at once if this one, or the one that is forming, has a node that is no longer listed (spec totem 6.7). */
 export function dropUnlisted(core: RingCore): void {
   const { gather } = core;
-  const unlisted = without(gather.processors, gather.failed).filter((id) => isRemoved(core, id));
+  const unlisted = proposedMembers(gather).filter((id) => isRemoved(core, id));
   if (unlisted.length === 0) return;
   gather.cause ??= unlistedCause(unlisted);
   core.transitions.gather(GatherReason.nodeFailed);
-}
-
-/**
- * Drops the packets that have waited on the sockets while this process was stopped (spec totem 13.3). The join that
- * showed the pause is dropped along with the rest; its sender repeats it.
- */
-function discardStalePackets(core: RingCore, pausedMs: number): void {
-  core.log(
-    "notice",
-    `This process was paused for ${Math.round(pausedMs)} ms, and drops the joins that arrived meanwhile.`,
-  );
-  notePause(core);
-  core.environment.discardPending();
 }
 
 /** Handles a mcast or merge detect of another ring (spec totem 6.6), whose sender may become a member. */
@@ -322,9 +300,10 @@ export function foreignTraffic(
   core: RingCore,
   systemFrom: number,
   ringSequence: number,
-  isMerge: boolean,
+  packetType: "mcast" | "mergeDetect",
 ): void {
   const { gather } = core;
+  const isMerge = packetType === "mergeDetect";
   if (isMerge && core.state === "gather") excludeMore(core);
   if (gather.processors.length >= PROCESSOR_COUNT_MAX || !mayAdmit(core, systemFrom)) return;
   if (!core.members.includes(systemFrom) && core.quarantine.isIgnoredBy(systemFrom, situation(core))) return;

@@ -1,4 +1,4 @@
-import { without } from "./node-set.ts";
+import { proposedMembers } from "./node-set.ts";
 import type { RingCore } from "./ring-core.ts";
 
 /**
@@ -18,7 +18,7 @@ const UNPACED_NODES_MAX = 6;
 const SPACING_PER_NODE_MS = 20;
 /** A node counts as failed if none of its joins arrives within a timeout, so this many spacings must fit into one. */
 const SPACINGS_PER_TIMEOUT = 12;
-/** The same for a node that is behind (spec totem 6.9). */
+/** The smaller number that applies while this node is short of processor time (spec totem 6.9). */
 const SPARSE_SPACINGS_PER_TIMEOUT = 4;
 /** How many joins in a row tell all nodes of an exclusion. */
 const EXCLUSION_JOINS = 4;
@@ -31,7 +31,8 @@ export function joinSpacingMs(core: RingCore): number {
   const timeoutMs = Math.min(core.consensusMs, config.tokenTimeoutMs);
   if (furtherNodes > 0 && health.defersJudgement(nowMs)) {
     const sparseMs = timeoutMs / SPARSE_SPACINGS_PER_TIMEOUT;
-    // If the timeout may come, all its second half has the usual spacing, or a few lost joins would cost a healthy host.
+    // Until all agree, the timeout may expire. Its second half then has the usual spacing, because otherwise a few lost
+    // joins would get this node excluded.
     const isEarly = gather.joinToAllMs + sparseMs <= gather.changedMs + timeoutMs / 2;
     if (isEarly || gather.isAgreed) return sparseMs;
   }
@@ -59,7 +60,7 @@ export function nextJoinMs(core: RingCore): number {
 /** Sends a join with this node's present lists, to all nodes or only to those that cannot wait for it. */
 export function sendPacedJoin(core: RingCore, join: Uint8Array): void {
   const { gather, config, environment, nowMs } = core;
-  const representative = Math.min(core.nodeId, ...without(gather.processors, gather.failed));
+  const representative = Math.min(core.nodeId, ...proposedMembers(gather));
   const excluded = excludedNodes(core);
   // Each node decides from the reports in all others' joins whom to exclude, and whom to keep out afterwards.
   const isNewExclusion = excluded.length > 0 && nowMs - gather.changedMs < EXCLUSION_JOINS * config.joinMs;

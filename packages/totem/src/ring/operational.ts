@@ -3,23 +3,25 @@ import { ENCAPSULATED_AT } from "../wire/header.ts";
 import { Encapsulated, Mcast } from "../wire/mcast.ts";
 import { formatRingId, isRingIdAt } from "../wire/ring-id-field.ts";
 import { noteInstalled, noteTimedOut, scheduleHello } from "./admission.ts";
-import { Timer } from "./deadlines.ts";
 import { deliverAfterHoles, deliverReceived } from "./delivery.ts";
-import { logFailureTimeout, watchNodes } from "./liveness.ts";
+import { watchNodes } from "./liveness.ts";
 import { without } from "./node-set.ts";
+import { watchForPause } from "./pause.ts";
 import { membershipReason, reasonLine } from "./reasons.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceDistance, sequenceLessThan } from "./sequence.ts";
 import { decide } from "./stability.ts";
+import { logFailureTimeout } from "./timeout-mismatch.ts";
 
 /**
  * Installs the new ring, following the steps of spec totem section 9. The old ring's remaining messages are delivered
  * before and after the transitional configuration. The regular configuration comes last.
  */
 export function enterOperational(core: RingCore): void {
-  const { upper, deadlines, messages } = core;
+  const { upper, messages } = core;
   takeRecoveredMessages(core);
 
+  // Until the regular configuration, the counters of `messages` describe the old ring again.
   const recoveredAru = messages.aru;
   const recoveredHigh = messages.highSeqReceived;
   messages.highSeqReceived = core.oldRing.highSeqReceived;
@@ -75,8 +77,7 @@ export function enterOperational(core: RingCore): void {
   decide(core);
   core.counters.operational_entered++;
   core.counters.continuous_gather = 0;
-  core.pause.checkedMs = core.nowMs;
-  deadlines.arm(Timer.pause, core.nowMs + core.config.tokenTimeoutMs / 5);
+  watchForPause(core);
 }
 
 /** Moves old-ring packets that arrived encapsulated into the old ring's queue (step 2). */
@@ -86,8 +87,9 @@ function takeRecoveredMessages(core: RingCore): void {
   const count = sequenceDistance(origin, aru);
   for (let i = 1; i <= count; i++) {
     const seq = sequenceAfter(origin, i);
-    if (!recovery.locate(seq)) continue;
-    const { bytes, view, offset, length } = recovery.packet;
+    const packet = recovery.locate(seq);
+    if (packet === null) continue;
+    const { bytes, view, offset, length } = packet;
     if (view.getInt8(offset + ENCAPSULATED_AT) !== Encapsulated.recovery) continue;
     const inner = offset + Mcast.payloadAt;
     const innerLength = length - Mcast.payloadAt;

@@ -4,15 +4,19 @@ import { NO_NODE } from "../wire/header.ts";
 import type { Report } from "../wire/merge-detect.ts";
 import { ORF_TOKEN_BYTES_MAX } from "../wire/orf-token.ts";
 import { NO_RING } from "../wire/ring-id-field.ts";
-import { without } from "./node-set.ts";
+import { proposedMembers } from "./node-set.ts";
 import { PacketStore } from "./packet-store.ts";
 import { sequenceAfter, sequenceBefore } from "./sequence.ts";
+import { LONG_AGO } from "./times.ts";
 
 /**
  * The variables of a ring member (spec totem section 4, without their `my_`), grouped by their owner. The first three
  * groups belong to the membership states and are recreated for each membership change. The others last as long as
  * the member.
  */
+
+/** The state of a node in the membership protocol (spec totem section 4). */
+export type MembershipState = "operational" | "gather" | "commit" | "recovery";
 
 /** The search for the next ring. It starts from the installed ring and lasts, across failed attempts, until the next. */
 export class GatherState {
@@ -37,7 +41,7 @@ export class GatherState {
   /** When it last entered GATHER from any state, as it does whenever its lists change. */
   changedMs = 0;
   /** When a join last went to all nodes, unless that was before `enteredMs`. */
-  joinToAllMs = Number.NEGATIVE_INFINITY;
+  joinToAllMs = LONG_AGO;
 
   constructor(members: readonly number[]) {
     this.processors = [...members];
@@ -45,7 +49,7 @@ export class GatherState {
 
   /** Whether every node that has not failed wants the same ring as this one. */
   get isAgreed(): boolean {
-    return without(this.processors, this.failed).every((id) => this.consensus.has(id));
+    return proposedMembers(this).every((id) => this.consensus.has(id));
   }
 }
 
@@ -60,8 +64,11 @@ export interface OldRing {
 export class RecoveryState {
   /** Whether this node, as the representative, has sent the ring's first token. */
   originatedOrfToken = false;
+  /** Consecutive visits at which the token's retransmission flag was clear. */
   retransFlgCount = 0;
+  /** Consecutive visits at which, in addition, the token's aru had reached `installSeq`. */
   rotationCounter = 0;
+  /** Whether this node has set that flag, and so has to clear it. */
   setRetransFlg = false;
   /** Old-ring sequences that this node still has to multicast, in order, from `queueHead` on. */
   queue: number[] = [];
@@ -72,6 +79,7 @@ export class RecoveryState {
   /**
    * @param memberRings the old ring of each new member, in the same order
    * @param transitionalMembers the new members that come from this node's old ring
+   * @param installSeq the last packet that every member needs before the ring is installed
    */
   constructor(
     readonly memberRings: readonly RingId[],
@@ -90,15 +98,19 @@ export class MessageState {
   recovery: PacketStore;
   /** The ring whose normal mcasts `regular` holds (spec totem Q9). */
   regularRingId: RingId = NO_RING;
+  /** "All received up to": the last packet before the first hole. */
   aru: number;
+  /** The last packets that have been received, delivered and freed. */
   highSeqReceived: number;
   highDelivered: number;
   lastReleased: number;
+  /** The last packet that every member is known to have (spec totem 11.5). */
   safeSeq: number;
   /** The sender of the packet `highDelivered`. */
   lastSender = NO_NODE;
   /** The last packet that this node has multicast, until every member has it. */
   unsafeSeq: number | null = null;
+  /** This node's own count of its mcasts, which each of them carries. */
   thisSeqno: number;
 
   /** @param origin the sequence before a ring's first message, which is also the sequence of its first token */
@@ -242,6 +254,7 @@ export class StallState {
   aru = 0;
   /** When probes were last sent, and when there was last a reason for probes. */
   probing: { sentMs: number; neededMs: number } | null = null;
+  /** The number of the last probe, which decides whether the next is padded. */
   probeCount = 0;
   /** What measures the path to each peer: its answers to probes, or else the transport's pings, if there are any. */
   readonly measuredBy = new Map<number, "probes" | "pings">();

@@ -1,4 +1,4 @@
-import { OrfToken } from "../wire/orf-token.ts";
+import { hasRequests, isAruComplete, OrfToken } from "../wire/orf-token.ts";
 import type { FlowState, MessageState, RotationState } from "./ring-state.ts";
 import type { RttEstimator } from "./rtt-estimator.ts";
 import { NO_FAILURE_TIMEOUT, type TotemConfig } from "./totem-config.ts";
@@ -56,7 +56,7 @@ export class TokenHold {
   /** How long the token had been held when a C member last gave up on it. */
   #abandonedMs = 0;
   /** The longest hold, once `abandoned` has shortened it. */
-  limitMs = Number.POSITIVE_INFINITY;
+  #limitMs = Number.POSITIVE_INFINITY;
 
   constructor(readonly core: Member) {}
 
@@ -78,7 +78,12 @@ export class TokenHold {
     return this.core.isRepresentative ? this.isHolding : this.#state !== "circulating";
   }
 
-  /** Records that the token counts this many new packets. */
+  /** Forgets the limit that `abandoned` has set, because the token timeouts may agree now. */
+  reconfigured(): void {
+    this.#limitMs = Number.POSITIVE_INFINITY;
+  }
+
+  /** Records that the token counts this many new packets. The more there are, the closer the average moves to now. */
   noteActivity(packets: number): void {
     const newWeight = 1 - EARLIER_WEIGHT ** packets;
     this.#activeMs += (this.core.nowMs - this.#activeMs) * newWeight;
@@ -103,8 +108,7 @@ export class TokenHold {
     if (flow.transmitCount > 0 || flow.currentBacklog > 0) return false;
     // New packets are from this rotation only if their sender comes before this node.
     if (rotation.seqUnchanged === 0 && messages.lastSender < nodeId) return false;
-    const isComplete = token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true);
-    return isComplete && token.getInt32(OrfToken.rtrEntriesAt, true) === 0;
+    return isAruComplete(token) && !hasRequests(token);
   }
 
   /** Whether the whole last rotation was quiet too, and nothing waits for the token. */
@@ -154,7 +158,7 @@ export class TokenHold {
       detector.timeoutMs !== NO_FAILURE_TIMEOUT
         ? detector.timeoutMs / ROTATIONS_PER_FAILURE_TIMEOUT
         : Infinity;
-    const longestMs = Math.min(config.holdMs, aliveMs, this.limitMs, this.#earlyMs);
+    const longestMs = Math.min(config.holdMs, aliveMs, this.#limitMs, this.#earlyMs);
     if (!isLacking) return longestMs;
     // A missing message is requested once in each rotation, so the hold grows by only 1 ms per rotation meanwhile.
     return Math.min(longestMs, rotation.seqUnchanged - config.seqnoUnchangedConst);
@@ -184,7 +188,7 @@ export class TokenHold {
     const isRepeat = Math.abs(heldMs - this.#abandonedMs) < heldMs / 10;
     this.#abandonedMs = heldMs;
     if (!isRepeat || heldMs <= 2 * HOLD_MIN_MS) return null;
-    this.limitMs = Math.max(HOLD_MIN_MS, heldMs / 5);
+    this.#limitMs = Math.max(HOLD_MIN_MS, heldMs / 5);
     return heldMs;
   }
 }
