@@ -111,3 +111,21 @@ export function defaultPingTimeoutMs(tokenMs: number, pongCount: number): number
 export function defaultPingIntervalMs(tokenMs: number, pongCount: number): number {
   return Math.trunc(tokenMs / (pongCount * 2));
 }
+
+/** The default of `quorum.device.votes`, with which the device makes any single node quorate. */
+export function defaultDeviceVotes(nodeVotes: number): number {
+  return nodeVotes - 1;
+}
+
+/** The default of `quorum.expected_votes`. */
+export function defaultExpectedVotes(nodeVotes: number, deviceVotes: number): number {
+  return nodeVotes + deviceVotes;
+}
+
+/**
+ * Whether another switch turns `quorum.expected_votes_tracking` on, whatever its own value.
+ * @param isSet returns whether a switch is on, by its key in the map
+ */
+export function impliesVoteTracking(isSet: (key: string) => boolean): boolean {
+  return isSet("quorum.allow_downscale");
+}

@@ -1,20 +1,32 @@
-import { nodeKey } from "@corosync/icmap";
 import { stringBytes } from "@corosync/icmap/internal";
-import { LINK_DEFAULTS, QUORUM_DEFAULTS } from "@corosync/support/defaults";
+import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
 import { catalogueKey, filePath, keyName } from "../catalogue/key-catalogue.ts";
 import { SWITCH } from "../catalogue/other-keys.ts";
-import { differingKeys, type ReadonlyConfigMap, valueText } from "../config-map.ts";
-import { ineffectiveSettings } from "../warnings/ineffective-settings.ts";
+import { type ConfigMap, differingKeys, type ReadonlyConfigMap, valueText } from "../config-map.ts";
+import { ineffectiveKeys } from "../warnings/ineffective-settings.ts";
 import { unusedKeys } from "../warnings/unused-keys.ts";
-import { nodePositions, ringKeys } from "./node-keys.ts";
+import type { IpVersion } from "./addresses/name-resolution.ts";
+import { ringKeys, votesOfAllNodes } from "./node-keys.ts";
 import { cipherSuite } from "./totem/crypto-settings.ts";
-import { automaticMulticastAddress } from "./totem/interface-links.ts";
+import { automaticMulticastAddress, defaultPort } from "./totem/interface-links.ts";
 import { ipVersion, UNSET } from "./totem/totem-draft.ts";
-import { pingTimers, readTotemTimers } from "./totem/totem-timers.ts";
+import { type PingTimers, pingTimers, readTotemTimers } from "./totem/totem-timers.ts";
 import { isWithoutNodelist, transportOf } from "./totem/without-nodelist.ts";
 
-/** `--explain` can call these ineffective although they differ from their absence, as rrp_mode does for DLM. */
+/**
+ * Keys that can matter even where a warning says that they have no effect. For example, the ring ignores `rrp_mode`, but
+ * DLM reads it.
+ */
 const ALWAYS_COMPARED = /^nodelist\.|\.logger_subsys\.|\.(auto_tie_breaker_node|expected_votes|rrp_mode)$/;
+/** The value of a key that the nodelist overrides, whatever the file says. */
+const FROM_NODELIST = "from the nodelist";
+
+/**
+ * Computes the value of a key from other keys. If it returns undefined, the written value or the catalogue's default
+ * applies.
+ * @param key the name in cmap, which for a key of a link includes the link's number
+ */
+type Derivation = (written: string | undefined, key: string) => string | number | boolean | undefined;
 
 /** Returns the keys whose lines differ between two files in a way that has an effect. */
 export function changedKeys(before: ReadonlyConfigMap, after: ReadonlyConfigMap): readonly string[] {
@@ -28,65 +40,89 @@ export function changedKeys(before: ReadonlyConfigMap, after: ReadonlyConfigMap)
  * effect. A default that only the host knows is given by its description.
  */
 export function effectiveValues(file: ReadonlyConfigMap): (key: string) => string | undefined {
-  const map = file.copy();
-  // With every transport, broadcast doubles the distance between the default ports of the links.
-  const movesPorts = (key: string) =>
-    keyName(key) === "broadcast" && ringKeys(file).length > ringKeys(file, 0).length;
-  for (const { key, position } of [...unusedKeys(file), ...ineffectiveSettings(file)])
-    if (position === file.position(key) && !ALWAYS_COMPARED.test(key) && !movesPorts(key)) map.delete(key);
-  const transport = transportOf(map);
-  const timers = readTotemTimers(map, ringKeys(map, 0).length, transport === "knet");
-  const family = ipVersion(map, transport, isWithoutNodelist(map));
-  const { secauth, cipher, hash } = cipherSuite(map);
-  const votes = nodePositions(map).reduce(
-    (sum, at) => sum + (map.number(nodeKey(at, "quorum_votes")) ?? QUORUM_DEFAULTS.votes),
-    0,
-  );
-  const name = map.get("totem.cluster_name");
-
+  const map = withoutIneffectiveKeys(file);
+  const derived = derivations(map);
   return (key) => {
     const written = valueText(map, `runtime.config.${key}`) ?? valueText(map, key);
-    const link = Number(key.split(".")[2]);
-    const ofLink = (setting: string) => map.number(`totem.interface.${link}.knet_${setting}`) ?? UNSET;
-    const isBroadcast = (one: string) => one.endsWith(".broadcast") && one < key && map.string(one) === "yes";
-    const pings = pingTimers(
-      {
-        pongCount: ofLink("pong_count"),
-        pingTimeoutMs: ofLink("ping_timeout"),
-        pingIntervalMs: ofLink("ping_interval"),
-      },
-      timers.tokenTimeoutMs,
-    );
-    const derived: Record<string, () => unknown> = {
-      "totem.transport": () => transport,
-      "totem.ip_version": () => family,
-      "totem.netmtu": () => timers.netMtuBytes,
-      "totem.secauth": () => secauth,
-      "totem.crypto_cipher": () => cipher,
-      "totem.crypto_hash": () => hash,
-      "totem.keyfile": () => (map.get("totem.key") ? "none, because the key is inline" : written),
-      "totem.nodeid": () => isWithoutNodelist(map) && written,
-      "totem.interface.bindnetaddr": () => ringKeys(map, link).length > 0 || written,
-      "totem.interface.mcastport": () =>
-        written ?? LINK_DEFAULTS.mcastport + link * (map.keys().some(isBroadcast) ? 2 : 1),
-      "totem.interface.mcastaddr": () =>
-        written ??
-        (name &&
-          automaticMulticastAddress(stringBytes(name), link, family === "ipv6" ? family : "ipv4").text),
-      "totem.interface.knet_ping_interval": () => pings.pingIntervalMs,
-      "totem.interface.knet_ping_timeout": () => pings.pingTimeoutMs,
-      "quorum.wait_for_all": () => written ?? map.number("quorum.two_node") ?? 0,
-      "quorum.expected_votes": () => written ?? (map.get("quorum.device.model") ? undefined : votes),
-      "quorum.auto_tie_breaker_node": () =>
-        map.number("quorum.auto_tie_breaker") ? written : QUORUM_DEFAULTS.auto_tie_breaker_node,
-      "resources.watchdog_device": () => written ?? "off",
-      "system.qb_ipc_type": () => "shm",
-    };
     const entry = catalogueKey(filePath(key));
     if (entry === undefined) return written;
     const isInherited = key.startsWith("logging.logger_subsys.") && keyName(key) !== "debug";
     const inherited = isInherited ? map.string(`logging.${keyName(key)}`) : undefined;
-    const value = derived[entry.path]?.() ?? written ?? inherited ?? entry.fallback;
+    const value = derived[entry.path]?.(written, key) ?? written ?? inherited ?? entry.fallback;
     return entry.choices === SWITCH ? String(value === "yes" || value === "on") : value?.toString();
   };
+}
+
+function withoutIneffectiveKeys(file: ReadonlyConfigMap): ConfigMap {
+  const map = file.copy();
+  // With every transport, broadcast doubles the distance between the default ports of the links.
+  const movesPorts = (key: string) =>
+    keyName(key) === "broadcast" && ringKeys(file).length > ringKeys(file, 0).length;
+  for (const key of [...unusedKeys(file).map((unused) => unused.key), ...ineffectiveKeys(file)])
+    if (!ALWAYS_COMPARED.test(key) && !movesPorts(key)) map.delete(key);
+  return map;
+}
+
+/**
+ * Returns the derivations by the paths of their keys in the catalogue.
+ * @param map receives the timers of the ring, under `runtime.config`
+ */
+function derivations(map: ConfigMap): Readonly<Record<string, Derivation>> {
+  const transport = transportOf(map);
+  const timers = readTotemTimers(map, ringKeys(map, 0).length, transport === "knet");
+  const version = ipVersion(map, transport, isWithoutNodelist(map));
+  const { secauth, cipher, hash } = cipherSuite(map);
+  const pings = (key: string) => linkPingTimers(map, linkOf(key), timers.tokenTimeoutMs);
+  return {
+    "totem.transport": () => transport,
+    "totem.ip_version": () => version,
+    "totem.netmtu": () => timers.netMtuBytes,
+    "totem.secauth": () => secauth,
+    "totem.crypto_cipher": () => cipher,
+    "totem.crypto_hash": () => hash,
+    "totem.keyfile": (written) => (map.get("totem.key") ? "none, because the key is inline" : written),
+    "totem.nodeid": (written) => (isWithoutNodelist(map) ? written : FROM_NODELIST),
+    "totem.interface.bindnetaddr": (written, key) =>
+      ringKeys(map, linkOf(key)).length > 0 ? FROM_NODELIST : written,
+    "totem.interface.mcastport": (written, key) =>
+      written ?? defaultPort(linkOf(key), hasBroadcastBefore(map, key)),
+    "totem.interface.mcastaddr": (written, key) => written ?? multicastAddress(map, linkOf(key), version),
+    "totem.interface.knet_ping_interval": (_, key) => pings(key).pingIntervalMs,
+    "totem.interface.knet_ping_timeout": (_, key) => pings(key).pingTimeoutMs,
+    "quorum.wait_for_all": (written) => written ?? map.number("quorum.two_node") ?? 0,
+    "quorum.expected_votes": (written) =>
+      written ?? (map.get("quorum.device.model") ? undefined : votesOfAllNodes(map)),
+    "quorum.auto_tie_breaker_node": (written) =>
+      map.number("quorum.auto_tie_breaker") ? written : QUORUM_DEFAULTS.auto_tie_breaker_node,
+    "resources.watchdog_device": (written) => written ?? "off",
+    "system.qb_ipc_type": () => "shm",
+  };
+}
+
+/** Returns the N of `totem.interface.N.NAME`. */
+function linkOf(key: string): number {
+  return Number(key.split(".")[2]);
+}
+
+/** Links are read in the order of their keys, and `broadcast` applies to all that follow. */
+function hasBroadcastBefore(map: ReadonlyConfigMap, key: string): boolean {
+  return map
+    .keys()
+    .some((other) => other.endsWith(".broadcast") && other < key && map.string(other) === "yes");
+}
+
+function multicastAddress(map: ReadonlyConfigMap, link: number, version: IpVersion): string | undefined {
+  const clusterName = map.get("totem.cluster_name");
+  if (clusterName === undefined) return undefined;
+  return automaticMulticastAddress(stringBytes(clusterName), link, version === "ipv6" ? "ipv6" : "ipv4").text;
+}
+
+function linkPingTimers(map: ReadonlyConfigMap, link: number, tokenTimeoutMs: number): PingTimers {
+  const setting = (name: string) => map.number(`totem.interface.${link}.${name}`) ?? UNSET;
+  const configured = {
+    pongCount: setting("knet_pong_count"),
+    pingTimeoutMs: setting("knet_ping_timeout"),
+    pingIntervalMs: setting("knet_ping_interval"),
+  };
+  return pingTimers(configured, tokenTimeoutMs);
 }

@@ -1,5 +1,6 @@
 import { nodeKey } from "@corosync/icmap";
 import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
+import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 
 /** A key of a node in the nodelist. */
@@ -24,6 +25,21 @@ export function* nodeKeys(map: ReadonlyConfigMap): Generator<NodeKey> {
 export function nodePositions(map: ReadonlyConfigMap): readonly number[] {
   const positions = Array.from(nodeKeys(map), ({ position }) => position);
   return [...new Set(positions)];
+}
+
+/** Returns the votes of the node at a position. */
+export function votesOfNode(map: ReadonlyConfigMap, position: number): number {
+  return map.number(nodeKey(position, "quorum_votes")) ?? QUORUM_DEFAULTS.votes;
+}
+
+/** Returns the sum of the votes of all nodes. */
+export function votesOfAllNodes(map: ReadonlyConfigMap): number {
+  return nodePositions(map).reduce((sum, position) => sum + votesOfNode(map, position), 0);
+}
+
+/** Whether the name of a node's key is `ringX_addr`. */
+export function isRingAddress(name: string): boolean {
+  return RING_ADDRESS.test(name);
 }
 
 /** The addresses of one node: `ringX_addr` with X in decimal, in the order of cmap. */

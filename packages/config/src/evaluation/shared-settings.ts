@@ -1,12 +1,12 @@
-import { type Icmap, nodeKey } from "@corosync/icmap";
-import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
+import type { Icmap } from "@corosync/icmap";
+import { defaultDeviceVotes, defaultExpectedVotes, impliesVoteTracking } from "@corosync/support/defaults";
 import { catalogueKey, KEY_CATALOGUE, keyName, sectionOf } from "../catalogue/key-catalogue.ts";
 import { ConfigMap, type ReadonlyConfigMap, valueText } from "../config-map.ts";
 import { shownValue } from "../findings/secret-lines.ts";
-import { ineffectiveSettings } from "../warnings/ineffective-settings.ts";
+import { ineffectiveKeys } from "../warnings/ineffective-settings.ts";
 import type { Configuration, LinkSettings } from "./configuration.ts";
 import { effectiveValues } from "./effective-values.ts";
-import { nodePositions } from "./node-keys.ts";
+import { votesOfAllNodes } from "./node-keys.ts";
 import type { TotemTimers } from "./totem/totem-timers.ts";
 
 /** The sections that describe one host, and the nodelist, which the doctor compares node by node. */
@@ -31,11 +31,7 @@ interface RunningNode {
 export function sharedSettings(node: RunningNode): Record<string, string> {
   const inForce = keysInForce(node);
   const effective = effectiveValues(inForce);
-  const ineffective = new Set(
-    ineffectiveSettings(inForce).flatMap(({ key, position }) =>
-      position === inForce.position(key) ? key : [],
-    ),
-  );
+  const ineffective = ineffectiveKeys(inForce);
   const running = { ...ringValues(node), ...impliedQuorumValues(inForce) };
   return Object.fromEntries(
     comparedKeys(node.file).map((key) => {
@@ -68,9 +64,9 @@ function keysInForce({ map, file, pending }: RunningNode): ConfigMap {
   for (const key of keys.keysUnder("quorum.")) keys.delete(key);
   for (const prefix of file === null ? ["quorum.", "totem.", "nodelist."] : ["quorum."]) {
     for (const key of map.keys(prefix)) {
-      const value = map.get(key)!;
+      const value = map.get(key);
       // A value of the wrong type has no effect.
-      if (value.type === (catalogueKey(key)?.type ?? value.type))
+      if (value !== undefined && value.type === (catalogueKey(key)?.type ?? value.type))
         keys.set(key, value, file?.cmap.position(key));
     }
   }
@@ -98,17 +94,15 @@ function ringValues({ totem, file }: RunningNode): Record<string, string | numbe
   };
 }
 
-/** The values that votequorum derives from other keys, and that the catalogue only describes. */
+/** The values that votequorum uses for keys whose defaults depend on other keys. */
 function impliedQuorumValues(keys: ReadonlyConfigMap): Record<string, number> {
   const values: Record<string, number> = {};
-  if (keys.number("quorum.allow_downscale")) values["quorum.expected_votes_tracking"] = 1;
+  if (impliesVoteTracking((key) => Boolean(keys.number(key)))) values["quorum.expected_votes_tracking"] = 1;
   if (!keys.string("quorum.device.model")) return values;
-  const nodeVotes = nodePositions(keys).reduce(
-    (sum, at) => sum + (keys.number(nodeKey(at, "quorum_votes")) ?? QUORUM_DEFAULTS.votes),
-    0,
-  );
-  const deviceVotes = keys.number("quorum.device.votes") ?? nodeVotes - 1;
+  const nodeVotes = votesOfAllNodes(keys);
+  const deviceVotes = keys.number("quorum.device.votes") ?? defaultDeviceVotes(nodeVotes);
   values["quorum.device.votes"] = deviceVotes;
-  values["quorum.expected_votes"] = keys.number("quorum.expected_votes") ?? nodeVotes + deviceVotes;
+  values["quorum.expected_votes"] =
+    keys.number("quorum.expected_votes") ?? defaultExpectedVotes(nodeVotes, deviceVotes);
   return values;
 }

@@ -44,6 +44,12 @@ export function ineffectiveSettings(map: ReadonlyConfigMap): readonly Ineffectiv
   return [...settings, ...replacedValues(map)];
 }
 
+/** Returns the keys whose present values are ignored. A line that a later one has replaced does not count. */
+export function ineffectiveKeys(map: ReadonlyConfigMap): ReadonlySet<string> {
+  const present = ineffectiveSettings(map).filter(({ key, position }) => position === map.position(key));
+  return new Set(present.map(({ key }) => key));
+}
+
 function ofOtherKeys(map: ReadonlyConfigMap, key: string): Problem | null {
   const overruled = overruledSetting(map, key);
   return overruled && { at: "key", ...overruled };

@@ -1,7 +1,6 @@
-import { nodeKey } from "@corosync/icmap";
-import { QUORUM_DEFAULTS, TOTEM_DEFAULTS } from "@corosync/support/defaults";
+import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import type { ReadonlyConfigMap } from "../config-map.ts";
-import { nodeKeys, nodePositions } from "../evaluation/node-keys.ts";
+import { isRingAddress, nodeKeys, nodePositions, votesOfAllNodes } from "../evaluation/node-keys.ts";
 import { NO_FAILURE_TIMEOUT } from "../evaluation/totem/totem-timers.ts";
 import { overruledSetting } from "./overruled-settings.ts";
 import { timerConflictsInFile } from "./timer-conflicts.ts";
@@ -34,15 +33,19 @@ function timerMs(map: ReadonlyConfigMap, name: string): number {
 }
 
 /**
- * C's manual demands 1.2 times `token` from three nodes on. Vendors apply that factor to `token` as written, so what
- * token_coefficient adds may use up the margin, but no more.
+ * C's manual requires `consensus` to be 1.2 times `token` in clusters of three or more nodes. Vendors apply that factor
+ * to `token` as it is written, before `token_coefficient` is added. That is accepted as long as `consensus` is still no
+ * shorter than the token timeout in effect.
  */
 function shortConsensus(map: ReadonlyConfigMap): readonly RiskySetting[] {
   const key = "totem.consensus";
   const writtenMs = map.number("totem.token", "u32") || TOTEM_DEFAULTS.token;
   const [tokenMs, consensusMs] = [timerMs(map, "token"), timerMs(map, "consensus")];
   const isLongEnough = consensusMs >= Math.max(Math.floor(1.2 * writtenMs), tokenMs);
-  if (isLongEnough || !map.number(key, "u32") || [1, 2].includes(nodePositions(map).length)) return [];
+  const nodeCount = nodePositions(map).length;
+  // Without a nodelist, the size of the cluster is unknown.
+  const isSmallCluster = nodeCount === 1 || nodeCount === 2;
+  if (isLongEnough || !map.number(key, "u32") || isSmallCluster) return [];
   return [
     {
       key,
@@ -69,13 +72,10 @@ function quorumRisks(map: ReadonlyConfigMap): readonly RiskySetting[] {
 function lowExpectedVotes(map: ReadonlyConfigMap): readonly RiskySetting[] {
   const key = "quorum.expected_votes";
   const expected = map.number(key, "u32") ?? 0;
-  const votes = nodePositions(map).map(
-    (at) => map.number(nodeKey(at, "quorum_votes"), "u32") ?? QUORUM_DEFAULTS.votes,
-  );
   const deviceVotes = map.string("quorum.device.model") ? (map.number("quorum.device.votes", "u32") ?? 0) : 0;
-  const total = votes.reduce((sum, own) => sum + own, deviceVotes);
+  const total = votesOfAllNodes(map) + deviceVotes;
   const quorum = Math.floor(expected / 2) + 1;
-  if (expected === 0 || votes.length < 2 || 2 * quorum > total) return [];
+  if (expected === 0 || nodePositions(map).length < 2 || 2 * quorum > total) return [];
   return [
     {
       key,
@@ -85,7 +85,7 @@ function lowExpectedVotes(map: ReadonlyConfigMap): readonly RiskySetting[] {
   ];
 }
 
-/** Returns the options with which a node decides from its own past, which another ring does not share. */
+/** Returns the options with which quorum depends on a node's earlier rings, so that two partitions can disagree. */
 function settingsThatNeedFencing(map: ReadonlyConfigMap): readonly RiskySetting[] {
   if (map.string("quorum.provider") !== "corosync_votequorum") return [];
   const isOn = (name: string) => Boolean(map.number(`quorum.${name}`, "u8"));
@@ -153,7 +153,7 @@ function longStall(map: ReadonlyConfigMap): readonly RiskySetting[] {
  * so that the timeout equals that of C nodes (spec config 4.1).
  */
 function missingCoefficient(map: ReadonlyConfigMap): readonly RiskySetting[] {
-  const keys = [...nodeKeys(map)].filter(({ name }) => /^ring[0-9]+_addr$/.test(name));
+  const keys = [...nodeKeys(map)].filter(({ name }) => isRingAddress(name));
   const nodeCount = nodePositions(map).length;
   const hasLink0 = keys.some(({ name }) => name === "ring0_addr");
   const isDisabled = map.number("totem.token_coefficient", "u32") === 0;

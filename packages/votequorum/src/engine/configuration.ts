@@ -1,4 +1,9 @@
-import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
+import {
+  defaultDeviceVotes,
+  defaultExpectedVotes,
+  impliesVoteTracking,
+  QUORUM_DEFAULTS,
+} from "@corosync/support/defaults";
 import { NODE_FLAG } from "../protocol/message-ids.ts";
 import {
   type DeviceConfiguration,
@@ -115,7 +120,8 @@ class ConfigurationReader {
     options.lastManStandingWindowMs =
       map.number("quorum.last_man_standing_window", "u32") ?? QUORUM_DEFAULTS.last_man_standing_window;
     this.#readTieBreaker();
-    options.trackExpectedVotes = this.#isSet("quorum.expected_votes_tracking") || options.allowDownscale;
+    options.trackExpectedVotes =
+      this.#isSet("quorum.expected_votes_tracking") || impliesVoteTracking((key) => this.#isSet(key));
     if (!options.trackExpectedVotes) return;
     let tracked: number;
     try {
@@ -203,8 +209,8 @@ class ConfigurationReader {
         "expected_votes must exceed quorum.device.votes by at least 2",
       );
     if (unset && this.expectedVotes === 0 && this.nodeList !== null && allVoteOnce) {
-      this.deviceVotes = (this.allVotes - 1) >>> 0;
-      this.allVotes = (this.allVotes + this.deviceVotes) >>> 0;
+      this.deviceVotes = defaultDeviceVotes(this.allVotes) >>> 0;
+      this.allVotes = defaultExpectedVotes(this.allVotes, this.deviceVotes) >>> 0;
     }
   }
 

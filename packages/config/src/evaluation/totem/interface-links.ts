@@ -56,8 +56,7 @@ function readLink(draft: TotemDraft, link: Link): void {
   readMulticast(draft, link, prefix);
   if (map.string(`${prefix}broadcast`) === "yes") draft.broadcast = true;
 
-  const portStep = draft.broadcast ? 2 : 1;
-  link.port = map.number(`${prefix}mcastport`, "u16") ?? LINK_DEFAULTS.mcastport + portStep * link.linkNumber;
+  link.port = map.number(`${prefix}mcastport`, "u16") ?? defaultPort(link.linkNumber, draft.broadcast);
   link.ttl = map.number(`${prefix}ttl`, "u8") ?? LINK_DEFAULTS.ttl;
   const knetTransport = map.string(`${prefix}knet_transport`) ?? LINK_DEFAULTS.knet_transport;
   if (knetTransport !== "udp" && knetTransport !== "sctp") {
@@ -75,6 +74,11 @@ function readLink(draft: TotemDraft, link: Link): void {
   link.pingPrecision = map.number(`${prefix}knet_ping_precision`, "u32") ?? LINK_DEFAULTS.knet_ping_precision;
   link.pongCount = map.number(`${prefix}knet_pong_count`, "u32") ?? LINK_DEFAULTS.knet_pong_count;
   readMembers(draft, link, prefix);
+}
+
+/** @param broadcast whether this link or one before it has `broadcast: yes` */
+export function defaultPort(linkNumber: number, broadcast: boolean): number {
+  return LINK_DEFAULTS.mcastport + linkNumber * (broadcast ? 2 : 1);
 }
 
 function readMulticast(draft: TotemDraft, link: Link, prefix: string): void {

@@ -84,7 +84,8 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
   };
 }
 
-type PingTimers = Pick<Link, "pongCount" | "pingTimeoutMs" | "pingIntervalMs">;
+/** The settings of a link that decide when it counts as up or down. */
+export type PingTimers = Pick<Link, "pongCount" | "pingTimeoutMs" | "pingIntervalMs">;
 
 /** Ping times that are not configured, and therefore 0, follow from the token (spec config 4.1). */
 export function pingTimers(configured: PingTimers, tokenTimeoutMs: number): PingTimers {
@@ -97,8 +98,9 @@ export function pingTimers(configured: PingTimers, tokenTimeoutMs: number): Ping
 }
 
 /**
- * The ping interval of a link that is not up. A long token is patience with a silent node, and must not delay one that
- * answers. A file that sets the interval or the pong count has chosen that delay itself (spec knet 5.7).
+ * The ping interval of a link that is not up. The default interval grows with the token timeout, but a long timeout must
+ * not delay a link that works again, so the interval is capped. It is not capped if the file sets the interval or the
+ * pong count (spec knet 5.7).
  */
 export function downPingIntervalMs(map: ConfigMap, { linkNumber, pingIntervalMs }: Link): number {
   const isSet = (name: string) => Boolean(map.number(`totem.interface.${linkNumber}.${name}`, "u32"));
