@@ -1,4 +1,4 @@
-import { HIDDEN, misplacedKey } from "./misplaced-key.ts";
+import { hideEnd, misplacedKey } from "./misplaced-key.ts";
 
 /** The startup step in which a configuration failed (spec config 3.1). */
 export type ConfigStep = "file" | "logging" | "state-directory" | "totem" | "validation" | "system";
@@ -119,8 +119,7 @@ export class ConfigError extends Error {
     prefix = "",
   ) {
     // A comment after a value is quoted as part of it, and may hold a key.
-    const key = misplacedKey(summary);
-    const shown = key === "" ? summary : summary.slice(0, -key.length) + HIDDEN;
+    const shown = hideEnd(summary, misplacedKey(summary));
     super(prefix + shown);
     this.summary = shown;
     this.exitCode = EXIT_CODES[step];

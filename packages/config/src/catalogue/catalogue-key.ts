@@ -3,6 +3,16 @@ import type { IcmapNumberType } from "@corosync/icmap/internal";
 /** The integer types of up to 32 bits. */
 export type IntegerType = Exclude<IcmapNumberType, "flt" | "dbl">;
 
+/** The lowest and the highest value of each integer type. */
+export const INTEGER_RANGES: Readonly<Record<IntegerType, { readonly min: number; readonly max: number }>> = {
+  i8: { min: -0x80, max: 0x7f },
+  u8: { min: 0, max: 0xff },
+  i16: { min: -0x8000, max: 0x7fff },
+  u16: { min: 0, max: 0xffff },
+  i32: { min: -0x8000_0000, max: 0x7fff_ffff },
+  u32: { min: 0, max: 0xffff_ffff },
+};
+
 /** The types that a key can have; `str` is any text. */
 export type KeyType = IntegerType | "u64" | "str";
 

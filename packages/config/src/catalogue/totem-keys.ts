@@ -6,10 +6,10 @@ import {
   MAX_LINKS,
   TOTEM_DEFAULTS,
 } from "@corosync/support/defaults";
-import { type CatalogueKey, section, YES_NO } from "./catalogue-key.ts";
+import { type CatalogueKey, INTEGER_RANGES, section, YES_NO } from "./catalogue-key.ts";
 
 /** The largest value that fits C's int; C silently ignores larger ones (spec config 1.7). */
-const MAX_I32 = 0x7fff_ffff;
+const MAX_I32 = INTEGER_RANGES.i32.max;
 
 const CLUSTER = section("totem", [
   {
@@ -299,7 +299,8 @@ const KNET = section("totem", [
   { name: "knet_compression_level", type: "i32", fallback: "0", meaning: "compression level" },
 ]);
 
-const DROPPED = section(
+/** The keys of earlier major versions. A few still have an effect. */
+const OLD_KEYS = section(
   "totem",
   [
     { name: "threads", type: "u32", fallback: "0", meaning: "threads for encryption", use: "stored" },
@@ -425,6 +426,6 @@ export const TOTEM_CATALOGUE: readonly CatalogueKey[] = [
   ...CRYPTO,
   ...TIMERS,
   ...KNET,
-  ...DROPPED,
+  ...OLD_KEYS,
   ...INTERFACE,
 ];

@@ -1,3 +1,4 @@
+import { nodeKey } from "@corosync/icmap";
 import { invariantViolated } from "@corosync/support";
 import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { ConfigError } from "../config-error.ts";
@@ -157,7 +158,7 @@ function linkSettings(map: ConfigMap, link: Link): LinkSettings {
 }
 
 function nodeName(map: ConfigMap, position: number): string | null {
-  return map.string(`nodelist.node.${position}.name`) ?? null;
+  return map.string(nodeKey(position, "name")) ?? null;
 }
 
 function multicast({ multicastAddress, ttl }: Link, broadcast: boolean): MulticastSettings | null {

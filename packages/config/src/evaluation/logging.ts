@@ -60,9 +60,13 @@ export const OWN_SUBSYSTEMS: readonly string[] = [
 ];
 /** The level that each value of `debug` forces. */
 const DEBUG_LEVELS = { off: null, on: "debug", trace: "trace" } as const;
-const MAX_SUBSYSTEMS = 32;
-const MAX_SUBSYSTEM_BYTES = 63;
-const SUBSYSTEM_KEY = /^logging\.logger_subsys\.([^.]+)\.subsys$/;
+export const MAX_SUBSYSTEMS = 32;
+export const MAX_SUBSYSTEM_BYTES = 63;
+
+/** Returns the subsystem that a `subsys` key of the map names, or undefined for any other key. */
+export function subsystemOfKey(key: string): string | undefined {
+  return /^logging\.logger_subsys\.([^.]+)\.subsys$/.exec(key)?.[1];
+}
 
 /**
  * Reads the logging section in the order of the C daemon, checking each log file (spec config 9.6).
@@ -108,7 +112,7 @@ function readSubsystems(map: ReadonlyConfigMap, environment: LogFiles): Map<stri
   const known = new Set(OWN_SUBSYSTEMS);
   const sections = new Map<string, SectionLogSettings>();
   for (const key of map.keysUnder("logging.logger_subsys.")) {
-    const name = SUBSYSTEM_KEY.exec(key)?.[1];
+    const name = subsystemOfKey(key);
     if (name === undefined) continue;
     known.add(name);
     if (name.length > MAX_SUBSYSTEM_BYTES || known.size > MAX_SUBSYSTEMS) {

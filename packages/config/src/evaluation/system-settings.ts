@@ -1,7 +1,9 @@
 import type { CryptoLibrary } from "@corosync/crypto";
 import { SYSTEM_DEFAULTS } from "@corosync/support/defaults";
+import { INTEGER_RANGES } from "../catalogue/catalogue-key.ts";
 import { ConfigError } from "../config-error.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
+import { SIGNED_DECIMAL } from "../parser/values.ts";
 import type { ConfigEnvironment } from "./environment.ts";
 
 /** The system section (spec config 2.5). */
@@ -26,9 +28,6 @@ export interface SystemSettings {
 }
 
 const AUTOMATIC_BACKLOG_LIMIT = 0;
-const INTEGER = /^[ \t\n\v\f\r]*[+-]?[0-9]+$/;
-const MIN_I32 = -0x8000_0000;
-const MAX_I32 = 0x7fff_ffff;
 
 /** The directory of everything the daemon keeps: the configured one, or the environment's. */
 export function readStateDirectory(map: ReadonlyConfigMap, environment: ConfigEnvironment): string {
@@ -79,7 +78,8 @@ function priority(word: string | undefined, testOnly: boolean): SystemSettings["
   // C's strtol reads an empty text as 0.
   if (word === "") return 0;
   const value = Number(word);
-  if (INTEGER.test(word) && value >= MIN_I32 && value <= MAX_I32) return value;
+  const { min, max } = INTEGER_RANGES.i32;
+  if (SIGNED_DECIMAL.test(word) && value >= min && value <= max) return value;
   if (testOnly) return null;
   throw new ConfigError(
     "system",

@@ -10,7 +10,7 @@ import { totemWarnings } from "../evaluation/totem/totem-draft.ts";
 import type { ConfigurationFiles, SkippedFile } from "../parser/parse-configuration.ts";
 import { notableSettings, riskySettings } from "../warnings/risky-settings.ts";
 import { type ErrorContext, EXPLANATIONS, UNREADABLE_FILE } from "./explanations.ts";
-import type { Finding, StartFault } from "./finding.ts";
+import { type Finding, NO_LINE, type StartFault } from "./finding.ts";
 import { lintKeys } from "./lint-keys.ts";
 import {
   beforeComment,
@@ -23,7 +23,6 @@ import {
 
 /** The maximum number of findings for one file. */
 const MAX_FINDINGS = 100;
-const NO_LINE = { line: null, column: null, length: 0, source: null } as const;
 
 type Location = Pick<Finding, "file" | "line" | "column" | "length" | "source">;
 

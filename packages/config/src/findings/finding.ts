@@ -25,6 +25,9 @@ export interface Finding {
   readonly suggestion: string | null;
 }
 
+/** The fields of a finding for which no single line is at fault. */
+export const NO_LINE = { line: null, column: null, length: 0, source: null } as const;
+
 /** A problem that the daemon reports at startup about an otherwise valid configuration. */
 export interface StartFault {
   /** The severity, which is `error` if the daemon does not start. */

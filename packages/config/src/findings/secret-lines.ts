@@ -3,7 +3,7 @@
  * value is shown only after a name that is known to hold something else.
  */
 import { CATALOGUE_SECTIONS, keyName, sectionKeys } from "../catalogue/key-catalogue.ts";
-import { HIDDEN, KEY_CHARACTERS_MIN, misplacedKey } from "../misplaced-key.ts";
+import { HIDDEN, hideEnd, KEY_CHARACTERS_MIN, misplacedKey } from "../misplaced-key.ts";
 
 /** The minimum length of a piece of a secret that is hidden in messages. A shorter one could match ordinary words. */
 const PIECE_CHARACTERS = 4;
@@ -43,8 +43,7 @@ function hiddenAfterBrace(text: string): string {
 
 /** Returns the line as it may be shown. */
 export function withoutSecret(line: string): string {
-  const hidden = hiddenEnd(line);
-  return hidden === "" ? line : line.slice(0, -hidden.length) + HIDDEN;
+  return hideEnd(line, hiddenEnd(line));
 }
 
 /** Returns the value of a key of the map as it may be shown. */

@@ -46,13 +46,15 @@ export function readAuthkey(path: string): AuthkeyFile {
 /** Returns the warning of `readAuthkey` for the configuration file that has set `totem.key`, or null. */
 export function inlineKeyWarning(map: ReadonlyConfigMap): string | null {
   const path = map.position("totem.key")?.file;
-  if (path === undefined) return null;
+  const key = inlineKey(map);
+  if (path === undefined || key === null) return null;
   try {
     const status = statSync(path);
-    // A text that is being tried is not on the disk yet.
-    if (!status.isFile() || !readFileSync(path).includes(Buffer.from(inlineKey(map)!))) return null;
+    // During a rollout the map may come from a text that is not on the disk yet, so the file must contain the key.
+    if (!status.isFile() || !readFileSync(path).includes(Buffer.from(key))) return null;
     return permissionWarning(`${path}, which holds totem.key,`, status, "0600");
   } catch {
+    // The warning is only advice, and a file that cannot be read now gives none.
     return null;
   }
 }
@@ -65,7 +67,8 @@ function attempt<T>(verb: "open" | "read", path: string, action: () => T): T {
   }
 }
 
-function readUpTo(descriptor: number, content: Uint8Array): number {
+/** Reads from a file until `content` is full or the file ends, and returns the number of bytes read. */
+export function readUpTo(descriptor: number, content: Uint8Array): number {
   let filled = 0;
   while (filled < content.length) {
     const count = readSync(descriptor, content, filled, content.length - filled, null);

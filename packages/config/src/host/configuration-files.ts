@@ -20,8 +20,7 @@ export function readConfigurationFiles(path: string, given?: string | Uint8Array
   try {
     content = typeof given === "string" ? Buffer.from(given) : (given ?? readBounded(path));
   } catch (error) {
-    const reason = error instanceof RangeError ? error.message : strerror(error);
-    throw new ConfigError("file", "unreadable-file", `Cannot read ${path}: ${reason}`);
+    throw new ConfigError("file", "unreadable-file", `Cannot read ${path}: ${strerror(error)}`);
   }
   return { main: { path, content }, ...readUidgidDirectory(join(dirname(path), "uidgid.d")) };
 }
@@ -36,7 +35,7 @@ function readUidgidDirectory(directory: string): Required<Pick<ConfigurationFile
       else skipped.push({ path, reason: "Not a file" });
     } catch (error) {
       // The C daemon skips unreadable files too.
-      skipped.push({ path, reason: error instanceof RangeError ? error.message : strerror(error) });
+      skipped.push({ path, reason: strerror(error) });
     }
   }
   return { uidgid, skipped };

@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { strerror } from "@corosync/support";
 import { parse } from "ini";
-import type { Finding } from "../findings/finding.ts";
+import { type Finding, NO_LINE } from "../findings/finding.ts";
 import { nearest } from "../findings/nearest.ts";
 
 /** Where Debian and Red Hat keep the options that a service manager passes to the daemon (spec config 10.8). */
@@ -87,8 +87,7 @@ function variableFault(
 }
 
 function fileFinding(path: string, fault: Fault): Finding {
-  const noLine = { line: null, column: null, length: 0, source: null };
-  return { severity: "warning", file: path, key: null, suggestion: null, ...fault, ...noLine };
+  return { severity: "warning", file: path, key: null, suggestion: null, ...fault, ...NO_LINE };
 }
 
 /** Points at the last assignment of a variable, which is the one that takes effect. */

@@ -1,19 +1,9 @@
-import {
-  accessSync,
-  closeSync,
-  constants,
-  lstatSync,
-  openSync,
-  readlinkSync,
-  readSync,
-  statSync,
-} from "node:fs";
+import { accessSync, closeSync, constants, lstatSync, openSync, readlinkSync, statSync } from "node:fs";
 import { dirname, isAbsolute, resolve } from "node:path";
+import { MAX_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { errorNumber, strerror } from "@corosync/support";
 import type { ConfigEnvironment, KeyFileResult, LogFileFailure } from "../evaluation/environment.ts";
-
-/** The length of the longest key; the rest of a longer file is ignored. */
-const MAX_KEY_BYTES = 4096;
+import { readUpTo } from "./authkey-file.ts";
 
 /** The part of the environment that accesses files. */
 export const hostFiles: Pick<ConfigEnvironment, "readKeyFile" | "checkLogFile" | "enterDirectory"> = {
@@ -56,11 +46,14 @@ export const hostFiles: Pick<ConfigEnvironment, "readKeyFile" | "checkLogFile" |
 /** Throws the error that opening a file for appending would, but creates nothing. */
 function checkAppendable(path: string): void {
   const found = statSync(path, { throwIfNoEntry: false, bigint: true });
-  // Merely opening a device or a pipe can have an effect.
-  if (found !== undefined && !found.isFile() && !found.isDirectory()) accessSync(path, constants.W_OK);
-  else if (found !== undefined || path === "" || path.endsWith("/"))
+  if (found !== undefined && !found.isFile() && !found.isDirectory()) {
+    // Merely opening a device or a pipe can have an effect.
+    accessSync(path, constants.W_OK);
+  } else if (found !== undefined || path === "" || path.endsWith("/")) {
+    // The file exists, or the path cannot name a new one, in which case this gives the right error.
     closeSync(openSync(path, constants.O_WRONLY | constants.O_APPEND));
-  else if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) {
+  } else if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) {
+    // The file would be created where the dangling link points.
     const target = readlinkSync(path);
     checkAppendable(isAbsolute(target) ? target : `${dirname(path)}/${target}`);
   } else accessSync(`${dirname(path)}/.`, constants.W_OK);
@@ -68,15 +61,9 @@ function checkAppendable(path: string): void {
 
 /** Only the length of the key is needed here. Code that uses the key reads the file again. */
 function countBytes(descriptor: number): number {
-  const content = new Uint8Array(MAX_KEY_BYTES);
-  let lengthBytes = 0;
+  const content = new Uint8Array(MAX_AUTHKEY_BYTES);
   try {
-    while (lengthBytes < MAX_KEY_BYTES) {
-      const count = readSync(descriptor, content, lengthBytes, MAX_KEY_BYTES - lengthBytes, null);
-      if (count === 0) break;
-      lengthBytes += count;
-    }
-    return lengthBytes;
+    return readUpTo(descriptor, content);
   } finally {
     content.fill(0);
   }

@@ -1,6 +1,6 @@
 import type { IcmapValue } from "@corosync/icmap";
 import { bigValue, numberValue } from "@corosync/icmap/internal";
-import type { IntegerType, KeyType } from "../catalogue/catalogue-key.ts";
+import { INTEGER_RANGES, type IntegerType, type KeyType } from "../catalogue/catalogue-key.ts";
 import { catalogueKey } from "../catalogue/key-catalogue.ts";
 import { invalidChoice, quotingError } from "../config-error.ts";
 import { rawString } from "./byte-text.ts";
@@ -25,18 +25,10 @@ export function typedValue(key: string, text: string, type: KeyType): IcmapValue
   return numberValue(type, parseInteger(key, text, type));
 }
 
-const SIGNED_DECIMAL = /^[ \t\n\v\f\r]*[+-]?[0-9]+$/;
+/** What C's strtol reads completely with base 10. */
+export const SIGNED_DECIMAL = /^[ \t\n\v\f\r]*[+-]?[0-9]+$/;
 const UNSIGNED_DECIMAL = /^[ \t\n\v\f\r]*\+?[0-9]+$/;
 const MAX_U64 = 0xffff_ffff_ffff_ffffn;
-
-const RANGES: Readonly<Record<IntegerType, { readonly min: number; readonly max: number }>> = {
-  i8: { min: -0x80, max: 0x7f },
-  u8: { min: 0, max: 0xff },
-  i16: { min: -0x8000, max: 0x7fff },
-  u16: { min: 0, max: 0xffff },
-  i32: { min: -0x8000_0000, max: 0x7fff_ffff },
-  u32: { min: 0, max: 0xffff_ffff },
-};
 
 /**
  * Reads an integer as C's strtoll does with base 10 (spec config 1.7).
@@ -45,8 +37,8 @@ const RANGES: Readonly<Record<IntegerType, { readonly min: number; readonly max:
  * @throws LineError for invalid syntax and for a value out of range
  */
 export function parseInteger(key: string, text: string, type: IntegerType, maximum?: number): number {
-  const { min } = RANGES[type];
-  const max = maximum ?? RANGES[type].max;
+  const { min } = INTEGER_RANGES[type];
+  const max = maximum ?? INTEGER_RANGES[type].max;
   const value = Number(text);
   if (!SIGNED_DECIMAL.test(text) || value < min || value > max) {
     throw quotingError(
@@ -100,11 +92,13 @@ const NO_CTR =
  * @throws LineError
  */
 export function checkChoice(key: string, value: string, legacyCiphers: boolean): void {
+  if (!CHECKED_CHOICES.has(key)) return;
   const choices = catalogueKey(key)?.choices ?? [];
-  // 3des is valid in the packet format of 2.x, which udp and udpu use when they encrypt (spec totem 16).
-  if (!CHECKED_CHOICES.has(key) || (choices.includes(value) && (legacyCiphers || value !== "3des"))) return;
-  // The message lists what C accepts. It refuses the documented default of the compression model (spec config 17).
-  const allowed = choices.filter((one) => one !== (key === "totem.knet_compression_model" ? "none" : "3des"));
+  // 3des is valid only in the packet format of 2.x, which udp and udpu use when they encrypt (spec totem 16).
+  if (choices.includes(value) && (value !== "3des" || legacyCiphers)) return;
+  // The message lists only what C accepts, which is neither 3des nor the compression model "none" (spec config 17).
+  const refusedByC = key === "totem.knet_compression_model" ? "none" : "3des";
+  const allowed = choices.filter((choice) => choice !== refusedByC);
   const message = invalidChoice(key, value, allowed);
   const note = key === "totem.crypto_cipher" && /^aes\d+-ctr$/.test(value) ? NO_CTR : "";
   throw quotingError("invalid-choice", message + note, { key, value, allowed });

@@ -1,4 +1,4 @@
-import type { Icmap, IcmapValue } from "@corosync/icmap";
+import { type Icmap, type IcmapValue, nodeKey } from "@corosync/icmap";
 import type { ConfigMap } from "../config-map.ts";
 import { type IpAddress, parseIpAddress } from "../evaluation/addresses/ip-address.ts";
 import { allAddresses, isHostName } from "../evaluation/addresses/name-resolution.ts";
@@ -108,7 +108,7 @@ function ownNames({
 }: Configuration): readonly { name: string; address: IpAddress }[] {
   if (localNode === null) return [];
   return links.flatMap(({ linkNumber, localAddress }) => {
-    const name = cmap.string(`nodelist.node.${localNode.position}.ring${linkNumber}_addr`);
+    const name = cmap.string(nodeKey(localNode.position, `ring${linkNumber}_addr`));
     if (name === undefined || !isHostName(name) || localAddress === null) return [];
     const address = parseIpAddress(localAddress);
     return address === null ? [] : [{ name, address }];

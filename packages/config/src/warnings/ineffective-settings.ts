@@ -2,14 +2,13 @@ import { catalogueKey, filePath } from "../catalogue/key-catalogue.ts";
 import type { FilePosition } from "../config-error.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { parseIpAddress } from "../evaluation/addresses/ip-address.ts";
-import { OWN_SUBSYSTEMS } from "../evaluation/logging.ts";
-import { nodeKeys } from "../evaluation/node-keys.ts";
+import { OWN_SUBSYSTEMS, subsystemOfKey } from "../evaluation/logging.ts";
+import { isRingAddress, nodeKeys } from "../evaluation/node-keys.ts";
 import { transportOf } from "../evaluation/totem/without-nodelist.ts";
 import { overruledSetting } from "./overruled-settings.ts";
 
 /** A file may repeat a key any number of times, and each warning is logged. */
 const REPLACED_MAX = 32;
-const SUBSYSTEM = /^logging\.logger_subsys\.([^.]+)\.subsys$/;
 
 /** A known key whose value has no effect, given the rest of the file. */
 export interface IneffectiveSetting {
@@ -123,7 +122,7 @@ function ofValue(map: ReadonlyConfigMap, key: string): Problem | null {
       "same. Without DLM, remove the key. For redundant links, use transport knet.";
     return { at: "key", message, reason };
   }
-  const subsystem = SUBSYSTEM.exec(key)?.[1];
+  const subsystem = subsystemOfKey(key);
   if (subsystem === undefined || OWN_SUBSYSTEMS.includes(subsystem)) return null;
   // It may be the subsystem of a service that is loaded.
   if (map.services.length > 0) return null;
@@ -170,7 +169,7 @@ function repeatedAddresses(map: ReadonlyConfigMap): ReadonlyMap<string, Problem>
   const first = new Map<string, string>();
   const repeated = new Map<string, Problem>();
   for (const { key, name } of nodeKeys(map)) {
-    const text = /^ring[0-9]+_addr$/.test(name) ? map.string(key) : undefined;
+    const text = isRingAddress(name) ? map.string(key) : undefined;
     if (text === undefined) continue;
     const address = `${name} ${parseIpAddress(text)?.text ?? text.toLowerCase()}`;
     const earlier = first.get(address);

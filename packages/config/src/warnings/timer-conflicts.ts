@@ -2,6 +2,7 @@ import { MAX_LINKS } from "@corosync/support/defaults";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { effectiveValues } from "../evaluation/effective-values.ts";
 import { ringKeys } from "../evaluation/node-keys.ts";
+import { transportOf } from "../evaluation/totem/without-nodelist.ts";
 
 /** Two timers, each valid by itself, that cannot work together. C Corosync accepts them. */
 export interface TimerConflict {
@@ -58,5 +59,5 @@ export function timerConflictsInFile(map: ReadonlyConfigMap): readonly TimerConf
   const rules = [...RING_RULES, ...LINK_RULES.filter((_, link) => ringKeys(map, link).length > 0)];
   const keys = rules.flatMap(({ shorter, longer }) => [shorter, longer]);
   const timersMs = new Map(keys.map((key) => [key, Number(effective(key))]));
-  return timerConflicts(timersMs, effective("totem.transport")!);
+  return timerConflicts(timersMs, transportOf(map));
 }

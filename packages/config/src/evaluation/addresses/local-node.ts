@@ -1,7 +1,7 @@
 import { nodeKey } from "@corosync/icmap";
 import type { ReadonlyConfigMap } from "../../config-map.ts";
 import type { ConfigEnvironment } from "../environment.ts";
-import { nodeKeys } from "../node-keys.ts";
+import { isRingAddress, nodeKeys } from "../node-keys.ts";
 import { isLoopback, sameAddress } from "./ip-address.ts";
 import { allAddresses } from "./name-resolution.ts";
 
@@ -33,7 +33,7 @@ export function findLocalNodeOnAnyLink(
 ): number | null {
   const positions = new Set<number>();
   for (const { key, position, name } of nodeKeys(map)) {
-    const text = /^ring\d+_addr$/.test(name) ? map.string(key) : undefined;
+    const text = isRingAddress(name) ? map.string(key) : undefined;
     if (text !== undefined && isOwn(text, environment)) positions.add(position);
   }
   return positions.size === 1 ? [...positions][0]! : null;

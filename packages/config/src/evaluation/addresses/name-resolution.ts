@@ -1,6 +1,7 @@
+import { nodeKey } from "@corosync/icmap";
 import type { ReadonlyConfigMap } from "../../config-map.ts";
 import type { ConfigEnvironment } from "../environment.ts";
-import { nodeKeys } from "../node-keys.ts";
+import { isRingAddress, nodeKeys } from "../node-keys.ts";
 import { type IpAddress, mappedIpv4, parseIpAddress } from "./ip-address.ts";
 
 const ALL_BUT_HIGH_BIT = 0x7fff_ffff;
@@ -47,9 +48,9 @@ export function namesToResolve(map: ReadonlyConfigMap): Set<string> {
     if (text !== undefined && parseIpAddress(text) === null) names.add(text);
   };
   for (const { key, position, name } of nodeKeys(map)) {
-    if (/^ring[0-9]+_addr$/.test(name)) add(key);
+    if (isRingAddress(name)) add(key);
     // The name of a node is resolved if the node has no address.
-    if (name === "name" && map.string(`nodelist.node.${position}.ring0_addr`) === undefined) add(key);
+    if (name === "name" && map.string(nodeKey(position, "ring0_addr")) === undefined) add(key);
   }
   for (const key of map.keysUnder("totem.interface.")) {
     if (/\.(bindnetaddr|mcastaddr|member\.[0-9]+)$/.test(key)) add(key);

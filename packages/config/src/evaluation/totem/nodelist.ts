@@ -1,3 +1,4 @@
+import { nodeKey } from "@corosync/icmap";
 import type { ConfigError } from "../../config-error.ts";
 import type { ReadonlyConfigMap } from "../../config-map.ts";
 import { automaticNodeId, isHostName, resolveAddress } from "../addresses/name-resolution.ts";
@@ -21,7 +22,7 @@ export function readNodelist(draft: TotemDraft, localPosition: number | null): v
 }
 
 function configuredNodeId(map: ReadonlyConfigMap, position: number): number {
-  return map.number(`nodelist.node.${position}.nodeid`, "u32") ?? NO_NODE_ID;
+  return map.number(nodeKey(position, "nodeid"), "u32") ?? NO_NODE_ID;
 }
 
 function readLocalNodeId(draft: TotemDraft, position: number): void {
@@ -31,9 +32,9 @@ function readLocalNodeId(draft: TotemDraft, position: number): void {
   if (transport === "knet")
     throw missingNodeId(position, "This node has no nodeid, which knet needs. Add one in the nodelist");
   // If bindnetaddr is set and the node has no address, C uses the node's name as its address.
-  let address = map.string(`nodelist.node.${position}.ring0_addr`);
+  let address = map.string(nodeKey(position, "ring0_addr"));
   if (map.string("totem.interface.0.bindnetaddr") !== undefined)
-    address ??= map.string(`nodelist.node.${position}.name`);
+    address ??= map.string(nodeKey(position, "name"));
   const nodeId = automaticNodeId(address, map, environment);
   if (nodeId === null) throw missingNodeId(position, "This node has no nodeid, which IPv6 needs. Add one");
   draft.nodeId = nodeId;
@@ -61,7 +62,7 @@ function memberNodeId(
   position: number,
   address: string,
 ): number {
-  const key = `nodelist.node.${position}.nodeid`;
+  const key = nodeKey(position, "nodeid");
   const configured = configuredNodeId(map, position);
   if (transport === "knet") {
     if (configured === NO_NODE_ID) {
@@ -79,7 +80,7 @@ function memberNodeId(
     }
     return configured;
   }
-  const first = map.string(`nodelist.node.${position}.ring0_addr`);
+  const first = map.string(nodeKey(position, "ring0_addr"));
   if (configured !== NO_NODE_ID || first === undefined) return configured;
   const nodeId = automaticNodeId(first, map, environment);
   if (nodeId === null) {
@@ -93,10 +94,9 @@ function memberNodeId(
 }
 
 function missingNodeId(position: number, message: string): ConfigError {
-  const node = `nodelist.node.${position}.`;
   return totemError("missing-node-id", message, {
-    key: `${node}nodeid`,
-    relatedKeys: [`${node}ring0_addr`, `${node}name`],
+    key: nodeKey(position, "nodeid"),
+    relatedKeys: [nodeKey(position, "ring0_addr"), nodeKey(position, "name")],
   });
 }
 
@@ -115,7 +115,7 @@ function readLocalAddresses(
   position: number,
 ): void {
   for (const link of configuredLinks) {
-    const text = map.string(`nodelist.node.${position}.ring${link.linkNumber}_addr`);
+    const text = map.string(nodeKey(position, `ring${link.linkNumber}_addr`));
     const address = text === undefined ? null : resolveAddress(text, ipVersion, environment);
     if (address === null) continue;
     link.localAddress = address;

@@ -8,6 +8,7 @@ import {
   LINK_DEFAULTS,
   TOTEM_DEFAULTS,
 } from "@corosync/support/defaults";
+import { INTEGER_RANGES } from "../../catalogue/catalogue-key.ts";
 import type { ConfigMap } from "../../config-map.ts";
 import type { Link } from "./totem-draft.ts";
 
@@ -22,8 +23,6 @@ export const NO_FAILURE_TIMEOUT = 0;
 /** The `knet_mtu` that turns on path MTU discovery. */
 export const DISCOVER_MTU = 0;
 
-const MIN_I32 = -0x8000_0000;
-const MAX_I32 = 0x7fff_ffff;
 /** About the ping interval of three or four nodes with the default token. */
 const DOWN_PING_INTERVAL_MAX_MS = 1000;
 
@@ -146,8 +145,9 @@ function yesNo(map: ConfigMap, name: string, fallback: boolean): boolean {
 /** Converts a double to int and then to unsigned, as C does. A value outside the range of int becomes 2^31. */
 function unsignedOfDouble(value: number): number {
   const whole = Math.trunc(value);
-  const overflows = whole > MAX_I32 || whole < MIN_I32;
-  return toU32(overflows ? MIN_I32 : whole);
+  const { min, max } = INTEGER_RANGES.i32;
+  const overflows = whole > max || whole < min;
+  return toU32(overflows ? min : whole);
 }
 
 function toU32(value: number): number {

@@ -1,3 +1,4 @@
+import { nodeKey } from "@corosync/icmap";
 import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import {
   ConfigError,
@@ -212,7 +213,7 @@ function validateMembers(map: ConfigMap, links: readonly Link[]): void {
     const other = resolved.find(({ address }) => address.family !== first?.family);
     if (first === undefined || other === undefined) continue;
     const message = `Link ${linkNumber} mixes IPv4 and IPv6: ${other.address.text} and ${first.text}. Use one family on a link`;
-    const key = `nodelist.node.${other.position}.ring${linkNumber}_addr`;
+    const key = nodeKey(other.position, `ring${linkNumber}_addr`);
     throw invalid("mixed-address-families", message, {
       key,
       value: other.address.text,
@@ -237,7 +238,7 @@ function validateNodeIds(map: ConfigMap): void {
   const firstKeys = new Map<number, string>();
   let duplicate: ConfigErrorDetails | null = null;
   for (const position of nodePositions(map)) {
-    const key = `nodelist.node.${position}.nodeid`;
+    const key = nodeKey(position, "nodeid");
     const nodeId = map.number(key, "u32");
     if (nodeId === undefined) continue;
     const first = firstKeys.get(nodeId);
