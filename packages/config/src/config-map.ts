@@ -20,13 +20,18 @@ export interface ReplacedValue {
   readonly position: FilePosition;
 }
 
+interface Entry {
+  readonly value: IcmapValue;
+  /** Undefined for a value that no line of a file gives. */
+  readonly position: FilePosition | undefined;
+}
+
 /**
  * The configuration as typed cmap keys. Keys are sorted by their bytes, and every rule about "the first node" refers to
  * this order (spec config 1.5).
  */
 export class ConfigMap extends TypedMap implements Iterable<[key: string, value: IcmapValue]> {
-  readonly #values = new Map<string, IcmapValue>();
-  readonly #positions = new Map<string, FilePosition>();
+  readonly #entries = new Map<string, Entry>();
   readonly #services: ServiceSection[] = [];
   readonly #replaced: ReplacedValue[] = [];
   #sorted: readonly string[] | null = null;
@@ -40,7 +45,7 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
   }
 
   get size(): number {
-    return this.#values.size;
+    return this.#entries.size;
   }
 
   /** The sections that name service packages, in file order. cmap has the keys of the last one. */
@@ -60,7 +65,7 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
 
   /** The value under a key, with its type. */
   get(key: string): IcmapValue | undefined {
-    return this.#values.get(key);
+    return this.#entries.get(key)?.value;
   }
 
   /**
@@ -68,16 +73,14 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
    * @param position where the value comes from; left out for one that no line of a file gives
    */
   set(key: string, value: IcmapValue, position?: FilePosition): void {
-    if (!this.#values.has(key)) this.#sorted = null;
-    this.#values.set(key, value);
-    if (position === undefined) this.#positions.delete(key);
-    else this.#positions.set(key, position);
+    if (!this.#entries.has(key)) this.#sorted = null;
+    this.#entries.set(key, { value, position });
   }
 
   /** Returns an independent copy of the map. */
   copy(): ConfigMap {
     const map = new ConfigMap();
-    for (const [key, value] of this.#values) map.set(key, value, this.#positions.get(key));
+    for (const [key, entry] of this.#entries) map.#entries.set(key, entry);
     for (const section of this.#services) map.addService(section);
     for (const one of this.#replaced) map.#replaced.push(one);
     return map;
@@ -85,14 +88,13 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
 
   /** Removes a key if it exists. */
   delete(key: string): void {
-    const existed = this.#values.delete(key);
+    const existed = this.#entries.delete(key);
     if (existed) this.#sorted = null;
-    this.#positions.delete(key);
   }
 
   /** The line of a file that gave a key its value; undefined when none did. */
   position(key: string): FilePosition | undefined {
-    return this.#positions.get(key);
+    return this.#entries.get(key)?.position;
   }
 
   /**
@@ -103,15 +105,15 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
     if (!isValidKey(key)) {
       throw quotingError("invalid-key-name", `"${key}" is not a valid key name`, { key });
     }
-    const earlier = this.#positions.get(key);
-    if (earlier !== undefined && !equalValues(this.#values.get(key)!, value))
-      this.#replaced.push({ key, position: earlier });
+    const earlier = this.#entries.get(key);
+    if (earlier?.position !== undefined && !equalValues(earlier.value, value))
+      this.#replaced.push({ key, position: earlier.position });
     this.set(key, value, position);
   }
 
   /** All keys, in the order of their bytes. */
   keys(): readonly string[] {
-    this.#sorted ??= [...this.#values.keys()].sort((a, b) => (a < b ? -1 : 1));
+    this.#sorted ??= [...this.#entries.keys()].sort((a, b) => (a < b ? -1 : 1));
     return this.#sorted;
   }
 
@@ -132,7 +134,10 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
 
   /** Keys and values, in the order of the keys' bytes. */
   *[Symbol.iterator](): Iterator<[key: string, value: IcmapValue]> {
-    for (const key of this.keys()) yield [key, this.#values.get(key)!];
+    for (const key of this.keys()) {
+      const value = this.get(key);
+      if (value !== undefined) yield [key, value];
+    }
   }
 }
 

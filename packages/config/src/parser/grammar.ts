@@ -4,6 +4,10 @@ import { byteText, displayText } from "./byte-text.ts";
 
 const TOP_LEVEL_PATH = "";
 const BEFORE_FIRST_LINE = 0;
+/** The longest valid line. C's buffer holds 511 characters, including the newline (spec config 1.1). */
+export const MAX_LINE_BYTES = 510;
+const NEWLINE = 0x0a;
+const CARRIAGE_RETURN = 0x0d;
 
 /**
  * Receives the sections and keys of a file. `S` is the state that decides which keys are special; a section hands it on
@@ -35,6 +39,7 @@ interface OpenSection<S> {
   readonly state: S;
   /** The line that opened it. */
   readonly line: number;
+  /** Whether its content is ignored, because it or a section around it failed to open. */
   readonly skipped: boolean;
 }
 
@@ -117,13 +122,15 @@ class OpenSections<S> {
   }
 
   #enter(outer: OpenSection<S>, left: string, right: string, line: number): void {
-    // `name { }` on one line is an error, which `sectionPath` throws. A tolerant read must not skip the lines after it.
-    const closed = right.includes("}");
-    // The section counts as skipped until the next two steps, which may throw, have succeeded.
-    if (!closed) this.#open.push({ ...outer, line, skipped: true });
-    const path = sectionPath(outer.path, left, right);
-    const state = this.#reader.enter(path, outer.state);
-    this.#open[this.#open.length - 1] = { path, state, line, skipped: outer.skipped };
+    try {
+      const path = sectionPath(outer.path, left, right);
+      const state = this.#reader.enter(path, outer.state);
+      this.#open.push({ path, state, line, skipped: outer.skipped });
+    } catch (error) {
+      // If reading continues, it skips the section's content. `name { }` on one line has none, and is already closed.
+      if (!right.includes("}")) this.#open.push({ ...outer, line, skipped: true });
+      throw error;
+    }
   }
 
   #leave(section: OpenSection<S>, line: string, end: number): void {
@@ -188,11 +195,6 @@ function parserError(file: string, line: number, section: string, error: LineErr
   if (details.value !== undefined) decoded.value = displayText(details.value);
   return new ConfigError("file", code, displayText(message), decoded, prefix);
 }
-
-/** The longest valid line. C's buffer holds 511 characters, including the newline (spec config 1.1). */
-const MAX_LINE_BYTES = 510;
-const NEWLINE = 0x0a;
-const CARRIAGE_RETURN = 0x0d;
 
 /** Splits a file into lines, without their newlines. */
 export function* cutLines(content: Uint8Array): Generator<Uint8Array> {

@@ -2,7 +2,7 @@ import type { IcmapValue } from "@corosync/icmap";
 import { numberValue } from "@corosync/icmap/internal";
 import { MAX_LINKS } from "@corosync/support/defaults";
 import { catalogueKey } from "../catalogue/key-catalogue.ts";
-import type { FilePosition } from "../config-error.ts";
+import { type FilePosition, LineError } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import { rawString } from "./byte-text.ts";
 import { INTERFACE_TEXTS, parseInteger } from "./values.ts";
@@ -18,11 +18,11 @@ export class InterfaceSection {
   #ringNumber = 0;
   readonly #values = new Map<string, { value: IcmapValue; position: FilePosition }>();
   readonly #members: { address: string; position: FilePosition }[] = [];
-  readonly #ringNumbers: boolean;
+  readonly #usesRingNumbers: boolean;
 
-  /** @param ringNumbers whether `ringnumber` tells the sections apart, as in 2.x */
-  constructor(ringNumbers: boolean) {
-    this.#ringNumbers = ringNumbers;
+  /** @param usesRingNumbers whether `ringnumber` tells the sections apart, as in 2.x */
+  constructor(usesRingNumbers: boolean) {
+    this.#usesRingNumbers = usesRingNumbers;
   }
 
   /**
@@ -39,7 +39,7 @@ export class InterfaceSection {
       else this.#values.set(name, { value: numberValue(type, value), position });
       return true;
     }
-    if (this.#ringNumbers && name === "ringnumber" && /^[0-9]$/.test(text) && Number(text) < MAX_LINKS) {
+    if (this.#usesRingNumbers && name === "ringnumber" && /^[0-9]$/.test(text) && Number(text) < MAX_LINKS) {
       this.#ringNumber = Number(text);
       return true;
     }
@@ -48,7 +48,17 @@ export class InterfaceSection {
     return true;
   }
 
-  addMember(address: string, position: FilePosition): void {
+  /**
+   * Takes a key of a `member` section.
+   * @throws LineError for another key than `memberaddr`
+   */
+  addMember(path: string, address: string, position: FilePosition): void {
+    if (path !== `${SECTION}member.memberaddr`) {
+      throw new LineError("unexpected-key", "A member section takes only the key memberaddr", {
+        key: path,
+        allowed: ["memberaddr"],
+      });
+    }
     this.#members.push({ address, position });
   }
 
@@ -56,7 +66,7 @@ export class InterfaceSection {
   store(map: ConfigMap): string {
     const link = `${SECTION}${this.#linkNumber ?? this.#ringNumber}`;
     for (const [name, { value, position }] of this.#values) map.store(`${link}.${name}`, value, position);
-    this.#members.reverse().forEach(({ address, position }, index) => {
+    this.#members.toReversed().forEach(({ address, position }, index) => {
       map.set(`${link}.member.${index}`, rawString(address), position);
     });
     return link;

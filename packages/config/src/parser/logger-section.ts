@@ -36,11 +36,14 @@ export class LoggerSection {
     else this.#keys.push(key);
   }
 
-  /** Returns the prefix of the keys. @throws LineError when the section does not name itself, or a key cannot be stored */
+  /**
+   * Stores the collected keys, and returns their prefix.
+   * @throws LineError when the section does not name itself, or a key cannot be stored
+   */
   store(map: ConfigMap): string {
     const { prefix, names } = this.#kind === "logger_subsys" ? this.#subsystemKeys() : this.#daemonKeys();
     // Keys are stored in reverse, so the first one wins. The order also decides which error is found first.
-    for (const { name, value, position } of [...this.#keys.reverse(), ...names]) {
+    for (const { name, value, position } of [...this.#keys.toReversed(), ...names]) {
       const key = `${prefix}.${name}`.slice(0, MAX_KEY_CHARACTERS);
       map.store(key, rawString(value), position);
     }

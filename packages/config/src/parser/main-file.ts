@@ -32,8 +32,15 @@ const SPECIAL_SECTIONS = [
 ] as const;
 
 type SpecialSection = (typeof SPECIAL_SECTIONS)[number];
-/** The special section that a line is in, or null. */
-type FileState = SpecialSection | null;
+type LinkSection = "totem.interface" | "totem.interface.member";
+type LogSection = "logging.logger_subsys" | "logging.logging_daemon";
+
+/** The special section that a line is in, or null. Some sections collect their keys, and store them when they end. */
+type FileState =
+  | { readonly section: LinkSection; readonly link: InterfaceSection }
+  | { readonly section: LogSection; readonly logger: LoggerSection }
+  | { readonly section: "service"; readonly service: ServiceSectionReader }
+  | { readonly section: Exclude<SpecialSection, LinkSection | LogSection | "service"> | null };
 
 /** A section of corosync.conf. */
 export interface Section extends SectionLines {
@@ -45,13 +52,10 @@ export interface Section extends SectionLines {
 
 /** Reads corosync.conf into a map. */
 export class MainFileReader implements SectionReader<FileState> {
-  readonly topLevel = null;
+  readonly topLevel: FileState = { section: null };
   /** The sections that have been read, in the order of their ends. */
   readonly sections: Section[] = [];
   #nodeNumber = 0;
-  #link: InterfaceSection;
-  #logger = new LoggerSection("logger_subsys");
-  #service = new ServiceSectionReader();
   readonly #map: ConfigMap;
   readonly #accounts: AccountLookup;
   readonly #outline: FileOutline;
@@ -60,55 +64,80 @@ export class MainFileReader implements SectionReader<FileState> {
     this.#map = map;
     this.#accounts = accounts;
     this.#outline = outline;
-    this.#link = new InterfaceSection(outline.ringNumbers);
   }
 
   enter(path: string, outer: FileState): FileState {
-    const special = SPECIAL_SECTIONS.find((section) => section === path);
-    if (special === undefined) {
-      if (outer === "uidgid" || outer === "totem.interface.member") {
-        throw new LineError("unexpected-section", `A ${outer} section cannot contain another section`, {
-          key: path,
-        });
-      }
-      return outer;
+    const section = SPECIAL_SECTIONS.find((special) => special === path);
+    if (section !== undefined) return this.#begin(section, outer);
+    if (outer.section === "uidgid" || outer.section === "totem.interface.member") {
+      throw new LineError("unexpected-section", `A ${outer.section} section cannot contain another section`, {
+        key: path,
+      });
     }
-    if (special === "totem.interface") this.#link = new InterfaceSection(this.#outline.ringNumbers);
-    else if (special === "nodelist") this.#nodeNumber = 0;
-    else if (special === "logging.logger_subsys") this.#logger = new LoggerSection("logger_subsys");
-    else if (special === "logging.logging_daemon") this.#logger = new LoggerSection("logging_daemon");
-    else if (special === "service") this.#service = new ServiceSectionReader();
-    return special;
+    return outer;
+  }
+
+  #begin(section: SpecialSection, outer: FileState): FileState {
+    switch (section) {
+      case "totem.interface":
+      case "totem.interface.member": {
+        // A member belongs to the interface section around it. Without one, it is never stored.
+        const link =
+          outer.section === "totem.interface" ? outer.link : new InterfaceSection(this.#outline.ringNumbers);
+        return { section, link };
+      }
+      case "logging.logger_subsys":
+        return { section, logger: new LoggerSection("logger_subsys") };
+      case "logging.logging_daemon":
+        return { section, logger: new LoggerSection("logging_daemon") };
+      case "service":
+        return { section, service: new ServiceSectionReader() };
+      case "nodelist":
+        this.#nodeNumber = 0;
+        return { section };
+      default:
+        return { section };
+    }
   }
 
   leave(path: string, state: FileState, lines: SectionLines): void {
     // A section nested in a special one has its state, but does not end it.
-    this.sections.push({ ...lines, path, prefix: path === state ? this.#finish(state) : path });
+    this.sections.push({ ...lines, path, prefix: path === state.section ? this.#finish(path, state) : path });
   }
 
-  /** Stores what a section has collected, and returns the prefix of its keys. */
-  #finish(path: SpecialSection): string {
-    if (path === "totem.interface") return this.#link.store(this.#map);
-    if (path === "nodelist.node") return `${path}.${this.#nodeNumber++}`;
-    if (path.startsWith("logging.")) return this.#logger.store(this.#map);
-    const service = path === "service" ? this.#service.section() : null;
-    if (service !== null) this.#map.addService(service);
-    return path;
+  /** Stores what a special section has collected, and returns the prefix of its keys. */
+  #finish(path: string, state: FileState): string {
+    switch (state.section) {
+      case "totem.interface":
+        return state.link.store(this.#map);
+      case "logging.logger_subsys":
+      case "logging.logging_daemon":
+        return state.logger.store(this.#map);
+      case "nodelist.node":
+        return `${path}.${this.#nodeNumber++}`;
+      case "service": {
+        const service = state.service.section();
+        if (service !== null) this.#map.addService(service);
+        return path;
+      }
+      default:
+        return path;
+    }
   }
 
   item(path: string, value: string, state: FileState, position: FilePosition): void {
-    switch (state) {
+    switch (state.section) {
       case "totem.interface": {
-        const belongsToLink = this.#link.take(path, value, position);
+        const belongsToLink = state.link.take(path, value, position);
         if (!belongsToLink) this.#store(path, value, "str", position);
         break;
       }
       case "totem.interface.member":
-        this.#addMember(path, value, position);
+        state.link.addMember(path, value, position);
         break;
       case "logging.logger_subsys":
       case "logging.logging_daemon":
-        this.#logger.take(path, value, position);
+        state.logger.take(path, value, position);
         break;
       case "uidgid":
         storeAccount(this.#map, this.#accounts, path, value, position);
@@ -117,27 +146,18 @@ export class MainFileReader implements SectionReader<FileState> {
         this.#addNodeKey(path, value, position);
         break;
       case "service":
-        this.#service.take(path, value, position);
+        state.service.take(path, value, position);
         this.#store(path, value, "str", position);
         break;
       default:
-        if (state === "totem" || state === "system") checkChoice(path, value, this.#outline.legacyCiphers);
-        this.#store(path, value, keyType(path, state), position);
+        if (state.section === "totem" || state.section === "system")
+          checkChoice(path, value, this.#outline.legacyCiphers);
+        this.#store(path, value, keyType(path, state.section), position);
     }
   }
 
   #store(path: string, value: string, type: KeyType, position: FilePosition): void {
     this.#map.store(path, typedValue(path, value, type), position);
-  }
-
-  #addMember(path: string, value: string, position: FilePosition): void {
-    if (path !== "totem.interface.member.memberaddr") {
-      throw new LineError("unexpected-key", "A member section takes only the key memberaddr", {
-        key: path,
-        allowed: ["memberaddr"],
-      });
-    }
-    this.#link.addMember(value, position);
   }
 
   #addNodeKey(path: string, value: string, position: FilePosition): void {
@@ -148,13 +168,13 @@ export class MainFileReader implements SectionReader<FileState> {
 }
 
 /** A key has a special type only while the state of its own section applies, directly or by inheritance. */
-function keyType(path: string, state: FileState): KeyType {
-  switch (state) {
+function keyType(path: string, section: SpecialSection | null): KeyType {
+  switch (section) {
     case "totem":
     case "system":
     case "quorum":
     case "quorum.device":
-      if (sectionOf(path) !== state) return "str";
+      if (sectionOf(path) !== section) return "str";
       return catalogueKey(path)?.type ?? "str";
     case "resources":
       return path.endsWith(".watchdog_timeout") ? "u32" : "str";
