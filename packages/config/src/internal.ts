@@ -18,7 +18,7 @@ export { evaluate } from "./evaluation/evaluate.ts";
 export type { SubsystemLogSettings } from "./evaluation/logging.ts";
 export { sharedSettings } from "./evaluation/shared-settings.ts";
 export { inlineKey } from "./evaluation/totem/crypto-settings.ts";
-export { volatileTotem } from "./evaluation/totem/totem-validation.ts";
+export { volatileTotem } from "./evaluation/totem/volatile-totem.ts";
 export type { StartFault } from "./findings/finding.ts";
 export { shownValue, withoutSecret } from "./findings/secret-lines.ts";
 export { inlineKeyWarning } from "./host/authkey-file.ts";

@@ -18,9 +18,10 @@ import {
   type SystemSettings,
 } from "./system-settings.ts";
 import { readTotem, type TotemReading } from "./totem/read-totem.ts";
-import { type Link, type TotemDraft, totemWarnings } from "./totem/totem-draft.ts";
+import type { Link, TotemDraft } from "./totem/totem-draft.ts";
 import { downPingIntervalMs } from "./totem/totem-timers.ts";
 import { validateTotem } from "./totem/totem-validation.ts";
+import { totemWarnings } from "./totem/totem-warnings.ts";
 
 const NO_CONFIG_VERSION = 0n;
 const NO_DSCP = 0;
@@ -65,10 +66,10 @@ export function evaluate(
     const stateDirectory = readStateDirectory(map, environment);
     checkStateDirectory(stateDirectory, environment);
     const reading = readTotem(map, environment, stateDirectory, allowUnresolved);
-    warnings = totemWarnings(reading.draft).map(({ text }) => text);
+    warnings = totemWarnings(reading.draft.warnings).map(({ text }) => text);
     validateTotem(reading.draft, reading.totem);
     const system = readSystem(map, environment, testOnly);
-    return { configuration: configuration(reading, logging, system, warnings), error: null };
+    return { configuration: assembleConfiguration(reading, logging, system, warnings), error: null };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     return { configuration: null, error, logging, warnings };
@@ -76,7 +77,7 @@ export function evaluate(
 }
 
 /** Puts the results of an evaluation's parts together. */
-export function configuration(
+export function assembleConfiguration(
   { draft, crypto, totem }: TotemReading,
   logging: LogSettings,
   system: SystemSettings,

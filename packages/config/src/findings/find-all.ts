@@ -6,7 +6,7 @@ import type { Configuration } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
 import { evaluate } from "../evaluation/evaluate.ts";
 import { readTotem } from "../evaluation/totem/read-totem.ts";
-import { totemWarnings } from "../evaluation/totem/totem-draft.ts";
+import { totemWarnings } from "../evaluation/totem/totem-warnings.ts";
 import type { ConfigurationFiles, SkippedFile } from "../parser/parse-configuration.ts";
 import { notableSettings, riskySettings } from "../warnings/risky-settings.ts";
 import { type ErrorContext, EXPLANATIONS, UNREADABLE_FILE } from "./explanations.ts";
@@ -192,7 +192,7 @@ class Checker {
   #warnings(map: ConfigMap, { cmap, system }: Configuration): readonly Finding[] {
     const { draft } = readTotem(map.copy(), this.#environment, system.stateDirectory);
     const reason = "Since Corosync 3, the nodelist replaces bindnetaddr, member sections and totem.nodeid.";
-    const outdated = totemWarnings(draft).map((warning) => ({ ...warning, reason }));
+    const outdated = totemWarnings(draft.warnings).map((warning) => ({ ...warning, reason }));
     const warnings = [...outdated, ...riskySettings(cmap), ...wrongHostName(map, this.#environment)];
     return [...warnings, ...notableSettings(cmap)].map((warning) => ({
       severity: warnings.includes(warning) ? "warning" : "note",

@@ -2,11 +2,12 @@ import { ConfigError } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import type { Configuration } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
-import { configuration } from "../evaluation/evaluate.ts";
+import { assembleConfiguration } from "../evaluation/evaluate.ts";
 import { type LogSettings, readLogging } from "../evaluation/logging.ts";
-import { rereadTotem } from "../evaluation/totem/read-totem.ts";
-import { totemWarnings } from "../evaluation/totem/totem-draft.ts";
+import { readCrypto } from "../evaluation/totem/crypto-settings.ts";
+import { rereadRing } from "../evaluation/totem/read-totem.ts";
 import { validateTotem } from "../evaluation/totem/totem-validation.ts";
+import { totemWarnings } from "../evaluation/totem/totem-warnings.ts";
 
 /** The step at which a reload failed; the C daemon's log tells them apart (spec config 8). */
 export type ReloadStage = "interfaces" | "crypto" | "validation";
@@ -39,22 +40,15 @@ export function evaluateReload(
 ): ReloadEvaluation {
   let stage: ReloadStage = "interfaces";
   try {
-    const { stateDirectory } = running.system;
-    const reading = rereadTotem(
-      map,
-      environment,
-      stateDirectory,
-      (part) => {
-        stage = part === "crypto" ? "crypto" : "interfaces";
-      },
-      pingTokenTimeoutMs,
-    );
+    const { draft, totem } = rereadRing(map, environment, pingTokenTimeoutMs);
+    stage = "crypto";
+    const crypto = readCrypto(draft, running.system.stateDirectory);
     stage = "validation";
-    validateTotem(reading.draft, reading.totem);
+    validateTotem(draft, totem);
     const { logging, error } = logSettings(map, environment, running);
-    const warnings = totemWarnings(reading.draft).map(({ text }) => text);
+    const warnings = totemWarnings(draft.warnings).map(({ text }) => text);
     return {
-      configuration: configuration(reading, logging, running.system, warnings),
+      configuration: assembleConfiguration({ draft, crypto, totem }, logging, running.system, warnings),
       loggingError: error,
     };
   } catch (error) {

@@ -13,6 +13,7 @@ import { isWithoutNodelist, readNodeWithoutNodelist, transportOf } from "./witho
 
 const MAX_LINK_MODE_BYTES = 63;
 
+/** What has been read about totem, before it is validated. */
 export interface TotemReading {
   readonly draft: TotemDraft;
   readonly crypto: CryptoSettings;
@@ -33,6 +34,7 @@ export function readTotem(
 ): TotemReading {
   const draft = newDraft(map, environment, allowUnresolved);
   const crypto = readCrypto(draft, stateDirectory);
+  // C refuses a value that overflows its buffer here, and any other invalid one only during validation.
   const linkMode = map.get("totem.link_mode");
   if (linkMode !== undefined && stringBytes(linkMode).length > MAX_LINK_MODE_BYTES) {
     throw totemError("invalid-choice", invalidChoice("link_mode", textOf(linkMode), LINK_MODES), {
@@ -41,37 +43,31 @@ export function readTotem(
       allowed: LINK_MODES,
     });
   }
-  readNodes(draft);
-  const totem = readTotemTimers(map, draft.link(0).members.length, draft.transport === "knet");
-  readPingTimers(map, draft.configuredLinks, totem.tokenTimeoutMs);
-  return { draft, crypto, totem };
+  return { draft, crypto, totem: readRing(draft) };
 }
 
-/** The parts of totem's configuration, in the order in which a reload reads them. */
-export type TotemPart = "interfaces" | "timers" | "crypto";
-
 /**
- * Reads totem's configuration again, in the order of the C daemon's reload (spec config 8, steps 7 to 10).
- * @param begin called with each part before it is read
+ * Reads the links and the timers again, for a reload (spec config 8, steps 7 to 9). Host names of other nodes need not
+ * resolve.
  * @param pingTokenTimeoutMs the token timeout from which knet's ping times are derived; by default the new one
  * @throws ConfigError of step "totem"
  */
-export function rereadTotem(
+export function rereadRing(
   map: ConfigMap,
   environment: ConfigEnvironment,
-  stateDirectory: string,
-  begin: (part: TotemPart) => void,
   pingTokenTimeoutMs?: number,
-): TotemReading {
-  begin("interfaces");
+): Omit<TotemReading, "crypto"> {
   const allowUnresolved = true;
   const draft = newDraft(map, environment, allowUnresolved);
+  return { draft, totem: readRing(draft, pingTokenTimeoutMs) };
+}
+
+/** Completes the links of the draft, and returns the timers. */
+function readRing(draft: TotemDraft, pingTokenTimeoutMs?: number): TotemTimers {
   readNodes(draft);
-  begin("timers");
-  const totem = readTotemTimers(map, draft.link(0).members.length, draft.transport === "knet");
-  readPingTimers(map, draft.configuredLinks, pingTokenTimeoutMs ?? totem.tokenTimeoutMs);
-  begin("crypto");
-  return { draft, crypto: readCrypto(draft, stateDirectory), totem };
+  const totem = readTotemTimers(draft.map, draft.link(0).members.length, draft.transport === "knet");
+  readPingTimers(draft.map, draft.configuredLinks, pingTokenTimeoutMs ?? totem.tokenTimeoutMs);
+  return totem;
 }
 
 function newDraft(map: ConfigMap, environment: ConfigEnvironment, allowUnresolved: boolean): TotemDraft {
