@@ -43,14 +43,16 @@ export function fixedKeys({ links, transport }: Configuration, files: ReadonlyCo
   return [...FIXED_KEYS, ...prefixes.flatMap((prefix) => INTERFACE_NAMES.map((name) => prefix + name))];
 }
 
-/** Gives those of `keys` that `next` would change their running values again, and returns them. */
+/** Resets `keys` in `next` to their running values, and returns those that the file would have changed. */
 export function restoreKeys(next: ConfigMap, running: ReadonlyConfigMap, keys: readonly string[]): string[] {
   const changed = changedKeys(running, next).filter((key) => keys.includes(key));
   if (changed.length === 0) return [];
   for (const key of changed) {
+    const value = running.get(key);
     const position = running.position(key);
-    if (position === undefined) next.delete(key);
-    else next.set(key, running.get(key)!, position);
+    // A value without a position was derived, and evaluation will derive it again.
+    if (value === undefined || position === undefined) next.delete(key);
+    else next.set(key, value, position);
   }
   // A restored key, such as the transport, can change what the others mean.
   const others = keys.filter((key) => !changed.includes(key));

@@ -6,14 +6,20 @@ import type { ConfigEnvironment } from "../evaluation/environment.ts";
 import { deviceRestartAdvice, deviceRestartKeys } from "./device-keys.ts";
 import type { ReloadStage } from "./evaluate-reload.ts";
 import { RELOAD_BEHAVIOUR, type ReloadBehaviour } from "./reload-behaviour.ts";
-import { ownAddressChanges, planReload, type Refused, type ReloadPlan } from "./reload-plan.ts";
+import { type Planned, planReload, type Refused, type ReloadPlan } from "./reload-plan.ts";
+import { ownAddressChanges } from "./running-addresses.ts";
 
+/** It is 1 from before the file is read until the reload has ended. */
+const BEGUN_KEY = "config.totemconfig_reload_in_progress";
+/** It is 1 from after the file has been parsed until the reload has ended. */
+const APPLYING_KEY = "config.reload_in_progress";
+const STATUS_KEY = "config.reload_status";
 const ERROR_KEY = "config.reload_error_message";
 /** Not part of the error message, because `corosync-cfgtool -R` fails if there is one, ours as well as C's. */
 const RESTART_KEY = "config.reload_restart_keys";
 /** What else the administrator must know after a reload that has succeeded. */
 const WARNING_KEY = "config.reload_warning";
-/** The values of `config.reload_status`. */
+/** The values of `STATUS_KEY`, from `cs_error_t`. */
 export const CS_OK = 1;
 export const CS_ERR_INVALID_PARAM = 7;
 
@@ -33,6 +39,11 @@ export interface PreparedChange {
    * @returns descriptions of the parts that could not be applied
    */
   apply(failed: (text: string) => void): readonly string[];
+}
+
+/** A configuration that the node is ready to switch to. */
+interface Prepared extends Planned {
+  readonly change: PreparedChange;
 }
 
 /** The parts of a node that change with its configuration, besides the map. */
@@ -109,7 +120,7 @@ export class NodeReload {
   begin(): void {
     for (const key of [ERROR_KEY, RESTART_KEY, WARNING_KEY]) this.#map.delete(key);
     this.#reported = [];
-    this.#map.setNumber("config.totemconfig_reload_in_progress", "u8", 1);
+    this.#map.setNumber(BEGUN_KEY, "u8", 1);
   }
 
   /** Ends a reload whose files could not be read or parsed. */
@@ -118,26 +129,27 @@ export class NodeReload {
     this.#target.log("CFG", "error", text);
     this.#report([text]);
     if (this.#behaviour.endsUnreadable) {
-      this.#map.setNumber("config.reload_status", "i32", CS_ERR_INVALID_PARAM);
-      this.#map.setNumber("config.totemconfig_reload_in_progress", "u8", 0);
+      this.#map.setNumber(STATUS_KEY, "i32", CS_ERR_INVALID_PARAM);
+      this.#map.setNumber(BEGUN_KEY, "u8", 0);
     }
     return { ok: false, unapplied: [] };
   }
 
   /** Carries out the remaining stages synchronously. */
   reload(files: ConfigMap, environment: ConfigEnvironment): ReloadReport {
-    this.#map.setNumber("config.reload_in_progress", "u8", 1);
+    this.#map.setNumber(APPLYING_KEY, "u8", 1);
     const plan = this.#plan(files, environment);
     for (const text of ownAddressChanges(this.#running, environment))
       this.#target.log("CFG", "warning", text);
-    const prepared = this.#prepare(plan);
+    this.#logWaiting(plan.fixed, "needs a restart");
+    const prepared = this.#prepare(plan.outcome);
     const report =
-      prepared === null
-        ? this.#refuse(plan)
+      prepared.configuration === null
+        ? this.#refuse(plan, prepared)
         : this.#commit(plan, prepared, this.#target.startError?.(files, environment) ?? null);
-    this.#map.setNumber("config.reload_status", "i32", report.ok ? CS_OK : CS_ERR_INVALID_PARAM);
-    this.#map.setNumber("config.totemconfig_reload_in_progress", "u8", 0);
-    this.#map.setNumber("config.reload_in_progress", "u8", 0);
+    this.#map.setNumber(STATUS_KEY, "i32", report.ok ? CS_OK : CS_ERR_INVALID_PARAM);
+    this.#map.setNumber(BEGUN_KEY, "u8", 0);
+    this.#map.setNumber(APPLYING_KEY, "u8", 0);
     return report;
   }
 
@@ -159,24 +171,14 @@ export class NodeReload {
     });
   }
 
-  /** @returns null when the node cannot use the file; the reason has been logged and reported to the client */
-  #prepare({ outcome, fixed }: ReloadPlan): PreparedChange | null {
-    this.#logWaiting(fixed, "needs a restart");
-    if (outcome.configuration === null) return this.#reportRefusal(outcome);
+  #prepare(outcome: Planned | Refused): Prepared | Refused {
+    if (outcome.configuration === null) return outcome;
     try {
-      return this.#target.prepare(outcome.configuration, this.#running);
+      return { ...outcome, change: this.#target.prepare(outcome.configuration, this.#running) };
     } catch (error) {
       if (!(error instanceof ReloadRefusal)) throw error;
-      return this.#reportRefusal({ configuration: null, stage: error.stage, reason: error.message });
+      return { configuration: null, stage: error.stage, reason: error.message };
     }
-  }
-
-  #reportRefusal(refused: Refused): null {
-    for (const text of refused.addressChanges ?? []) this.#target.log("TOTEM", "error", text);
-    const texts = refusalTexts(refused);
-    this.#target.log("CFG", "error", texts[0]);
-    this.#report([...texts, ...(refused.remedy === undefined ? [] : [refused.remedy])]);
-    return null;
   }
 
   #logWaiting(keys: readonly string[], text: string): void {
@@ -184,32 +186,34 @@ export class NodeReload {
     for (const key of keys) this.#target.log("CFG", level, `The change of ${key} ${text}`);
   }
 
-  #refuse({ deletions }: ReloadPlan): ReloadReport {
+  #refuse({ deletions }: ReloadPlan, refused: Refused): ReloadReport {
+    for (const text of refused.addressChanges ?? []) this.#target.log("TOTEM", "error", text);
+    const texts = refusalTexts(refused);
+    this.#target.log("CFG", "error", texts[0]);
+    this.#report([...texts, ...(refused.remedy === undefined ? [] : [refused.remedy])]);
     if (!this.#behaviour.atomic) for (const key of deletions) this.#map.delete(key);
     return { ok: false, unapplied: [] };
   }
 
   #commit(
-    { deletions, values, fixed, outcome }: ReloadPlan,
-    prepared: PreparedChange,
+    { deletions, values, fixed }: ReloadPlan,
+    { configuration, loggingError, change }: Prepared,
     startError: string | null,
   ): ReloadReport {
     for (const key of deletions) this.#map.delete(key);
     for (const [key, value] of values) this.#map.set(key, value);
     const warnings: string[] = [];
-    if (startError === null) this.#announceWaiting(fixed, prepared);
+    if (startError === null) this.#announceWaiting(fixed, change);
     else warnings.push(`The daemon will not start with this file: ${startError.replace(/\.?\s*$/, ".")}`);
     const unapplied: string[] = [];
-    if (outcome.configuration !== null) {
-      if (outcome.loggingError !== null) {
-        const text = `The log settings were not changed: ${outcome.loggingError}`;
-        this.#target.log("CFG", "error", text);
-        unapplied.push(text);
-      }
-      const deviceKeys = deviceRestartKeys(this.#running.cmap, outcome.configuration.cmap);
-      if (deviceKeys.length > 0) warnings.push(deviceRestartAdvice(deviceKeys));
-      this.#running = outcome.configuration;
+    if (loggingError !== null) {
+      const text = `The log settings were not changed: ${loggingError}`;
+      this.#target.log("CFG", "error", text);
+      unapplied.push(text);
     }
+    const deviceKeys = deviceRestartKeys(this.#running.cmap, configuration.cmap);
+    if (deviceKeys.length > 0) warnings.push(deviceRestartAdvice(deviceKeys));
+    this.#running = configuration;
     for (const text of warnings) this.#target.log("CFG", "warning", text);
     this.#publish(WARNING_KEY, warnings.join(" "));
     const reported = this.#reported;
@@ -217,7 +221,7 @@ export class NodeReload {
       // Once the next reload has begun, late failures are dropped, because its client did not request this reload.
       if (reported === this.#reported) this.#report([text]);
     };
-    unapplied.push(...prepared.apply(late));
+    unapplied.push(...change.apply(late));
     this.#report(unapplied);
     return { ok: true, unapplied };
   }

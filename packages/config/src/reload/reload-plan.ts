@@ -1,12 +1,11 @@
-import { type Icmap, type IcmapValue, nodeKey } from "@corosync/icmap";
+import type { Icmap, IcmapValue } from "@corosync/icmap";
 import type { ConfigMap } from "../config-map.ts";
-import { type IpAddress, parseIpAddress } from "../evaluation/addresses/ip-address.ts";
-import { allAddresses, isHostName } from "../evaluation/addresses/name-resolution.ts";
 import type { Configuration, RingMember } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
-import { evaluateReload, type ReloadStage } from "./evaluate-reload.ts";
+import { evaluateReload, type ReloadEvaluation, type ReloadStage } from "./evaluate-reload.ts";
 import { CRYPTO_KEYS, fixedKeys, restoreKeys, restorePorts } from "./fixed-keys.ts";
 import type { ReloadBehaviour } from "./reload-behaviour.ts";
+import { addressChanges, withOwnAddresses } from "./running-addresses.ts";
 
 /** Keys with these prefixes are deleted, in this order, if the file no longer has them (spec config 8, step 5). */
 const SECTION_PREFIXES: readonly string[] = [
@@ -100,40 +99,7 @@ function planWith(input: ReloadInput, fixed: readonly string[]): ReloadPlan {
   };
 }
 
-/** The host names of this node, each with the address that its sockets are bound to. */
-function ownNames({
-  cmap,
-  localNode,
-  links,
-}: Configuration): readonly { name: string; address: IpAddress }[] {
-  if (localNode === null) return [];
-  return links.flatMap(({ linkNumber, localAddress }) => {
-    const name = cmap.string(nodeKey(localNode.position, `ring${linkNumber}_addr`));
-    if (name === undefined || !isHostName(name) || localAddress === null) return [];
-    const address = parseIpAddress(localAddress);
-    return address === null ? [] : [{ name, address }];
-  });
-}
-
-/** This node keeps its addresses until it restarts, so a reload does not depend on what its own names resolve to. */
-function withOwnAddresses(environment: ConfigEnvironment, running: Configuration): ConfigEnvironment {
-  const own = new Map(ownNames(running).map(({ name, address }) => [name, [address]]));
-  return { ...environment, resolve: (name) => own.get(name) ?? environment.resolve(name) };
-}
-
-/** Returns a warning for each name of this node that has moved away from the address that the node uses. */
-export function ownAddressChanges(running: Configuration, environment: ConfigEnvironment): readonly string[] {
-  return ownNames(running).flatMap(({ name, address }) => {
-    const answers = allAddresses(name, environment).map(({ text }) => text);
-    if (answers.length === 0 || answers.includes(address.text)) return [];
-    return `The name ${name} of this node resolves to ${answers.join(", ")}, but this node uses ${address.text} until it is restarted`;
-  });
-}
-
-function outcomeOf(
-  { running, members }: ReloadInput,
-  evaluation: ReturnType<typeof evaluateReload>,
-): Planned | Refused {
+function outcomeOf({ running, members }: ReloadInput, evaluation: ReloadEvaluation): Planned | Refused {
   if (evaluation.configuration === null) {
     const { stage, error } = evaluation;
     return { configuration: null, stage, reason: error.message };
@@ -184,9 +150,7 @@ function values(
   kept: (key: string) => boolean,
 ): ReloadPlan["values"] {
   const found: [key: string, value: IcmapValue][] = [];
-  // The reversed key order puts each link's timeout before its interval.
-  const pings = evaluated.keysUnder(PING_PREFIX).toReversed();
-  for (const key of [...byLink(pings), ...evaluated.keys()]) {
+  for (const key of [...pingKeysInOrder(evaluated), ...evaluated.keys()]) {
     const isDropped = key.startsWith("totem.interface.") && !kept(key);
     if (fixed.has(key) || isDropped) continue;
     const value = evaluated.get(key);
@@ -195,39 +159,10 @@ function values(
   return found;
 }
 
-/** Sorts by link, and keeps each link's timeout before its interval. */
-function byLink(keys: readonly string[]): readonly string[] {
+/** Returns the keys of the ping times by link, each link's timeout before its interval. */
+function pingKeysInOrder(evaluated: ConfigMap): readonly string[] {
   const link = (key: string) => Number(key.slice(PING_PREFIX.length).split(".")[0]);
-  return keys.toSorted((a, b) => link(a) - link(b));
-}
-
-/**
- * Describes changes to the knet transport or to a node's address on an existing link
- * (spec config 8, step 8). A host name that stays the same is no change, wherever it points now.
- */
-function addressChanges(running: Configuration, current: readonly RingMember[], next: Configuration) {
-  const changes: string[] = [];
-  const nodeIds = new Set<number>();
-  for (const link of next.links) {
-    const before = running.links.find(({ linkNumber }) => linkNumber === link.linkNumber);
-    if (before === undefined) continue;
-    const { linkNumber } = link;
-    if (before.knet.transport !== link.knet.transport) {
-      changes.push(`Link ${linkNumber} keeps its knet_transport, although the file has another.`);
-    }
-    for (const { nodeId, hostName, address } of link.members) {
-      const listed = before.members.find((member) => member.nodeId === nodeId);
-      if (listed === undefined || (hostName !== null && hostName === listed.hostName)) continue;
-      const addresses = current.find((member) => member.nodeId === nodeId)?.addresses;
-      // With udp and udpu, the ring numbers its only link 0.
-      const ringLink = running.transport === "knet" ? linkNumber : 0;
-      const inUse = addresses?.[ringLink] ?? null;
-      // A name may resolve differently than when the file was read, so the address in use is compared.
-      const old = listed.hostName === null ? listed.address : inUse;
-      if (old === null || address === null || old === address) continue;
-      nodeIds.add(nodeId);
-      changes.push(`Link ${linkNumber} keeps the address ${old}, although the file has ${address}.`);
-    }
-  }
-  return { changes, nodeIds };
+  // The map has the interval first. The sort is stable, so it keeps the reversed order within a link.
+  const reversed = evaluated.keysUnder(PING_PREFIX).toReversed();
+  return reversed.toSorted((a, b) => link(a) - link(b));
 }
