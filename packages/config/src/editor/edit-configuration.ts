@@ -3,8 +3,9 @@ import { NODE_SECTION } from "@corosync/icmap/internal";
 import { checkArgument, checkOptions, STRING, STRINGS } from "@corosync/support";
 import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
 import type { ReadonlyConfigMap } from "../config-map.ts";
-import { nodePositions, ringAddresses } from "../evaluation/node-keys.ts";
+import { nodePositions, ringAddresses, votesOfNode } from "../evaluation/node-keys.ts";
 import { parseConfig, parseText } from "../parser/parse-config.ts";
+import { adaptQuorum } from "./adapt-quorum.ts";
 import { ConfigEditError } from "./config-edit-error.ts";
 import { indentOf, indentWithin, lineAt, spliced } from "./lines.ts";
 import { setValue } from "./set-value.ts";
@@ -43,7 +44,7 @@ export function nodesOf(keys: ReadonlyConfigMap): readonly ListedNode[] {
     name: keys.string(nodeKey(position, "name")) ?? null,
     nodeId: keys.number(nodeKey(position, "nodeid")) ?? null,
     addresses: Array.from(ringAddresses(keys, position), ({ address }) => address),
-    votes: keys.number(nodeKey(position, "quorum_votes")) ?? QUORUM_DEFAULTS.votes,
+    votes: votesOfNode(keys, position),
   }));
 }
 
@@ -99,8 +100,9 @@ export function addNode(text: string, node: NewNode): string {
     ...links.map((link, index) => `${inner}ring${link}_addr: ${node.addresses[index]}`),
     `${outer}}`,
   ];
-  const wanted = [...nodes, { name: node.name, nodeId, addresses: node.addresses, votes: 1 }];
-  return afterNodelistChange(spliced(text, last.end + 1, 0, added), wanted, 1);
+  const { votes } = QUORUM_DEFAULTS;
+  const wanted = [...nodes, { name: node.name, nodeId, addresses: node.addresses, votes }];
+  return afterNodelistChange(spliced(text, last.end + 1, 0, added), wanted, votes);
 }
 
 /**
@@ -168,41 +170,15 @@ function checkNewNode(node: NewNode, nodes: readonly ListedNode[], linkCount: nu
   }
 }
 
-/** @param addedVotes the votes that the nodelist has gained; negative if it has lost some */
-function afterNodelistChange(text: string, wanted: readonly ListedNode[], addedVotes: number): string {
-  const keys = parseConfig(text);
-  if (JSON.stringify(nodesOf(keys)) !== JSON.stringify(wanted))
-    throw new ConfigEditError("invalid", "The edit would change other nodes. Put all nodes in one nodelist.");
-  let edited = withConfigVersion(text, configVersion(text) + 1n);
-  if (keys.string("quorum.provider") !== "corosync_votequorum") return edited;
-  let gained = addedVotes;
-  const deviceVotes = keys.number("quorum.device.votes");
-  if (deviceVotes !== undefined && keys.string("quorum.device.net.algorithm") === "lms") {
-    const votes = lmsDeviceVotes(deviceVotes, wanted, addedVotes);
-    edited = setValue(edited, "quorum.device.votes", votes);
-    gained += votes - deviceVotes;
-  }
-  const expected = keys.number("quorum.expected_votes");
-  if (expected) edited = setValue(edited, "quorum.expected_votes", Math.max(1, expected + gained));
-  // An administrator who has turned it off may have no fencing, without which two_node is unsafe.
-  if (keys.number("quorum.two_node") === 0) return edited;
-  return setValue(edited, "quorum.two_node", needsTwoNode(keys) ? 1 : null);
-}
-
 /**
- * An `lms` device needs one vote less than all nodes, so that it makes one node quorate, and all nodes are quorate without
- * it. A lower number that the administrator has chosen is not raised.
+ * Checks that an edited text has exactly the wanted nodes, raises its version, and adapts its quorum section.
+ * @param addedVotes the votes that the nodelist has gained; negative if it has lost some
  */
-function lmsDeviceVotes(before: number, nodes: readonly ListedNode[], addedVotes: number): number {
-  const most = Math.max(0, nodes.reduce((sum, { votes }) => sum + votes, 0) - 1);
-  return before === most - addedVotes ? most : Math.min(before, most);
-}
-
-/** Two equal nodes need `two_node` to survive a failure, unless the file breaks the tie in another way. */
-function needsTwoNode(keys: ReadonlyConfigMap): boolean {
-  const [first, second, ...more] = nodesOf(keys);
-  const breaksTies = keys.number("quorum.auto_tie_breaker") || keys.get("quorum.device.model");
-  return more.length === 0 && first?.votes === second?.votes && !breaksTies;
+function afterNodelistChange(text: string, wanted: readonly ListedNode[], addedVotes: number): string {
+  if (JSON.stringify(listNodes(text)) !== JSON.stringify(wanted))
+    throw new ConfigEditError("invalid", "The edit would change other nodes. Put all nodes in one nodelist.");
+  const nodeVotes = wanted.map(({ votes }) => votes);
+  return adaptQuorum(withConfigVersion(text, configVersion(text) + 1n), nodeVotes, addedVotes);
 }
 
 function findNode(nodes: readonly ListedNode[], name: string): ListedNode | undefined {

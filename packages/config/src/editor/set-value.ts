@@ -12,9 +12,16 @@ const NAMING_KEYS: ReadonlyMap<string, string> = new Map([
   ["logging.logger_subsys", "subsys"],
   ["logging.logging_daemon", "name"],
 ]);
-/** Lines that the map has under another name, or not at all. */
-const NOT_IN_MAP =
-  /^(nodelist\.node\.\D|uidgid\.[ug]id$|totem\.interface\.(\D|\d+\.(link|ring)number)|logging\.(logger_subsys|logging_daemon)\.[a-z_]+$)/;
+/** The paths of lines that the map has under another name, or not at all. */
+const NOT_IN_MAP = [
+  // The map has these with the number of their node or link, or the name of their section.
+  /^nodelist\.node\.\D/,
+  /^totem\.interface\.\D/,
+  /^logging\.(logger_subsys|logging_daemon)\.[a-z_]+$/,
+  // The values of these become a part of other keys.
+  /^totem\.interface\.\d+\.(link|ring)number/,
+  /^uidgid\.[ug]id$/,
+];
 const KEY_SCHEMA = expecting(
   'a path such as "totem.token"',
   (key) => typeof key === "string" && KEY.test(key),
@@ -38,7 +45,7 @@ export function setValue(text: string, key: string, value: string | number | big
   if (/[\r\n{]/.test(`${value}`)) throw refusal('a value must not contain a line break or "{"');
   const { keys, sections } = parseText(text);
   const isAsked = (other: string) => other === key || (value === null && other.startsWith(`${key}.`));
-  if (NOT_IN_MAP.test(key) && !keys.keys().some(isAsked))
+  if (NOT_IN_MAP.some((pattern) => pattern.test(key)) && !keys.keys().some(isAsked))
     throw refusal("name the key as parseConfig does, as in nodelist.node.0.name or totem.interface.1.ttl");
   if (key.startsWith("service.") && sections.filter(({ path }) => path === "service").length > 1)
     throw refusal("there are several service sections");
@@ -51,15 +58,24 @@ export function setValue(text: string, key: string, value: string | number | big
   const isDone =
     value === null ? !result.keys().some(isAsked) : isNumber || valueText(result, key) === `${value}`;
   if (!isDone) throw refusal("the edited file would not be read as asked");
-  const newName = `${sectionOf(key)}.${NAMING_KEYS.get(sectionOf(sectionOf(key)))}`;
-  const other = differingKeys(keys, result).find(
-    (one) => !isAsked(one) && (one !== newName || keys.get(one)),
-  );
+  // A section that had to be added brings the key that names it.
+  const namesNewSection = (other: string) => other === namingKeyBeside(key) && keys.get(other) === undefined;
+  const other = differingKeys(keys, result).find((one) => !isAsked(one) && !namesNewSection(one));
   if (other !== undefined) throw refusal(`that would also change ${other}`);
   return edited;
 }
 
-/** Removes the sections with this name, or else the lines of the key: a repeated one counts once the other is gone. */
+/** Returns the key that names the section of `key`, such as `logging.logger_subsys.CPG.subsys`, or null. */
+function namingKeyBeside(key: string): string | null {
+  const prefix = sectionOf(key);
+  const name = NAMING_KEYS.get(sectionOf(prefix));
+  return name === undefined ? null : `${prefix}.${name}`;
+}
+
+/**
+ * Removes the sections with this name, or else the lines of the key. The parser reports only the line that takes effect,
+ * so the lines of a repeated key are removed one by one.
+ */
 function without(text: string, key: string): string {
   const { keys, sections } = parseText(text);
   const named = sections.filter(({ path, prefix }) => path === key || prefix === key);
@@ -85,7 +101,10 @@ function withValue(text: string, key: string, value: string): string {
 
 /** Adds lines at the end of the section whose keys have this prefix, and adds that section if it is missing. */
 function inserted(text: string, prefix: string, lines: readonly string[]): string {
-  if (prefix === "") return spliced(text, text.split("\n").findLastIndex(Boolean) + 2, 0, lines);
+  if (prefix === "") {
+    const lastNonEmptyLine = text.split("\n").findLastIndex((line) => line !== "") + 1;
+    return spliced(text, lastNonEmptyLine + 1, 0, lines);
+  }
   const section = parseText(text).sections.findLast((one) => one.prefix === prefix);
   if (section !== undefined) {
     const indented = lines.map((line) => indentWithin(text, section) + line);
