@@ -1,12 +1,17 @@
+import { MAX_LINKS, TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { catalogueKey, filePath, keyName } from "../catalogue/key-catalogue.ts";
 import type { ConfigErrorCode, ConfigErrorDetails } from "../config-error.ts";
-import type { ConfigMap, ReadonlyConfigMap } from "../config-map.ts";
+import { type ConfigMap, MAX_KEY_CHARACTERS, type ReadonlyConfigMap } from "../config-map.ts";
 import { parseIpAddress } from "../evaluation/addresses/ip-address.ts";
 import { isHostName } from "../evaluation/addresses/name-resolution.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
+import { MAX_SUBSYSTEM_BYTES, MAX_SUBSYSTEMS } from "../evaluation/logging.ts";
+import { MIN_HOLD_MS, MIN_TIMEOUT_MS } from "../evaluation/totem/timer-limits.ts";
+import { MAX_LINE_BYTES } from "../parser/grammar.ts";
+import { beforeComment } from "./line-hints.ts";
+import type { Mark } from "./marked-part.ts";
 import { meantChoice, meantInteger } from "./meant-value.ts";
 import { nearest } from "./nearest.ts";
-import { beforeComment, type Mark } from "./source-lines.ts";
 
 /** An error with what is known about its context. */
 export interface ErrorContext extends ConfigErrorDetails {
@@ -44,19 +49,19 @@ const NODELIST = ["nodelist."];
  * The ranges accepted at startup, where they are narrower than those of the parser. They assume that other keys have
  * their defaults. A token of 126 ms is the shortest that leaves 30 ms between retransmits.
  */
-const ACCEPTED_RANGES: Readonly<Record<string, { readonly min: bigint; readonly max?: bigint }>> = {
-  "totem.token": { min: 126n },
-  "totem.token_retransmit": { min: 30n },
-  "totem.join": { min: 30n },
-  "totem.consensus": { min: 50n },
-  "totem.merge": { min: 30n },
-  "totem.downcheck": { min: 30n },
-  "totem.max_network_delay": { min: 30n },
-  "totem.hold": { min: 14n },
-  "totem.token_warning": { min: 0n, max: 100n },
-  "totem.version": { min: 2n, max: 2n },
-  "totem.interface.mcastport": { min: 1n },
-  "totem.interface.linknumber": { min: 0n, max: 7n },
+const ACCEPTED_RANGES: Readonly<Record<string, { readonly min: number; readonly max?: number }>> = {
+  "totem.token": { min: 126 },
+  "totem.token_retransmit": { min: MIN_TIMEOUT_MS },
+  "totem.join": { min: MIN_TIMEOUT_MS },
+  "totem.consensus": { min: TOTEM_DEFAULTS.join },
+  "totem.merge": { min: MIN_TIMEOUT_MS },
+  "totem.downcheck": { min: MIN_TIMEOUT_MS },
+  "totem.max_network_delay": { min: MIN_TIMEOUT_MS },
+  "totem.hold": { min: MIN_HOLD_MS },
+  "totem.token_warning": { min: 0, max: 100 },
+  "totem.version": { min: 2, max: 2 },
+  "totem.interface.mcastport": { min: 1 },
+  "totem.interface.linknumber": { min: 0, max: MAX_LINKS - 1 },
 };
 
 /** The explanation for a configuration file that cannot be read. */
@@ -65,7 +70,10 @@ export const UNREADABLE_FILE = "The file must exist and be readable by the user 
 /** The explanation for each error code. */
 export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
   "unreadable-file": { reason: UNREADABLE_FILE },
-  "line-too-long": { mark: "end", reason: "A line must be at most 510 bytes long, even if it is a comment." },
+  "line-too-long": {
+    mark: "end",
+    reason: `A line must be at most ${MAX_LINE_BYTES} bytes long, even if it is a comment.`,
+  },
   "nul-byte": { mark: "line", reason: "A text file must not contain NUL bytes. The file may be corrupt." },
   "invalid-line": {
     mark: "line",
@@ -96,12 +104,12 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
   },
   "path-too-long": {
     mark: "line",
-    reason: "A key, including its sections, must be at most 254 characters long.",
+    reason: `A key, including its sections, must be at most ${MAX_KEY_CHARACTERS} characters long.`,
   },
   "empty-key-name": { mark: "line", reason: 'Expected a key before the colon, as in "token: 3000".' },
   "invalid-key-name": {
     mark: "key",
-    reason: "A key, including its sections, must have 3 to 254 characters from a-z A-Z 0-9 . _ - / :",
+    reason: `A key, including its sections, must have 3 to ${MAX_KEY_CHARACTERS} characters from a-z A-Z 0-9 . _ - / :`,
     suggestion: ({ name }) => {
       const fixed = name.trim().replaceAll(/[^\w./:-]+/g, "_");
       return fixed === name || !/[A-Za-z]/.test(fixed) ? null : fixed;
@@ -148,7 +156,7 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
     recover: removeKey,
   },
   "invalid-subsystem": {
-    reason: "There can be at most 32 subsystems, and a name must be at most 63 characters long.",
+    reason: `There can be at most ${MAX_SUBSYSTEMS} subsystems, and a name must be at most ${MAX_SUBSYSTEM_BYTES} characters long.`,
     recover: removeKey,
   },
   "unsupported-version": {

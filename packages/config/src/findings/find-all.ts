@@ -1,7 +1,6 @@
 import { keyName } from "../catalogue/key-catalogue.ts";
 import type { ConfigError, FilePosition } from "../config-error.ts";
 import type { ConfigMap, ReadonlyConfigMap } from "../config-map.ts";
-import { wrongHostName } from "../evaluation/addresses/local-node.ts";
 import type { Configuration } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
 import { evaluate } from "../evaluation/evaluate.ts";
@@ -9,17 +8,13 @@ import { readTotem } from "../evaluation/totem/read-totem.ts";
 import { totemWarnings } from "../evaluation/totem/totem-warnings.ts";
 import type { ConfigurationFiles, SkippedFile } from "../parser/parse-configuration.ts";
 import { notableSettings, riskySettings } from "../warnings/risky-settings.ts";
+import { wrongHostName } from "../warnings/wrong-host-name.ts";
 import { type ErrorContext, EXPLANATIONS, UNREADABLE_FILE } from "./explanations.ts";
-import { type Finding, NO_LINE, type StartFault } from "./finding.ts";
+import { type Finding, NO_LINE, type Severity, type StartFault } from "./finding.ts";
+import { beforeComment, COMMENT_HINT, invisibleCharacterHint } from "./line-hints.ts";
 import { lintKeys } from "./lint-keys.ts";
-import {
-  beforeComment,
-  COMMENT_HINT,
-  invisibleCharacterHint,
-  type Mark,
-  markedPart,
-  SourceLines,
-} from "./source-lines.ts";
+import { type Mark, markedPart } from "./marked-part.ts";
+import { SourceLines } from "./source-lines.ts";
 
 /** The maximum number of findings for one file. */
 const MAX_FINDINGS = 100;
@@ -190,15 +185,20 @@ class Checker {
   }
 
   #warnings(map: ConfigMap, { cmap, system }: Configuration): readonly Finding[] {
+    // A configuration has only the texts of these warnings. Reading totem again gives their keys too.
     const { draft } = readTotem(map.copy(), this.#environment, system.stateDirectory);
     const reason = "Since Corosync 3, the nodelist replaces bindnetaddr, member sections and totem.nodeid.";
     const outdated = totemWarnings(draft.warnings).map((warning) => ({ ...warning, reason }));
     const warnings = [...outdated, ...riskySettings(cmap), ...wrongHostName(map, this.#environment)];
-    return [...warnings, ...notableSettings(cmap)].map((warning) => ({
-      severity: warnings.includes(warning) ? "warning" : "note",
+    const finding = (severity: Severity, warning: Pick<Finding, "key" | "text" | "reason">): Finding => ({
+      severity,
       ...this.locate(positionOf(map, warning.key), "line"),
       ...warning,
       suggestion: null,
-    }));
+    });
+    return [
+      ...warnings.map((warning) => finding("warning", warning)),
+      ...notableSettings(cmap).map((note) => finding("note", note)),
+    ];
   }
 }

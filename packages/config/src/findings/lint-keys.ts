@@ -16,9 +16,10 @@ import { nodeKeys, nodePositions } from "../evaluation/node-keys.ts";
 import { readTotemTimers } from "../evaluation/totem/totem-timers.ts";
 import { type IneffectiveSetting, ineffectiveSettings } from "../warnings/ineffective-settings.ts";
 import { type UnusedKey, unusedKeys } from "../warnings/unused-keys.ts";
+import { beforeComment, COMMENT_HINT } from "./line-hints.ts";
+import type { Mark } from "./marked-part.ts";
 import { meantChoice } from "./meant-value.ts";
 import { nearest } from "./nearest.ts";
-import { beforeComment, COMMENT_HINT, type Mark } from "./source-lines.ts";
 
 /** A warning or note about a key that the C daemon silently ignores. */
 export interface KeyLint {
@@ -134,10 +135,7 @@ function ignoredChoice(
 /** Reports a 0 that looks like "lowest" or "off", but has the same effect as the default. */
 function replacedZero(map: ReadonlyConfigMap, key: string, { fallback, path }: CatalogueKey): KeyLint | null {
   if ((map.number(key, "u32") ?? map.number(key, "u8")) !== 0) return null;
-  const timers = new ConfigMap();
-  timers.setNumber(key, "u32", 0);
-  readTotemTimers(timers, 1, true);
-  if (!timers.number(`runtime.config.${key}`, "u32") && !LINK_KEY_WITHOUT_ZERO.test(path)) return null;
+  if (!isTimerWithoutZero(key) && !LINK_KEY_WITHOUT_ZERO.test(path)) return null;
   const isTied = path.endsWith("priority") && hasLinkOfPriorityOne(map);
   return {
     severity: isTied ? "warning" : "note",
@@ -149,6 +147,16 @@ function replacedZero(map: ReadonlyConfigMap, key: string, { fallback, path }: C
       : "0 selects the default.",
     suggestion: null,
   };
+}
+
+/** Whether evaluation replaces a 0 for this key of `totem` with a default. Trying it avoids a second list of keys. */
+function isTimerWithoutZero(key: string): boolean {
+  const trial = new ConfigMap();
+  trial.setNumber(key, "u32", 0);
+  const memberCount = 1;
+  const isKnet = true;
+  readTotemTimers(trial, memberCount, isKnet);
+  return Boolean(trial.number(`runtime.config.${key}`, "u32"));
 }
 
 /** Whether a link has priority 1, in the file or by default. */

@@ -31,7 +31,10 @@ export function meantInteger(value: string, keyUnit = ""): bigint | null {
   return timeMs % keyUnitMs === 0n ? timeMs / keyUnitMs : null;
 }
 
-/** Returns the choice that a value stands for, or null. Meaning comes before spelling, by which `no` is close to `on`. */
+/**
+ * Returns the choice that a value stands for, or null. Synonyms are tried before similar spellings, which would turn `no`
+ * into `on`.
+ */
 export function meantChoice(value: string, choices: readonly string[]): string | null {
   const synonyms = SYNONYMS.find((words) => words.includes(value.toLowerCase()));
   if (synonyms === undefined) return nearest(value, choices);

@@ -7,12 +7,14 @@ const LIMIT_MARGIN = 0.5;
 /** The minimum length of an abbreviation. Shorter words would match too many candidates. */
 const ABBREVIATION_CHARACTERS = 4;
 
+type Candidates = readonly string[] | ReadonlySet<string>;
+
 /**
  * Returns the candidate with the smallest edit distance from a word. An edit removes, adds or changes a letter, or
  * swaps two neighbours; a difference in case counts for less. The word may also abbreviate a candidate.
  * @returns null when no candidate is close
  */
-export function nearest(word: string, candidates: Iterable<string>): string | null {
+export function nearest(word: string, candidates: Candidates): string | null {
   const limit = Math.max(1, Math.floor(word.length / 3));
   let best: string | null = null;
   let least = limit + LIMIT_MARGIN;
@@ -34,7 +36,7 @@ export function nearest(word: string, candidates: Iterable<string>): string | nu
 }
 
 /** The one candidate that ends with a word: `id` for `nodeid`. */
-function onlyEnding(word: string, candidates: Iterable<string>): string | null {
+function onlyEnding(word: string, candidates: Candidates): string | null {
   const found = [...candidates].filter((candidate) => candidate !== word && candidate.endsWith(word));
   return word.length > 1 && found.length === 1 ? found[0]! : null;
 }

@@ -9,6 +9,7 @@ import { type ConfigurationFiles, parseConfiguration } from "../parser/parse-con
 type Database = "passwd" | "group";
 /** An id, null for an unknown name, or why the lookup has failed. */
 type Answer = number | null | LineError;
+type Answers = Record<Database, Map<string, Answer>>;
 
 const TIMEOUT_MS = 30_000;
 /** The entry of a group lists all its members. */
@@ -27,17 +28,7 @@ export function hostAccounts(
   files: ConfigurationFiles,
   skipsErrors = false,
 ): AccountLookup | Promise<AccountLookup> {
-  const answers = { passwd: new Map<string, Answer>(), group: new Map<string, Answer>() };
-  const collector = accountLookup((database, name) => {
-    answers[database].set(name, null);
-    return 0;
-  });
-  try {
-    parseConfiguration(files, collector, skipsErrors ? () => undefined : undefined);
-  } catch (error) {
-    // The caller's parser reports it, unless an unknown name comes first.
-    if (!(error instanceof ConfigError)) throw error;
-  }
+  const answers = namesInFiles(files, skipsErrors);
   const accounts = accountLookup((database, name) => {
     const answer = answers[database].get(name) ?? null;
     if (answer instanceof LineError) throw answer;
@@ -46,12 +37,30 @@ export function hostAccounts(
   return answers.passwd.size + answers.group.size === 0 ? accounts : fillIn(answers).then(() => accounts);
 }
 
+/** Parses the files only to collect the names that the parser asks for. Each name begins as unknown. */
+function namesInFiles(files: ConfigurationFiles, skipsErrors: boolean): Answers {
+  const answers: Answers = { passwd: new Map(), group: new Map() };
+  const collector = accountLookup((database, name) => {
+    answers[database].set(name, null);
+    // Any id lets the parser continue.
+    return 0;
+  });
+  const ignoreError = () => {};
+  try {
+    parseConfiguration(files, collector, skipsErrors ? ignoreError : undefined);
+  } catch (error) {
+    // The caller's parser reports it, unless an unknown name comes first.
+    if (!(error instanceof ConfigError)) throw error;
+  }
+  return answers;
+}
+
 function accountLookup(idOf: (database: Database, name: string) => number | null): AccountLookup {
   return { userId: (name) => idOf("passwd", name), groupId: (name) => idOf("group", name) };
 }
 
 /** Runs one process at a time, and all within one timeout. */
-async function fillIn(answers: Record<Database, Map<string, Answer>>): Promise<void> {
+async function fillIn(answers: Answers): Promise<void> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   for (const database of ["passwd", "group"] as const) {
     for (const name of answers[database].keys())

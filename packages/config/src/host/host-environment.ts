@@ -43,7 +43,7 @@ export function hostEnvironmentNow(map: ReadonlyConfigMap, options: HostOptions)
 
 function environmentWithoutLookups(options: HostOptions): ConfigEnvironment {
   const { startDirectory = "." } = options;
-  // `resolve` would remove a final slash, and make an empty path valid.
+  // `path.resolve` would remove a final slash, and make an empty path valid.
   const located = (path: string) => (path === "" || isAbsolute(path) ? path : `${startDirectory}/${path}`);
   return {
     readKeyFile: (path, stateDirectory) => hostFiles.readKeyFile(path, located(stateDirectory)),
@@ -73,6 +73,6 @@ function localInterfaces(): readonly InterfaceAddress[] {
 function prefixMask(lengthBytes: number, prefixBits: number): Uint8Array {
   return Uint8Array.from({ length: lengthBytes }, (_, index) => {
     const networkBits = Math.min(Math.max(0, prefixBits - index * 8), 8);
-    return 0xff00 >> networkBits;
+    return (0xff00 >> networkBits) & 0xff;
   });
 }

@@ -5,7 +5,7 @@ import { parse } from "ini";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { StartFault } from "../findings/finding.ts";
 
-const KEY = "totem.trust_port_unreachable";
+const TRUST_KEY = "totem.trust_port_unreachable";
 /**
  * Where Debian and Red Hat keep the settings of sbd. They are checked as well as the processes, because sbd starts
  * after the daemon.
@@ -16,6 +16,8 @@ const SBD_UNIT_LINK = "/etc/systemd/system/corosync.service.requires/sbd.service
 
 const SYNC_KEY = "quorum.device.sync_timeout";
 const DEFAULT_WATCHDOG_S = 5;
+/** The timeouts that are advised for the quorum device, as percentages of the watchdog's timeout. */
+const ADVISED_PERCENT = { syncTimeout: 80, timeout: 60 };
 
 /**
  * Warns of the settings that are dangerous if this host has sbd.
@@ -48,26 +50,27 @@ export function sbdDeviceWarnings(map: ReadonlyConfigMap, watchdogS: number | nu
   if (watchdogS === null || !map.string("quorum.device.model")) return [];
   const syncMs = map.number(SYNC_KEY, "u32") ?? QUORUM_DEFAULTS.device.sync_timeout;
   if (Math.trunc(syncMs / 1000) <= watchdogS) return [];
+  const advisedMs = (percent: number) => (watchdogS * 1000 * percent) / 100;
   return [
     {
       severity: "warning",
       key: SYNC_KEY,
       position: map.position(SYNC_KEY) ?? map.position("quorum.device.model"),
       text: `${SYNC_KEY} (${syncMs} ms) exceeds SBD_WATCHDOG_TIMEOUT (${watchdogS} s): diskless sbd resets every host that loads this file`,
-      reason: `If sbd is in use, set sync_timeout to ${800 * watchdogS} and timeout to ${600 * watchdogS} in quorum.device; see votequorum(5).`,
+      reason: `If sbd is in use, set sync_timeout to ${advisedMs(ADVISED_PERCENT.syncTimeout)} and timeout to ${advisedMs(ADVISED_PERCENT.timeout)} in quorum.device; see votequorum(5).`,
       suggestion: null,
     },
   ];
 }
 
 async function earlyExclusionWarnings(map: ReadonlyConfigMap, root: string): Promise<readonly StartFault[]> {
-  const sign = map.string(KEY) === "yes" ? await signOfSbd(root) : null;
+  const sign = map.string(TRUST_KEY) === "yes" ? await signOfSbd(root) : null;
   if (sign === null) return [];
   return [
     {
       severity: "warning",
-      key: KEY,
-      position: map.position(KEY),
+      key: TRUST_KEY,
+      position: map.position(TRUST_KEY),
       text: `trust_port_unreachable is enabled on a host with sbd (${sign}): a resource can run on two nodes at once`,
       reason:
         "A node that is excluded early can stay quorate for token plus consensus, and fencing by watchdog does not " +

@@ -106,7 +106,8 @@ const RULES: Readonly<Record<string, Rule>> = {
     );
   },
   "quorum.auto_tie_breaker_node": (map, key) => {
-    const named = /^\s*\d/.test(map.string(key) ?? "") ? map.string(key)!.match(/\d+/g)!.map(Number) : [];
+    const value = map.string(key) ?? "";
+    const named = /^\s*\d/.test(value) ? Array.from(value.matchAll(/\d+/g), ([id]) => Number(id)) : [];
     const listed = nodeNumbers(map, "nodeid");
     return because(
       named.length > 0 && listed.length > 0 && !named.some((nodeId) => listed.includes(nodeId)),

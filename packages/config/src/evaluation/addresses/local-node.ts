@@ -1,8 +1,7 @@
-import { nodeKey } from "@corosync/icmap";
 import type { ReadonlyConfigMap } from "../../config-map.ts";
 import type { ConfigEnvironment } from "../environment.ts";
 import { isRingAddress, nodeKeys } from "../node-keys.ts";
-import { isLoopback, sameAddress } from "./ip-address.ts";
+import { sameAddress } from "./ip-address.ts";
 import { allAddresses } from "./name-resolution.ts";
 
 interface Candidate {
@@ -36,19 +35,13 @@ export function findLocalNodeOnAnyLink(
     const text = isRingAddress(name) ? map.string(key) : undefined;
     if (text !== undefined && isOwn(text, environment)) positions.add(position);
   }
-  return positions.size === 1 ? [...positions][0]! : null;
+  const [first = null] = positions;
+  return positions.size === 1 ? first : null;
 }
 
-/** Warns if the host name selects one node while the addresses are those of another, as on a cloned machine. */
-export function wrongHostName(map: ReadonlyConfigMap, environment: ConfigEnvironment) {
-  const named = byHostName(localNodeCandidates(map), environment.hostName);
-  const interfaces = environment.interfaces.filter(({ address }) => !isLoopback(address.text));
-  const addressed = findLocalNodeOnAnyLink(map, { ...environment, interfaces });
-  if (environment.isFirstNode || named === null || addressed === null || named === addressed) return [];
-  const label = (at: number) => map.string(nodeKey(at, "name")) ?? map.string(nodeKey(at, "ring0_addr"));
-  const text = `The host name ${environment.hostName} selects node ${label(named)}, but this machine has the address of node ${label(addressed)}`;
-  const reason = `If this machine is ${label(addressed)}, its host name is wrong. Otherwise the nodelist is.`;
-  return [{ key: nodeKey(named, map.get(nodeKey(named, "name")) ? "name" : "ring0_addr"), text, reason }];
+/** Returns the position of the node that a host name selects, whatever the addresses are, or null. */
+export function findNodeByHostName(map: ReadonlyConfigMap, hostName: string): number | null {
+  return byHostName(localNodeCandidates(map), hostName);
 }
 
 /** The names and first addresses of all nodes, in the order in which they are tried. */
