@@ -2,7 +2,7 @@ import { rename, rm } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import type { EncryptedKeys } from "@corosync/cfg/internal";
 import { readAuthkey } from "@corosync/config";
-import type { Authkey } from "@corosync/crypto";
+import { type Authkey, AuthkeyError } from "@corosync/crypto";
 import { KeyRecipient, suiteFingerprint } from "@corosync/crypto/internal";
 import type { StoreHost } from "@corosync/executive/internal";
 import { syncDirectory } from "@corosync/support/system";
@@ -32,8 +32,7 @@ export class KeyFile {
 
   /** @throws Error that says why this node cannot take a new key */
   async check(): Promise<void> {
-    const path = await this.#target();
-    if (path === null) throw new Error("this node does not take its key from a file");
+    const path = await this.#requireTarget();
     try {
       await checkReplaceable(path);
       // A rollback reloads the key file, so another key in it would split this node off.
@@ -46,16 +45,23 @@ export class KeyFile {
           "the daemon runs with another key, and could not return to it after a failure. " +
             'Give all nodes the same key file, and run "corosync-cfgtool -R"',
         );
-      this.#recipient ??= newRecipient();
+      this.#requireRecipient();
     } catch (error) {
-      throw Object.assign(error as Error, { path });
+      // Like an error of the file system, this one names its file, so that the report does not blame corosync.conf.
+      throw error instanceof Error ? Object.assign(error, { path }) : error;
     }
   }
 
-  /** After `check`, writes this node's copy of a new key beside the present one. */
+  /**
+   * Writes this node's copy of a new key beside the present one.
+   * @throws AuthkeyError if `keys` has no copy that was encrypted for `publicKey`
+   */
   async stage(text: string, keys: EncryptedKeys): Promise<void> {
-    const path = (await this.#target())!;
-    const key = this.#recipient!.decrypt(keys[this.publicKey!] ?? "");
+    const path = await this.#requireTarget();
+    const recipient = this.#requireRecipient();
+    const encrypted = keys[recipient.publicKey];
+    if (encrypted === undefined) throw new AuthkeyError("the new key cannot be decrypted");
+    const key = recipient.decrypt(encrypted);
     this.#next = { key, text };
     const bytes = key.withBytes((content) => content.slice());
     await writeStaged(path, bytes, 0o600).finally(() => bytes.fill(0));
@@ -65,7 +71,7 @@ export class KeyFile {
   /** Replaces the present key, if a new one came with this text. No copy of the old key is kept. */
   async install(text: string): Promise<void> {
     if (this.keyOf(text) === null) return;
-    const path = (await this.#target())!;
+    const path = await this.#requireTarget();
     await rename(path + STAGED, path);
     await syncDirectory(dirname(path));
   }
@@ -78,6 +84,18 @@ export class KeyFile {
     if (path !== null) await rm(path + STAGED, { force: true });
   }
 
+  #requireRecipient(): KeyRecipient {
+    this.#recipient ??= newRecipient();
+    return this.#recipient;
+  }
+
+  async #requireTarget(): Promise<string> {
+    const path = await this.#target();
+    if (path === null) throw new Error("this node does not take its key from a file");
+    return path;
+  }
+
+  /** Returns the path of the key file, with links resolved, or null if the key does not come from a file. */
   async #target(): Promise<string | null> {
     const { crypto, system } = this.#host.running();
     const source = crypto.keySource;
