@@ -26,6 +26,12 @@ const NO_BLOCKS = 0;
 /** The length of the header in the format of knet. */
 const NO_HEADER = 0;
 
+/** The two ciphers of an envelope that encrypts: one for the data, and one for the label in the salt. */
+interface Encryption {
+  readonly cipher: PacketCipher;
+  readonly labels: LabelCipher;
+}
+
 /**
  * Encrypts and then authenticates, using the given implementations of HMAC and CBC. The layout is
  * `salt | ciphertext | HMAC of all before`. This is how knet seals its frames (spec knet 3). Packets of corosync 2.3.5
@@ -36,8 +42,7 @@ export class CbcEnvelope implements Envelope {
   readonly carriesLabels: boolean;
   readonly #scratch: PacketScratch;
   readonly #authenticator: PacketAuthenticator;
-  readonly #cipher: PacketCipher | null;
-  readonly #labels: LabelCipher | null;
+  readonly #encryption: Encryption | null;
   readonly #ivPool: IvPool;
   readonly #digest: Uint8Array;
   /** The offset of a packet in the scratch buffer. */
@@ -52,28 +57,26 @@ export class CbcEnvelope implements Envelope {
 
   /**
    * @param scratch the buffer that the authenticator and the cipher work on
-   * @param labels null if there is no cipher
+   * @param encryption null if packets are only authenticated
    */
   constructor(
     scratch: PacketScratch,
     authenticator: PacketAuthenticator,
-    cipher: PacketCipher | null,
-    labels: LabelCipher | null,
+    encryption: Encryption | null,
     fillRandom: FillRandom | undefined,
     format: PacketFormat,
   ) {
     this.#scratch = scratch;
     this.#authenticator = authenticator;
-    this.#cipher = cipher;
-    this.#labels = labels;
-    this.carriesLabels = labels !== null;
+    this.#encryption = encryption;
+    this.carriesLabels = encryption !== null;
     this.#ivPool = new IvPool(fillRandom ?? fillSystemRandom);
     this.#packetAt = packetStart(format);
     this.#headerBytes = format === "knet" ? NO_HEADER : HEADER_BYTES;
-    this.#dataOffset = this.#headerBytes + (cipher === null ? 0 : SALT_BYTES);
+    this.#dataOffset = this.#headerBytes + (encryption === null ? 0 : SALT_BYTES);
     this.#digestBytes = authenticator.digestBytes;
     this.#digest = new Uint8Array(this.#digestBytes);
-    this.#blockBytes = cipher === null ? NO_BLOCKS : cipher.blockBytes;
+    this.#blockBytes = encryption === null ? NO_BLOCKS : encryption.cipher.blockBytes;
     this.overheadBytes = this.#dataOffset + 2 * this.#blockBytes + this.#digestBytes;
   }
 
@@ -132,13 +135,14 @@ export class CbcEnvelope implements Envelope {
       scratch[packetAt + Header.secondReservedAt] = 0;
     }
     scratch.set(plain.subarray(offset, offset + length), packetAt + this.#dataOffset);
-    if (this.#cipher !== null) {
+    const encryption = this.#encryption;
+    if (encryption !== null) {
       const paddedLength = this.#paddedLength(length);
       const padding = paddedLength - length;
       scratch.fill(padding, DATA_AT + length, DATA_AT + paddedLength);
       if (label === undefined) this.#ivPool.take(scratch, SALT_AT);
-      else this.#labels?.encrypt(label, scratch, SALT_AT);
-      this.#cipher.encrypt(paddedLength);
+      else encryption.labels.encrypt(label, scratch, SALT_AT);
+      encryption.cipher.encrypt(paddedLength);
     }
     const authenticLength = sealedLength - this.#digestBytes;
     this.#authenticator.digest(authenticLength, this.#digest);
@@ -179,14 +183,15 @@ export class CbcEnvelope implements Envelope {
     if (marked && usesReservedBytes(packet, offset)) return OpenFailure.ReservedBits;
 
     let plainLength = dataLength;
-    if (this.#cipher !== null) {
-      this.#cipher.decrypt(dataLength);
+    const encryption = this.#encryption;
+    if (encryption !== null) {
+      encryption.cipher.decrypt(dataLength);
       const padding = this.#paddingOf(dataLength);
       if (padding === null) return OpenFailure.Padding;
       plainLength -= padding;
     }
     if (plainLength > room) return OpenFailure.TooLong;
-    if (label !== undefined) this.#labels?.decrypt(packet, offset + this.#headerBytes, label);
+    if (label !== undefined) encryption?.labels.decrypt(packet, offset + this.#headerBytes, label);
     const plainAt = this.#packetAt + this.#dataOffset;
     out.set(scratch.subarray(plainAt, plainAt + plainLength), outOffset);
     return plainLength;
@@ -195,8 +200,8 @@ export class CbcEnvelope implements Envelope {
   wipe(): void {
     this.#wiped = true;
     this.#authenticator.wipe();
-    this.#cipher?.wipe();
-    this.#labels?.wipe();
+    this.#encryption?.cipher.wipe();
+    this.#encryption?.labels.wipe();
     // The scratch buffer holds a key block as well as the last packet.
     this.#scratch.fill(0);
     this.#digest.fill(0);

@@ -18,6 +18,14 @@ export class CipherSuiteError extends Error {
 /** The number of authkey bytes that the HMAC uses, which is the full length of a 2.x key. */
 export const HMAC_KEY_BYTES = 128;
 
+/** OpenSSL's names of the ciphers. */
+export const OPENSSL_CIPHERS: Readonly<Record<RealCipherName, string>> = {
+  aes256: "aes-256-cbc",
+  aes192: "aes-192-cbc",
+  aes128: "aes-128-cbc",
+  "3des": "des-ede3-cbc",
+};
+
 export const CIPHER_KEY_BYTES: Readonly<Record<RealCipherName, number>> = {
   aes256: 32,
   aes192: 24,

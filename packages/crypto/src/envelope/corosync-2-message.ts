@@ -1,6 +1,9 @@
+import { FORMAT_MARK } from "./cipher-suite.ts";
+
 /** Corosync 2.3 and 2.4 send the header of their envelope even without encryption (spec totem 16). */
-const ENVELOPE_HEADER = [0xfe, 0xfe, 0, 0];
-const PACKET_TYPE_MAX = 5;
+const ENVELOPE_HEADER = [FORMAT_MARK, FORMAT_MARK, 0, 0];
+/** The highest type of totem's packets. */
+export const PACKET_TYPE_MAX = 5;
 const BYTE_ORDER_MARK = 0xff22;
 
 /**

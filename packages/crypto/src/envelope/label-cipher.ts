@@ -1,5 +1,6 @@
 import { hkdf } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
+import { getUint48, setUint48 } from "../uint48.ts";
 import { CIPHER_KEY_BYTES, SALT_BYTES } from "./cipher-suite.ts";
 import type { PacketLabel } from "./packet-envelope.ts";
 import { DATA_AT, type PacketCipher, type PacketScratch, SALT_AT } from "./packet-scratch.ts";
@@ -11,8 +12,10 @@ const KEY_PURPOSE = new TextEncoder().encode("corosync packet label");
 
 /**
  * Carries a label in a packet's salt (spec replay 1): `salt = AES-256(k, receiver 4 | index 6 | counter 6)`. No two
- * labels are alike, except briefly after a snapshot is restored, so the salt is as unpredictable as CBC requires (NIST SP 800-38A, appendix C), and a node that knows
- * nothing of labels takes it for random. One block of CBC with an IV of zero is the plain block cipher.
+ * labels are alike, except briefly after a virtual machine is restored from a snapshot. The salt is therefore as
+ * unpredictable as CBC requires (NIST SP 800-38A, appendix C), and a node without labels takes it for random.
+ *
+ * The block is encrypted with CBC and an IV of zero, which for a single block is the plain block cipher.
  */
 export class LabelCipher {
   readonly #scratch: PacketScratch = new Uint8Array(DATA_AT + SALT_BYTES);
@@ -56,15 +59,4 @@ export class LabelCipher {
   wipe(): void {
     this.#cipher.wipe();
   }
-}
-
-/** Reads six bytes, big-endian. */
-export function getUint48(view: DataView, at: number): number {
-  return view.getUint16(at) * 2 ** 32 + view.getUint32(at + 2);
-}
-
-/** Writes six bytes, big-endian. */
-export function setUint48(view: DataView, at: number, value: number): void {
-  view.setUint16(at, value / 2 ** 32);
-  view.setUint32(at + 2, value);
 }

@@ -1,3 +1,4 @@
+import { PACKET_TYPE_MAX } from "./corosync-2-message.ts";
 import { OpenFailure } from "./packet-envelope.ts";
 
 /** The magic of a bare 3.x packet, which comes in its sender's byte order (spec totem 2.1). */
@@ -6,7 +7,6 @@ const MAGIC_LOW = 0x70;
 /** The first bytes of packets in other formats. */
 const COROSYNC_2_2_MARK = 0xff;
 const KNET_VERSION = 0x01;
-const PACKET_TYPE_MAX = 5;
 
 /**
  * Explains for the log why a packet could not be opened.

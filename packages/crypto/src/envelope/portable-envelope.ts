@@ -47,9 +47,11 @@ export function createPortableEnvelope(options: EnvelopeOptions): Envelope | nul
       scratch,
       packetStart(suite.format),
     );
-    const cipher = suite.cipher === null ? null : new PortableCbc(suite.cipher, key, scratch);
-    const labels = cipher && new LabelCipher(key, (...parts) => new PortableCbc("aes256", ...parts));
-    return new CbcEnvelope(scratch, authenticator, cipher, labels, options.fillRandom, suite.format);
+    const encryption = suite.cipher && {
+      cipher: new PortableCbc(suite.cipher, key, scratch),
+      labels: new LabelCipher(key, (labelKey, buffer) => new PortableCbc("aes256", labelKey, buffer)),
+    };
+    return new CbcEnvelope(scratch, authenticator, encryption, options.fillRandom, suite.format);
   });
 }
 
