@@ -1,19 +1,15 @@
 import type { FillRandom } from "../authkey.ts";
+import { ChallengeNonces } from "./challenge-nonces.ts";
 import { CounterWindow } from "./counter-window.ts";
 import type { ReceivedLabel } from "./received-label.ts";
 
-export const NONCE_BYTES = 8;
-/** A receipt is an index and a counter. */
-export const RECEIPT_BYTES = 12;
 /** The lane of messages, whichever link they take. A transport may number further lanes from 1. */
 export const MESSAGE_LANE = 0;
 
-/** An answer proves an index only for this long after its nonce was drawn (RFC 8967 section 4.3.1.1). */
-const NONCE_LIFETIME_MS = 30_000;
 /** The shortest time between two challenges that refused packets cause, and between two answers to old ones. */
 const RATE_LIMIT_MS = 100;
-/** The number of unproven processes, on each lane one, whose last answered challenge is remembered. */
-const ANSWERED_MAX = 32;
+/** The most entries of `#unproven`. The one that was used longest ago is dropped first. */
+const UNPROVEN_MAX = 32;
 
 /** Which process is known to run on a peer. Only the answer to a fresh challenge changes it. */
 type Process =
@@ -28,25 +24,30 @@ type Process =
       /** Whether its packets may have been withheld for long, so that it has to answer again. */
       isDoubted: boolean;
       highestCounter: number;
-      readonly windows: CounterWindow[];
+      /** By lane. Each is created when its lane is first used. */
+      readonly windows: (CounterWindow | undefined)[];
     };
+
+/** What is remembered of a process that has not been proven, on one lane. */
+interface UnprovenProcess {
+  readonly highestCounter: number;
+  /** When one of its challenges was last answered, or null if its last packet was no challenge. */
+  readonly answeredMs: number | null;
+}
 
 /** What an answer has proven: the first process of a peer, another than before, or again the same. */
 export type Proof = "first" | "replaced" | "same";
 
 /** What a node knows about the packets of one other node (spec replay 2, 3). */
 export class GuardedPeer {
-  readonly #fillRandom: FillRandom;
+  readonly #nonces: ChallengeNonces;
   #process: Process = { kind: "unknown" };
-  #nonce = new Uint8Array(NONCE_BYTES);
-  /** Answers with the previous nonce may be in transit. They count for the known process, but prove no other. */
-  #previousNonce = this.#nonce;
-  #drawnMs = Number.NEGATIVE_INFINITY;
   #challengedMs = Number.NEGATIVE_INFINITY;
-  readonly #answered = new Map<string, { readonly counter: number; readonly atMs: number }>();
+  /** By `unprovenKey`. */
+  readonly #unproven = new Map<string, UnprovenProcess>();
 
   constructor(fillRandom: FillRandom) {
-    this.#fillRandom = fillRandom;
+    this.#nonces = new ChallengeNonces(fillRandom);
   }
 
   /** The proven index and the highest counter that came with it, or null unless the peer is known to label its packets. */
@@ -77,56 +78,46 @@ export class GuardedPeer {
   doubt(): void {
     if (this.#process.kind !== "labelled") return;
     this.#process.isDoubted = true;
-    this.#drawnMs = Number.NEGATIVE_INFINITY;
+    this.#nonces.revoke();
   }
 
   /** Returns the nonce for a challenge that is sent now, and first replaces one that has expired. */
   issueNonce(nowMs: number): Uint8Array {
-    if (nowMs - this.#drawnMs >= NONCE_LIFETIME_MS) this.#drawNonce(nowMs);
-    return this.#nonce;
-  }
-
-  #drawNonce(nowMs: number): void {
-    const nonce = new Uint8Array(NONCE_BYTES);
-    this.#fillRandom(nonce);
-    this.#previousNonce = this.#drawnMs === Number.NEGATIVE_INFINITY ? nonce : this.#nonce;
-    this.#nonce = nonce;
-    this.#drawnMs = nowMs;
+    return this.#nonces.issue(nowMs);
   }
 
   /** Whether an answer belongs to a recent challenge. */
   isAnswer(nonce: Uint8Array, nowMs: number): boolean {
-    if (nowMs - this.#drawnMs >= 2 * NONCE_LIFETIME_MS) return false;
-    return repeats(nonce, this.#nonce) || repeats(nonce, this.#previousNonce);
+    return this.#nonces.isRecent(nonce, nowMs);
   }
 
   /**
    * Takes an answer as proof of its process, if it has the current nonce and there is something to prove. That nonce is
    * then replaced, so that no answer that was sent before can undo this.
    */
-  prove({ kind, index, counter }: ReceivedLabel, nonce: Uint8Array, nowMs: number): Proof | null {
-    if (nowMs - this.#drawnMs >= NONCE_LIFETIME_MS || !repeats(nonce, this.#nonce)) return null;
+  prove(label: ReceivedLabel, nonce: Uint8Array, nowMs: number): Proof | null {
+    if (!this.#nonces.isCurrent(nonce, nowMs)) return null;
+    const proof = this.#acceptProcess(label);
+    if (proof !== null) this.#nonces.replace(nowMs);
+    return proof;
+  }
+
+  /** Makes the sender of an answer the known process. Returns null if it already is, and is not doubted. */
+  #acceptProcess({ kind, index, counter }: ReceivedLabel): Proof | null {
     const before = this.#process;
     const floor = counter - 1;
     if (before.kind === "unlabelled" && kind === "unlabelled") return null;
-    const isSame = before.kind === "labelled" && kind === "labelled" && index === before.index;
-    if (isSame) {
+    if (before.kind === "labelled" && kind === "labelled" && index === before.index) {
       if (!before.isDoubted) return null;
       before.isDoubted = false;
       before.floor = Math.max(before.floor, floor);
       for (const window of before.windows) window?.raiseFloor(floor);
-    } else if (kind === "unlabelled") this.#process = { kind: "unlabelled" };
-    else
-      this.#process = {
-        kind: "labelled",
-        index,
-        floor,
-        isDoubted: false,
-        highestCounter: counter,
-        windows: [],
-      };
-    this.#drawNonce(nowMs);
-    if (isSame) return "same";
+      return "same";
+    }
+    this.#process =
+      kind === "unlabelled"
+        ? { kind: "unlabelled" }
+        : { kind: "labelled", index, floor, isDoubted: false, highestCounter: counter, windows: [] };
     return before.kind === "unknown" ? "first" : "replaced";
   }
 
@@ -139,34 +130,46 @@ export class GuardedPeer {
 
   /** Records an unproven packet if its counter is the highest so far for its index and lane, and returns whether it is. */
   takeIfLatest(label: ReceivedLabel, lane: number): boolean {
-    return this.#takeUnproven(label, lane, 0, Number.POSITIVE_INFINITY);
+    const key = unprovenKey(label, lane);
+    const last = this.#unproven.get(key);
+    if (last !== undefined && label.counter <= last.highestCounter) return false;
+    this.#remember(key, { highestCounter: label.counter, answeredMs: null });
+    return true;
   }
 
   /**
    * Uses up the allowance for an answer to an unproven process. Returns false if there is none. One limit for all would
-   * let a flood of recorded challenges crowd out those of a new process, so each index has its own.
+   * let a flood of recorded challenges crowd out those of a new process, so each index has its own. A challenge with a
+   * higher counter than before is always answered.
    */
   takeAnswerAllowance(label: ReceivedLabel, lane: number, nowMs: number): boolean {
-    return this.#takeUnproven(label, lane, nowMs, RATE_LIMIT_MS);
-  }
-
-  /** A higher counter than before always passes, and any other once in `intervalMs`. */
-  #takeUnproven({ index, counter }: ReceivedLabel, lane: number, nowMs: number, intervalMs: number): boolean {
-    const key = `${lane} ${index}`;
-    const last = this.#answered.get(key);
-    if (last !== undefined && counter <= last.counter && nowMs - last.atMs < intervalMs) return false;
-    this.#answered.delete(key);
-    this.#answered.set(key, { counter: Math.max(counter, last?.counter ?? counter), atMs: nowMs });
-    if (this.#answered.size > ANSWERED_MAX) this.#answered.delete(this.#answered.keys().next().value!);
+    const key = unprovenKey(label, lane);
+    const last = this.#unproven.get(key);
+    if (last !== undefined && label.counter <= last.highestCounter) {
+      if (last.answeredMs !== null && nowMs - last.answeredMs < RATE_LIMIT_MS) return false;
+    }
+    this.#remember(key, {
+      highestCounter: Math.max(label.counter, last?.highestCounter ?? 0),
+      answeredMs: nowMs,
+    });
     return true;
   }
+
+  #remember(key: string, process: UnprovenProcess): void {
+    // A map keeps the order of insertion, so this makes the entry the newest.
+    this.#unproven.delete(key);
+    this.#unproven.set(key, process);
+    if (this.#unproven.size <= UNPROVEN_MAX) return;
+    const [oldest] = this.#unproven.keys();
+    if (oldest !== undefined) this.#unproven.delete(oldest);
+  }
+}
+
+function unprovenKey({ index }: ReceivedLabel, lane: number): string {
+  return `${lane} ${index}`;
 }
 
 function windowOf(process: Extract<Process, { kind: "labelled" }>, lane: number): CounterWindow {
   process.windows[lane] ??= new CounterWindow(process.floor);
   return process.windows[lane];
-}
-
-function repeats(answer: Uint8Array, nonce: Uint8Array): boolean {
-  return answer.length === NONCE_BYTES && answer.every((byte, i) => byte === nonce[i]);
 }

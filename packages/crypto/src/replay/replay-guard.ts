@@ -1,12 +1,16 @@
 import type { FillRandom } from "../authkey.ts";
-import { getUint48, setUint48 } from "../envelope/label-cipher.ts";
 import type { PacketEnvelope, PacketLabel } from "../envelope/packet-envelope.ts";
-import { GuardedPeer, type Proof, RECEIPT_BYTES } from "./guarded-peer.ts";
+import { getUint48, setUint48 } from "../uint48.ts";
+import { GuardedPeer, type Proof } from "./guarded-peer.ts";
 import type { ReceivedLabel } from "./received-label.ts";
 
 /** The receiver in the label of a multicast. */
 export const ALL_RECEIVERS = 0;
+/** A receipt is an index and a counter. */
+export const RECEIPT_BYTES = 12;
 
+/** No label has this receiver. An envelope leaves it in place if a packet is not encrypted. */
+const NO_LABEL = -1;
 const INDEX_BYTES = 6;
 const COUNTER_LIMIT = 2 ** 48;
 /** The most peers that are remembered. Only holders of the key can name one. */
@@ -34,12 +38,13 @@ export interface GuardHost {
  * Replay protection after RFC 8967 and RFC 9467 (spec replay). It seals and opens the packets of one node, and judges
  * them by their labels. The transport carries the challenges and answers.
  *
- * A packet is accepted at most once. Its index is accepted only after an answer that repeats a nonce, which this process
- * has drawn since it last accepted an index of that peer. So that answer was sealed later than every packet that was
- * accepted from the peer's earlier processes, or by this node's. Only higher counters than the answer's pass, each once.
+ * Each process draws a random index, and counts the packets that it seals. A peer's index is accepted only when the peer
+ * has answered a challenge, by repeating a nonce that was drawn after its previous index was accepted. The answer is
+ * therefore newer than every packet of that peer that this node has accepted, even before a restart of either. Only
+ * counters from that of the answer on are accepted, each once, so no packet is accepted twice.
  *
- * No honest node is kept out, because every refusal ends with one round trip: challenges are answered without proof, an
- * answer replaces whatever was known, and a challenge tells a process that it has repeated its counters.
+ * No honest node is kept out, because every refusal ends after one round trip: challenges are answered without proof,
+ * an answer replaces whatever was known, and the receipt in a challenge tells a process if it is repeating its counters.
  */
 export class ReplayGuard {
   readonly #host: GuardHost;
@@ -87,15 +92,14 @@ export class ReplayGuard {
     outOffset: number,
     label: ReceivedLabel,
   ): number {
-    // Only an encrypted packet overwrites this.
-    label.receiver = -1;
+    label.receiver = NO_LABEL;
     const opened = this.#host.envelope.open(packet, offset, length, out, outOffset, label);
     const { receiver } = label;
     // A random IV names one of these receivers about once in 2^32 packets for each. That packet is lost.
     if (receiver === ALL_RECEIVERS || receiver === this.#host.nodeId || this.#host.isPeer(receiver)) {
       label.kind = "labelled";
     } else {
-      label.kind = receiver < 0 ? "unencrypted" : "unlabelled";
+      label.kind = receiver === NO_LABEL ? "unencrypted" : "unlabelled";
       label.receiver = label.index = label.counter = 0;
     }
     return opened;
@@ -196,7 +200,7 @@ export class ReplayGuard {
   /**
    * Takes the receipt in a challenge, whatever its verdict: an old receipt is as true as a new one. If it names
    * a packet that this process has not sealed yet, the machine was restored from a snapshot, and a new index is drawn.
-   * @returns whether the receipt is about this process, and if so, whether it showed that
+   * @returns "other" if the receipt is not about this process, "restored" if a new index was drawn, or else "current"
    */
   takeReceipt(label: ReceivedLabel, view: DataView, at: number): "other" | "current" | "restored" {
     if (label.kind !== "labelled" || getUint48(view, at) !== this.#own.index) return "other";
