@@ -3,6 +3,9 @@ export type HealthCallback = () => boolean | Promise<boolean>;
 
 const BEATS_PER_CALLBACK = 4;
 
+/** The callback is "pending" until it settles. "failed" is final: no heartbeat follows it. */
+type CallbackState = "idle" | "pending" | "failed";
+
 /**
  * Runs event-driven health checks (spec services 10.7). It sends four heartbeats per interval and calls the callback
  * with every fourth. It runs on the event loop, so a blocked loop sends none. The heartbeats also stop if the callback
@@ -15,8 +18,7 @@ export class Heartbeat {
   #callback: HealthCallback | null = null;
   #timer: NodeJS.Timeout | undefined;
   #beats = 0;
-  #pending = false;
-  #failed = false;
+  #state: CallbackState = "idle";
 
   constructor(intervalMs: number, send: () => void, threw: (error: unknown) => void) {
     this.#intervalMs = intervalMs;
@@ -44,9 +46,13 @@ export class Heartbeat {
 
   /** Runs the callback once, at the supervisor's request. */
   async answer(): Promise<void> {
-    if (this.#failed || this.#pending) return;
+    if (this.#state !== "idle") return;
     await this.#ask();
     if (!this.#failed) this.#send();
+  }
+
+  get #failed(): boolean {
+    return this.#state === "failed";
   }
 
   #schedule(): void {
@@ -60,21 +66,21 @@ export class Heartbeat {
     this.#beats++;
     if (this.#beats >= BEATS_PER_CALLBACK) {
       this.#beats = 0;
-      if (this.#pending) this.#failed = true;
+      if (this.#state === "pending") this.#state = "failed";
       else void this.#ask();
     }
     this.#schedule();
   }
 
   async #ask(): Promise<void> {
-    this.#pending = true;
+    this.#state = "pending";
     try {
       const isHealthy = this.#callback === null || (await this.#callback());
-      if (!isHealthy) this.#failed = true;
+      // An answer that comes too late does not undo the failure.
+      if (!this.#failed) this.#state = isHealthy ? "idle" : "failed";
     } catch (error) {
-      this.#failed = true;
+      this.#state = "failed";
       this.#threw(error);
     }
-    this.#pending = false;
   }
 }

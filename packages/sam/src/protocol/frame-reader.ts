@@ -24,6 +24,31 @@ const NO_BYTES = new Uint8Array(0);
 /** The initial limit on a body's buffer. It grows as data arrives, so announcing a large size costs little. */
 const FIRST_BODY_BYTES = 64 * 1024;
 
+/** The part of a frame that the next byte belongs to. */
+type Reading = { readonly part: "code" } | ReadingFields | ReadingBody | SkippingBody;
+
+interface ReadingFields {
+  readonly part: "fields";
+  readonly code: number;
+  readonly layout: FrameLayout;
+  readBytes: number;
+}
+
+interface ReadingBody {
+  readonly part: "body";
+  readonly code: number;
+  readonly sizeBytes: number;
+  buffer: Uint8Array;
+  readBytes: number;
+}
+
+interface SkippingBody {
+  readonly part: "oversizedBody";
+  remainingBytes: number;
+}
+
+const BETWEEN_FRAMES: Reading = { part: "code" };
+
 /** Cuts a byte stream without framing of its own into frames (spec services 10.3). Its memory is bounded. */
 export class FrameReader {
   readonly #layouts: ReadonlyMap<number, FrameLayout>;
@@ -31,14 +56,7 @@ export class FrameReader {
   readonly #receiver: FrameReceiver;
   readonly #fields: Uint8Array;
   readonly #view: DataView;
-  /** The frame that is being read; null between frames. */
-  #layout: FrameLayout | null = null;
-  #code = 0;
-  #fieldsRead = 0;
-  #body = NO_BYTES;
-  #bodyBytes = 0;
-  #bodyRead = 0;
-  #bytesToSkip = 0;
+  #reading: Reading = BETWEEN_FRAMES;
 
   constructor(layouts: ReadonlyMap<number, FrameLayout>, maxBodyBytes: number, receiver: FrameReceiver) {
     this.#layouts = layouts;
@@ -53,51 +71,40 @@ export class FrameReader {
   push(bytes: Uint8Array): void {
     let at = 0;
     while (at < bytes.length) {
-      if (this.#bytesToSkip > 0) at += this.#skip(bytes.length - at);
-      else if (this.#layout === null) this.#begin(bytes[at++]!);
-      else if (this.#fieldsRead < this.#layout.fieldBytes) at += this.#readFields(this.#layout, bytes, at);
-      else at += this.#readBody(bytes, at);
+      const reading = this.#reading;
+      if (reading.part === "code") this.#begin(bytes[at++]!);
+      else if (reading.part === "fields") at += this.#readFields(reading, bytes.subarray(at));
+      else if (reading.part === "body") at += this.#readBody(reading, bytes.subarray(at));
+      else at += this.#skip(reading, bytes.length - at);
     }
-  }
-
-  #skip(available: number): number {
-    const count = Math.min(available, this.#bytesToSkip);
-    this.#bytesToSkip -= count;
-    return count;
   }
 
   #begin(code: number): void {
     const layout = this.#layouts.get(code);
-    if (layout === undefined) {
-      this.#receiver.unknown(code);
-      return;
-    }
-    this.#code = code;
-    this.#layout = layout;
-    this.#fieldsRead = 0;
-    if (layout.fieldBytes === 0) this.#complete();
+    if (layout === undefined) this.#receiver.unknown(code);
+    else if (layout.fieldBytes === 0) this.#complete(code, NO_BYTES);
+    else this.#reading = { part: "fields", code, layout, readBytes: 0 };
   }
 
-  #readFields(layout: FrameLayout, bytes: Uint8Array, at: number): number {
-    const count = Math.min(layout.fieldBytes - this.#fieldsRead, bytes.length - at);
-    this.#fields.set(bytes.subarray(at, at + count), this.#fieldsRead);
-    this.#fieldsRead += count;
-    if (this.#fieldsRead === layout.fieldBytes) this.#fieldsComplete(layout);
+  /** Returns the number of bytes that it has used, as `#readBody` and `#skip` do. */
+  #readFields(reading: ReadingFields, bytes: Uint8Array): number {
+    const count = Math.min(reading.layout.fieldBytes - reading.readBytes, bytes.length);
+    this.#fields.set(bytes.subarray(0, count), reading.readBytes);
+    reading.readBytes += count;
+    if (reading.readBytes === reading.layout.fieldBytes) this.#beginBody(reading);
     return count;
   }
 
-  #fieldsComplete(layout: FrameLayout): void {
-    const size = layout.bodySizeAt === undefined ? 0 : this.#size(layout.bodySizeAt);
-    if (size > this.#maxBodyBytes) {
-      this.#layout = null;
-      this.#bytesToSkip = size;
-      this.#receiver.oversized(this.#code);
-      return;
+  #beginBody({ code, layout }: ReadingFields): void {
+    const sizeBytes = layout.bodySizeAt === undefined ? 0 : this.#size(layout.bodySizeAt);
+    if (sizeBytes === 0) this.#complete(code, NO_BYTES);
+    else if (sizeBytes > this.#maxBodyBytes) {
+      this.#reading = { part: "oversizedBody", remainingBytes: sizeBytes };
+      this.#receiver.oversized(code);
+    } else {
+      const buffer = new Uint8Array(Math.min(sizeBytes, FIRST_BODY_BYTES));
+      this.#reading = { part: "body", code, sizeBytes, buffer, readBytes: 0 };
     }
-    this.#bodyBytes = size;
-    this.#bodyRead = 0;
-    this.#body = size === 0 ? NO_BYTES : new Uint8Array(Math.min(size, FIRST_BODY_BYTES));
-    if (size === 0) this.#complete();
   }
 
   /** Reads a u64. A size above 2^53 loses precision but still exceeds every limit. */
@@ -107,27 +114,32 @@ export class FrameReader {
     return high * 2 ** 32 + low;
   }
 
-  #readBody(bytes: Uint8Array, at: number): number {
-    const count = Math.min(this.#bodyBytes - this.#bodyRead, bytes.length - at);
-    this.#reserve(this.#bodyRead + count);
-    this.#body.set(bytes.subarray(at, at + count), this.#bodyRead);
-    this.#bodyRead += count;
-    if (this.#bodyRead === this.#bodyBytes) this.#complete();
+  #readBody(body: ReadingBody, bytes: Uint8Array): number {
+    const count = Math.min(body.sizeBytes - body.readBytes, bytes.length);
+    reserve(body, body.readBytes + count);
+    body.buffer.set(bytes.subarray(0, count), body.readBytes);
+    body.readBytes += count;
+    if (body.readBytes === body.sizeBytes) this.#complete(body.code, body.buffer);
     return count;
   }
 
-  #reserve(needed: number): void {
-    if (needed <= this.#body.length) return;
-    const wantedBytes = Math.max(needed, 2 * this.#body.length);
-    const larger = new Uint8Array(Math.min(this.#bodyBytes, wantedBytes));
-    larger.set(this.#body.subarray(0, this.#bodyRead));
-    this.#body = larger;
+  #skip(body: SkippingBody, availableBytes: number): number {
+    const count = Math.min(availableBytes, body.remainingBytes);
+    body.remainingBytes -= count;
+    if (body.remainingBytes === 0) this.#reading = BETWEEN_FRAMES;
+    return count;
   }
 
-  #complete(): void {
-    const body = this.#body;
-    this.#layout = null;
-    this.#body = NO_BYTES;
-    this.#receiver.frame(this.#code, this.#view, body);
+  #complete(code: number, body: Uint8Array): void {
+    this.#reading = BETWEEN_FRAMES;
+    this.#receiver.frame(code, this.#view, body);
   }
+}
+
+function reserve(body: ReadingBody, neededBytes: number): void {
+  if (neededBytes <= body.buffer.length) return;
+  const wantedBytes = Math.max(neededBytes, 2 * body.buffer.length);
+  const larger = new Uint8Array(Math.min(body.sizeBytes, wantedBytes));
+  larger.set(body.buffer.subarray(0, body.readBytes));
+  body.buffer = larger;
 }

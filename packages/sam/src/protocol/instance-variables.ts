@@ -19,6 +19,9 @@ const INTERVAL = "COROSYNC_SAM_INTERVAL";
 const ON_DEMAND = "COROSYNC_SAM_ON_DEMAND";
 const NAMES = [INSTANCE, FD, POLICY, INTERVAL, ON_DEMAND] as const;
 
+/** The variable that gives a plain program the file descriptor to which it reports its health. */
+export const PIPE_FD_VARIABLE = "COROSYNC_SAM_PIPE_FD";
+
 /** The variables of an instance's environment. */
 export function instanceVariables(instance: InstanceInfo): Record<string, string> {
   return {

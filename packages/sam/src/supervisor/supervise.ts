@@ -13,10 +13,16 @@ import {
 import { daemonCluster } from "../cluster/daemon-cluster.ts";
 import { ProcessKeys } from "../cluster/process-keys.ts";
 import { QuorumWatch } from "../cluster/quorum-watch.ts";
+import type { SamCluster } from "../cluster/sam-cluster.ts";
 import { SignalForwarder } from "./forward-signals.ts";
 import type { HealthProbe } from "./health-probes.ts";
 import { Supervisor, type SupervisorStart } from "./supervisor.ts";
-import { completeOptions, SUPERVISION_OPTIONS, type SupervisionOptions } from "./supervisor-options.ts";
+import {
+  type CompleteOptions,
+  completeOptions,
+  SUPERVISION_OPTIONS,
+  type SupervisionOptions,
+} from "./supervisor-options.ts";
 
 /** How a command is supervised. */
 export interface SuperviseOptions extends SupervisionOptions {
@@ -54,6 +60,17 @@ const OPTIONS: OptionSchemas<SuperviseOptions> = {
   forwardSignals: BOOLEAN,
 };
 
+/** The default probe. A program that has exited is not probed. */
+const alwaysHealthy: HealthProbe = () => Promise.resolve(true);
+
+/** What `startSupervisor` needs. It derives the rest of a `SupervisorStart` from this. */
+interface StartOptions
+  extends Omit<SupervisorStart, "policy" | "quorum" | "keys">,
+    Pick<CompleteOptions, "recovery" | "cmap"> {
+  readonly cluster: SamCluster;
+  readonly forwardSignals: boolean;
+}
+
 /**
  * Runs a command under supervision. The application runs in a child, so this process survives its failures. Resolves
  * when the first instance is about to start.
@@ -76,8 +93,7 @@ export async function supervise(
     ...complete,
     command,
     args,
-    plain: options.program === "plain",
-    probe: options.probe ?? null,
+    health: options.program === "plain" ? (options.probe ?? alwaysHealthy) : "commands",
     startTimeoutMs: options.startTimeoutMs ?? complete.intervalMs,
     env: options.env ?? process.env,
     forwardSignals: options.forwardSignals ?? true,
@@ -89,10 +105,7 @@ export async function supervise(
  * Registers with cmap if the options ask for it, and starts the first instance.
  * @param quorum is closed by the supervisor, or here if this function throws
  */
-export async function startSupervisor(
-  quorum: QuorumWatch | null,
-  start: Omit<SupervisorStart, "quorum" | "keys"> & { readonly forwardSignals: boolean },
-): Promise<Supervisor> {
+export async function startSupervisor(quorum: QuorumWatch | null, start: StartOptions): Promise<Supervisor> {
   let forwarder: SignalForwarder | null = null;
   try {
     const nowNs = () => process.hrtime.bigint();
@@ -106,7 +119,7 @@ export async function startSupervisor(
         terminate: (signal) => void supervisor.terminate(signal),
         pass: (signal, target) => supervisor.pass(signal, target),
       });
-    const supervisor: Supervisor = new Supervisor({ ...start, quorum, keys });
+    const supervisor: Supervisor = new Supervisor({ ...start, policy, quorum, keys });
     void supervisor.outcome.then(() => forwarder?.stop());
     return supervisor;
   } catch (error) {

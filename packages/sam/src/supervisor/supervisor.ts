@@ -2,11 +2,15 @@ import { constants } from "node:os";
 import { deferred } from "@corosync/support";
 import type { ProcessKeys } from "../cluster/process-keys.ts";
 import type { QuorumWatch } from "../cluster/quorum-watch.ts";
-import type { SamCluster } from "../cluster/sam-cluster.ts";
 import { commandReader } from "../protocol/commands.ts";
 import type { FrameReader } from "../protocol/frame-reader.ts";
-import { instanceVariables, removeInstanceVariables } from "../protocol/instance-variables.ts";
+import {
+  instanceVariables,
+  PIPE_FD_VARIABLE,
+  removeInstanceVariables,
+} from "../protocol/instance-variables.ts";
 import { encodeReply, NO_ERROR } from "../protocol/replies.ts";
+import type { RecoveryPolicy } from "../recovery-policy.ts";
 import { Supervision } from "../supervision/supervision.ts";
 import {
   type InstanceFailure,
@@ -41,15 +45,20 @@ export interface SupervisionOutcome extends SupervisionEnd {
   readonly spawnError: Error | null;
 }
 
+/**
+ * How the supervisor learns that an instance is healthy: from its SAM commands, from the lines that it writes, or by
+ * probing it. With the last two, the program is a plain one.
+ */
+export type HealthSource = "commands" | "lines" | HealthProbe;
+
 /** The settings and resources with which a supervisor starts. */
-export interface SupervisorStart extends Omit<CompleteOptions, "quorum"> {
+export interface SupervisorStart extends Omit<CompleteOptions, keyof RecoveryPolicy> {
   readonly command: string;
   readonly args: readonly string[];
-  readonly plain: boolean;
-  readonly probe: HealthProbe | "lines" | null;
+  readonly health: HealthSource;
+  readonly policy: RecoveryPolicy;
   readonly startTimeoutMs: number;
   readonly env: Readonly<Record<string, string | undefined>>;
-  readonly cluster: SamCluster;
   /** Null when the policy does not ask for it. */
   readonly quorum: QuorumWatch | null;
   /** Null when the policy does not ask for it. */
@@ -78,10 +87,7 @@ export class Supervisor {
     const { promise, resolve } = deferred<SupervisionOutcome>();
     this.outcome = promise;
     this.#supervision = new Supervision(
-      {
-        ...start,
-        policy: { recovery: start.recovery, quorum: start.quorum !== null, cmap: start.cmap },
-      },
+      { ...start, plain: start.health !== "commands" },
       this.#environment((end, keysAtEnd) => void this.#finish(end, keysAtEnd).then(resolve)),
       {
         quorate: start.quorum?.quorate ?? true,
@@ -110,7 +116,7 @@ export class Supervisor {
    * before that, or has not started its health checks.
    */
   requestCheck(): Promise<boolean> {
-    if (!this.#supervision.running || this.#start.plain) return Promise.resolve(false);
+    if (!this.#supervision.running || this.#start.health !== "commands") return Promise.resolve(false);
     this.#instance?.write(encodeReply.check());
     return new Promise((resolve) => this.#checksAsked.push(resolve));
   }
@@ -164,7 +170,7 @@ export class Supervisor {
   }
 
   #spawn(instanceId: number): void {
-    const { command, args, plain, probe, env, killAfterMs, onEvent } = this.#start;
+    const { command, args, health, killAfterMs, onEvent } = this.#start;
     const commands = commandReader({
       start: () => this.#supervision.start(),
       stop: () => this.#supervision.stop(),
@@ -173,9 +179,8 @@ export class Supervisor {
       setWarnSignal: (signal) => this.#supervision.setWarnSignal(signal),
       markFailed: () => this.#supervision.markFailed(),
     });
-    const plainChannelUse = probe === "lines" ? "lines" : "none";
-    const channelUse = plain ? plainChannelUse : "commands";
-    const variables = this.#variables(env, instanceId);
+    const channelUse = typeof health === "function" ? "none" : health;
+    const variables = this.#variables(instanceId);
     const childrenEnded = deferred<void>();
     const instance = new InstanceProcess(command, args, variables, channelUse, killAfterMs, {
       bytes: (chunk) => this.#bytes(chunk, commands),
@@ -201,31 +206,28 @@ export class Supervisor {
     this.#instance = instance;
     this.#spawnError = null;
     onEvent({ type: "instance", instanceId, pid: instance.pid });
-    if (!plain) {
+    if (health === "commands") {
       const { data, warnSignal } = this.#supervision;
       instance.write(encodeReply.instance(warnSignal, data.length));
       if (data.length > 0) instance.write(data);
-    } else if (probe !== "lines") this.#probes?.start();
+    } else this.#probes?.start();
   }
 
-  #variables(
-    env: Readonly<Record<string, string | undefined>>,
-    instanceId: number,
-  ): Record<string, string | undefined> {
-    const { recovery, quorum, cmap, intervalMs, onDemand, plain } = this.#start;
+  #variables(instanceId: number): Record<string, string | undefined> {
+    const { env, health, policy, intervalMs, onDemand } = this.#start;
     const rest = { ...env };
     removeInstanceVariables(rest);
     // An outer supervisor may have set this variable, but the instance does not inherit its pipe.
-    delete rest["COROSYNC_SAM_PIPE_FD"];
-    if (plain)
-      return this.#start.probe === "lines" ? { ...rest, COROSYNC_SAM_PIPE_FD: String(CHANNEL_FD) } : rest;
-    const policy = { recovery, quorum: quorum !== null, cmap };
+    delete rest[PIPE_FD_VARIABLE];
+    if (health === "lines") return { ...rest, [PIPE_FD_VARIABLE]: String(CHANNEL_FD) };
+    if (health !== "commands") return rest;
     return { ...rest, ...instanceVariables({ instanceId, fd: CHANNEL_FD, policy, intervalMs, onDemand }) };
   }
 
   #bytes(chunk: Uint8Array, commands: FrameReader): void {
-    if (!this.#start.plain) commands.push(chunk);
-    else if (this.#start.probe === "lines" && chunk.includes(LINE_END)) this.#supervision.heartbeat();
+    const { health } = this.#start;
+    if (health === "commands") commands.push(chunk);
+    else if (health === "lines" && chunk.includes(LINE_END)) this.#supervision.heartbeat();
   }
 
   #heartbeat(): void {
@@ -239,10 +241,9 @@ export class Supervisor {
   }
 
   #createProbes(): HealthProbes | null {
-    const { plain, probe, intervalMs } = this.#start;
-    if (!plain || probe === "lines" || intervalMs === NO_TIME_LIMIT) return null;
-    const alive = () => Promise.resolve(true);
-    return new HealthProbes(probe ?? alive, intervalMs, () => this.#supervision.heartbeat());
+    const { health, intervalMs } = this.#start;
+    if (typeof health !== "function" || intervalMs === NO_TIME_LIMIT) return null;
+    return new HealthProbes(health, intervalMs, () => this.#supervision.heartbeat());
   }
 
   async #finish(end: SupervisionEnd, keysAtEnd: KeysAtEnd): Promise<SupervisionOutcome> {
