@@ -1,9 +1,9 @@
 import { constants } from "node:os";
 import { CsError } from "@corosync/client";
-import { BYTES, checkArgument, checkOptions, FUNCTION, FUNCTION_OR_NULL } from "@corosync/support";
+import { BYTES, checkArgument, checkOptions, deferred, FUNCTION, FUNCTION_OR_NULL } from "@corosync/support";
 import { daemonCluster } from "../cluster/daemon-cluster.ts";
 import { QuorumWatch } from "../cluster/quorum-watch.ts";
-import { encodeCommand, MAX_STORED_BYTES } from "../protocol/commands.ts";
+import { encodeCommand, isValidSignal, MAX_STORED_BYTES } from "../protocol/commands.ts";
 import {
   type InstanceInfo,
   readInstanceVariables,
@@ -20,7 +20,6 @@ import {
 import { type HealthCallback, Heartbeat } from "./health-callback.ts";
 import { SupervisorChannel } from "./supervisor-channel.ts";
 
-const MAX_SIGNAL = 64;
 /** The exit code of an instance whose supervisor has gone. */
 const LOST_EXIT_CODE = 1;
 
@@ -52,10 +51,12 @@ interface Registration extends InstanceInfo {
  */
 export class Sam {
   #status: Status = "new";
+  /** Null until `initialize` has completed. `#status` changes when it begins, so that a second call is refused. */
   #session: Session | null = null;
+  /** Null until an instance has opened its channel. Data and the warning signal are not sent anywhere before that. */
   #registration: Registration | null = null;
   #data: Uint8Array = new Uint8Array(0);
-  #warnSignal = constants.signals.SIGTERM as number;
+  #warnSignal: number = constants.signals.SIGTERM;
   /** Serializes the commands that expect a reply. */
   #queueTail: Promise<void> = Promise.resolve();
 
@@ -155,11 +156,8 @@ export class Sam {
     if (data !== null) checkArgument("data", data, BYTES);
     const copy = Uint8Array.from(data ?? []);
     if (copy.length > MAX_STORED_BYTES) throw new CsError("CS_ERR_TOO_BIG", "sam data store");
-    if (this.#registration !== null) {
-      const parts = [encodeCommand.storeData(copy.length)];
-      if (copy.length > 0) parts.push(copy);
-      await this.#ask("sam data store", ...parts);
-    }
+    if (this.#registration !== null)
+      await this.#ask("sam data store", encodeCommand.storeData(copy.length), copy);
     this.#data = copy;
   }
 
@@ -182,8 +180,7 @@ export class Sam {
   async warnSignalSet(signal: NodeJS.Signals | number): Promise<void> {
     this.#require("sam warn signal set", "initialized", "registered", "started");
     const number = typeof signal === "number" ? signal : constants.signals[signal];
-    if (!Number.isInteger(number) || number < 0 || number > MAX_SIGNAL)
-      throw new CsError("CS_ERR_INVALID_PARAM", "sam warn signal set");
+    if (!isValidSignal(number)) throw new CsError("CS_ERR_INVALID_PARAM", "sam warn signal set");
     if (this.#registration !== null)
       await this.#ask("sam warn signal set", encodeCommand.setWarnSignal(number));
     this.#warnSignal = number;
@@ -270,8 +267,10 @@ export class Sam {
     else onSupervisorLost();
   }
 
-  #ask(operation: string, ...parts: readonly Uint8Array[]): Promise<void> {
-    return this.#enqueue(operation, ["registered", "started"], (channel) => channel.ask(operation, ...parts));
+  #ask(operation: string, command: Uint8Array, body?: Uint8Array): Promise<void> {
+    return this.#enqueue(operation, ["registered", "started"], (channel) =>
+      channel.ask(operation, command, body),
+    );
   }
 
   /** Runs requests one after the other, as the lock of libsam does. */
@@ -281,16 +280,14 @@ export class Sam {
     action: (channel: SupervisorChannel) => Promise<void>,
   ): Promise<void> {
     const before = this.#queueTail;
-    let done: () => void = () => {};
-    this.#queueTail = new Promise((resolve) => {
-      done = resolve;
-    });
+    const done = deferred();
+    this.#queueTail = done.promise;
     await before;
     try {
       const { channel } = this.#registrationFor(operation, ...allowed);
       await action(channel);
     } finally {
-      done();
+      done.resolve();
     }
   }
 

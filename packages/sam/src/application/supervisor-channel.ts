@@ -1,6 +1,7 @@
 import { fstatSync } from "node:fs";
 import { Socket } from "node:net";
 import { CsError } from "@corosync/client";
+import { type Deferred, deferred } from "@corosync/support";
 import type { FrameReader } from "../protocol/frame-reader.ts";
 import { NO_ERROR, replyReader } from "../protocol/replies.ts";
 
@@ -15,11 +16,6 @@ export interface ChannelReceiver {
   checkRequested(): void;
   /** Called once when the supervisor is gone or the peer violates the protocol. */
   lost(): void;
-}
-
-interface InitialStateWaiter {
-  readonly resolve: (initialState: InitialState) => void;
-  readonly reject: (error: Error) => void;
 }
 
 interface Waiter {
@@ -37,7 +33,7 @@ export class SupervisorChannel {
   readonly #reader: FrameReader;
   #waiters: Waiter[] = [];
   /** Settles `initialState`. It is null once the first frame has arrived. */
-  #initialWaiter: InitialStateWaiter | null = null;
+  #initialWaiter: Deferred<InitialState> | null;
   #lost = false;
 
   /** @throws Error if the descriptor is not a socket */
@@ -47,9 +43,8 @@ export class SupervisorChannel {
       throw new Error(`file descriptor ${fd} is not a socket to a supervisor`);
     this.#socket = new Socket({ fd, readable: true, writable: true });
     this.#receiver = receiver;
-    this.initialState = new Promise((resolve, reject) => {
-      this.#initialWaiter = { resolve, reject };
-    });
+    this.#initialWaiter = deferred();
+    this.initialState = this.#initialWaiter.promise;
     this.#reader = replyReader({
       reply: (error) => this.#reply(error),
       checkRequested: () => receiver.checkRequested(),
@@ -62,15 +57,16 @@ export class SupervisorChannel {
   }
 
   /** Sends a command and resolves once it is written. @throws CsError CS_ERR_LIBRARY if the supervisor is gone */
-  send(operation: string, ...parts: readonly Uint8Array[]): Promise<void> {
+  send(operation: string, command: Uint8Array, body?: Uint8Array): Promise<void> {
     if (this.#lost) return Promise.reject(lostError(operation));
     return new Promise((resolve, reject) => {
+      const written = (error?: Error | null) => (error ? reject(lostError(operation)) : resolve());
       this.#socket.cork();
-      for (const part of parts.slice(0, -1)) this.#socket.write(part);
-      this.#socket.write(parts.at(-1)!, (error) => {
-        if (error) reject(lostError(operation));
-        else resolve();
-      });
+      if (body === undefined || body.length === 0) this.#socket.write(command, written);
+      else {
+        this.#socket.write(command);
+        this.#socket.write(body, written);
+      }
       this.#socket.uncork();
     });
   }
@@ -79,13 +75,13 @@ export class SupervisorChannel {
    * Sends a command and waits for the reply.
    * @throws CsError with the supervisor's error; CS_ERR_LIBRARY if the supervisor is lost before it replies
    */
-  async ask(operation: string, ...parts: readonly Uint8Array[]): Promise<void> {
+  async ask(operation: string, command: Uint8Array, body?: Uint8Array): Promise<void> {
     if (this.#lost) throw lostError(operation);
     const answered = new Promise<void>((resolve, reject) => {
       this.#waiters.push({ operation, resolve, reject });
     });
     this.#socket.ref();
-    await Promise.all([answered, this.send(operation, ...parts)]);
+    await Promise.all([answered, this.send(operation, command, body)]);
   }
 
   #initialStateReceived(initialState: InitialState): void {

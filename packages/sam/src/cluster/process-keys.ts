@@ -1,11 +1,10 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { CsError } from "@corosync/client";
-import { NO_ERROR } from "../protocol/replies.ts";
+import { CS_ERR_LIBRARY, NO_ERROR } from "../protocol/replies.ts";
 import type { RecoveryPolicy } from "../recovery-policy.ts";
 import type { ProcessState } from "../supervision/supervision-environment.ts";
 import type { ProcessKeyValue, ProcessMap, SamCluster } from "./sam-cluster.ts";
 
-const CS_ERR_LIBRARY = 2;
 /** The maximum number of writes that wait for a slow daemon. Beyond it the oldest is dropped. */
 const MAX_WAITING = 64;
 /** The timeout for the final writes, in ms. */
@@ -31,8 +30,8 @@ export class ProcessKeys {
   #touchWaiting = false;
   /** Null while the daemon is unavailable. */
   #map: ProcessMap | null = null;
-  #end: (() => Promise<void>) | null = null;
-  /** The map that is currently being written to. */
+  #closeMap: (() => Promise<void>) | null = null;
+  /** The map for which `#writeAll` is running. After a reconnect, it may still be waiting for the old one. */
   #writing: ProcessMap | null = null;
 
   private constructor(pid: number, nowNs: () => bigint) {
@@ -54,7 +53,7 @@ export class ProcessKeys {
     nowNs: () => bigint,
   ): Promise<ProcessKeys> {
     const keys = new ProcessKeys(pid, nowNs);
-    keys.#end = await cluster.openMap((map) => keys.#mapChanged(map));
+    keys.#closeMap = await cluster.openMap((map) => keys.#mapChanged(map));
     const errors = await Promise.all([
       keys.#set("recovery", { type: "str", value: recovery }),
       keys.#set("poll_period", { type: "u64", value: BigInt(intervalMs) }),
@@ -97,7 +96,7 @@ export class ProcessKeys {
     });
     await Promise.race([Promise.all(writes), overdue]);
     clearTimeout(timer);
-    await this.#end?.();
+    await this.#closeMap?.();
   }
 
   #set(key: string, value: ProcessKeyValue): Promise<number> {
@@ -133,14 +132,15 @@ export class ProcessKeys {
 
   async #writeAll(map: ProcessMap): Promise<void> {
     while (map === this.#map) {
-      const write = this.#waiting.shift() ?? this.#touch();
+      const write = this.#waiting.shift() ?? this.#takeTouch();
       if (write === undefined) break;
       write.done(await this.#write(map, write));
     }
     if (this.#writing === map) this.#writing = null;
   }
 
-  #touch(): Write | undefined {
+  /** Returns the write that `touch` has asked for, if any, with the present time. */
+  #takeTouch(): Write | undefined {
     if (!this.#touchWaiting) return undefined;
     this.#touchWaiting = false;
     const value = { type: "u64", value: this.#nowNs() } as const;

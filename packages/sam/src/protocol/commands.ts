@@ -6,6 +6,14 @@ import { FIELDS_AT, type FrameLayout, FrameReader, I32_BYTES, U64_BYTES } from "
  */
 export const MAX_STORED_BYTES = 64 * 1024 * 1024;
 
+/** The highest number of a signal on Linux. */
+const MAX_SIGNAL = 64;
+
+/** Whether a number can be the warning signal. */
+export function isValidSignal(signal: number): boolean {
+  return Number.isInteger(signal) && signal >= 0 && signal <= MAX_SIGNAL;
+}
+
 const START = 0;
 const STOP = 1;
 const HEARTBEAT = 2;

@@ -3,6 +3,10 @@ import { FIELDS_AT, type FrameLayout, FrameReader, I32_BYTES, U64_BYTES } from "
 
 /** The result of a command that was carried out. Any other result is a `cs_error_t`. */
 export const NO_ERROR = 0;
+/** The values of `cs_error_t` that a supervisor gives by itself, besides those that it passes on from the daemon. */
+export const CS_ERR_LIBRARY = 2;
+export const CS_ERR_INVALID_PARAM = 7;
+export const CS_ERR_TOO_BIG = 26;
 
 const OK = 0;
 const ERROR = 1;

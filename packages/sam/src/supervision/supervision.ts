@@ -1,5 +1,5 @@
-import type { CommandReceiver } from "../protocol/commands.ts";
-import { NO_ERROR } from "../protocol/replies.ts";
+import { type CommandReceiver, isValidSignal } from "../protocol/commands.ts";
+import { CS_ERR_INVALID_PARAM, CS_ERR_TOO_BIG, NO_ERROR } from "../protocol/replies.ts";
 import { Escalation } from "./escalation.ts";
 import { RestartDelay } from "./restart-delay.ts";
 import {
@@ -15,10 +15,6 @@ import {
 } from "./supervision-environment.ts";
 
 const SIGTERM = 15;
-/** Highest number of a signal on Linux. */
-const MAX_SIGNAL = 64;
-const CS_ERR_INVALID_PARAM = 7;
-const CS_ERR_TOO_BIG = 26;
 /** The minimum pause in ms after a spawn failed for lack of resources. It prevents a busy loop of retries. */
 const SPAWN_RETRY_MS = 1_000;
 /**
@@ -115,7 +111,7 @@ export class Supervision implements CommandReceiver {
 
   stop(): void {
     this.#commandReceived();
-    // A program behind a shell outlives the instance, and its SIGTERM handler may wait for this reply.
+    // If the instance was a shell, its child may still be running, with a SIGTERM handler that waits for this reply.
     if (this.#lifecycle !== "spawned" && this.#settings.policy.cmap) this.#reply(NO_ERROR);
     if (this.#checks !== "running") return;
     this.#checks = this.#settings.policy.cmap ? "stopping" : "stopped";
@@ -137,7 +133,7 @@ export class Supervision implements CommandReceiver {
 
   setWarnSignal(signal: number): void {
     this.#commandReceived();
-    const valid = signal >= 0 && signal <= MAX_SIGNAL;
+    const valid = isValidSignal(signal);
     if (valid) this.#warnSignal = signal;
     this.#reply(valid ? NO_ERROR : CS_ERR_INVALID_PARAM);
   }
@@ -189,11 +185,12 @@ export class Supervision implements CommandReceiver {
   exited(exit: InstanceExit): void {
     const { policy, maxRestarts, plain } = this.#settings;
     const failure = this.#failure(exit);
-    // An earlier instance did start, so whatever prevents it now may pass.
+    // If a replacement fails before its start, the cause may be temporary, because an earlier instance did start.
     const failedToRestart = failure.beforeStart && this.#restarts > 0 && exit.code !== 0;
     const hasCompleted = plain && policy.recovery === "quit" && exit.code === 0;
     const hasFailed = failure.reason !== null || (this.#started && !hasCompleted) || failedToRestart;
-    // As in C, an orderly stop must not trip the watchdog, or a failed switch would reset every host.
+    // Keys that are left as failed can make the watchdog reset the host. As in C, they are removed if the instance has
+    // stopped its checks. Otherwise a network failure that costs all nodes their quorum would reset them all.
     const keys = this.#started || failure.beforeStart ? "leaveFailed" : "remove";
     this.#forgetInstance();
     if (this.#lifecycle === "ended") return;
@@ -249,10 +246,12 @@ export class Supervision implements CommandReceiver {
     this.#environment.setTimer("kill", this.#settings.killAfterMs);
   }
 
+  /** Whether the checks are off, and no start or stop is under way. */
   get #idle(): boolean {
     return this.#checks === "notStarted" || this.#checks === "stopped";
   }
 
+  /** Whether the instance has asked for its checks to start, and not yet for them to stop. */
   get #started(): boolean {
     return this.#checks === "running" || this.#checks === "awaitingQuorum" || this.#checks === "starting";
   }

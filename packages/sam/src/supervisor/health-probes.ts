@@ -3,12 +3,15 @@ import { setDeadline } from "./deadline.ts";
 /** Checks whether a program is healthy, and gives up when the signal aborts. Rejecting counts as unhealthy. */
 export type HealthProbe = (signal: AbortSignal) => Promise<boolean>;
 
+/** The error is wrapped, because a probe can throw any value, even null. */
+interface Thrown {
+  readonly error: unknown;
+}
+
 const PROBES_PER_INTERVAL = 4;
 
 /** Probes a program from outside four times per interval, the heartbeat rate of libsam's callback thread. */
 export class HealthProbes {
-  /** What the latest completed probe of this instance threw, if it did. */
-  lastThrown: { readonly error: unknown } | null = null;
   readonly #probe: HealthProbe;
   readonly #intervalMs: number;
   readonly #healthy: () => void;
@@ -16,11 +19,17 @@ export class HealthProbes {
   #generation = 0;
   #timer: NodeJS.Timeout | undefined;
   #abort: AbortController | null = null;
+  #lastThrown: Thrown | null = null;
 
   constructor(probe: HealthProbe, intervalMs: number, healthy: () => void) {
     this.#probe = probe;
     this.#intervalMs = intervalMs;
     this.#healthy = healthy;
+  }
+
+  /** What the latest completed probe of this instance threw, or null. */
+  get lastThrown(): Thrown | null {
+    return this.#lastThrown;
   }
 
   /** Starts or restarts probing. A late result for the previous instance is ignored. */
@@ -31,7 +40,7 @@ export class HealthProbes {
 
   stop(): void {
     this.#generation++;
-    this.lastThrown = null;
+    this.#lastThrown = null;
     clearTimeout(this.#timer);
     this.#abort?.abort();
     this.#abort = null;
@@ -48,7 +57,7 @@ export class HealthProbes {
     this.#abort = abort;
     const cancelTimeout = setDeadline(() => abort.abort(), this.#intervalMs);
     let healthy = false;
-    let thrown = null;
+    let thrown: Thrown | null = null;
     try {
       healthy = await this.#probe(abort.signal);
     } catch (error) {
@@ -56,7 +65,7 @@ export class HealthProbes {
     }
     cancelTimeout();
     if (generation !== this.#generation) return;
-    this.lastThrown = thrown;
+    this.#lastThrown = thrown;
     if (healthy) this.#healthy();
     this.#schedule(generation);
   }

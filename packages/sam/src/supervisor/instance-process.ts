@@ -9,7 +9,7 @@ export const CHANNEL_FD = 3;
 /** When this many replies wait for the instance to read them, the supervisor stops reading its commands. */
 const MAX_UNREAD_REPLIES = 256;
 /** How long to wait for the exit, in ms, after the channel closes. An exiting process closes its channel first. */
-const END_MS = 200;
+const EXIT_AFTER_CLOSE_MS = 200;
 /** The timeout in ms for reading a dead instance's output, since another process may keep the channel open. */
 const DRAIN_MS = 200;
 
@@ -40,6 +40,7 @@ export interface InstanceReceiver {
  */
 export class InstanceProcess {
   readonly #receiver: InstanceReceiver;
+  /** These three can be null if the spawn has failed, and the channel also if none is used. */
   readonly #child: ChildProcess | null;
   readonly #channel: Socket | null;
   readonly #group: ProcessGroup | null;
@@ -66,6 +67,7 @@ export class InstanceProcess {
     this.#group = this.pid === undefined ? null : new ProcessGroup(this.pid);
     this.#channel = channelTo(this.#child);
     this.#channel?.on("data", (chunk: Uint8Array) => this.#read(chunk));
+    // "close" follows every error, and reports the loss of the channel.
     this.#channel?.on("error", () => {});
     this.#channel?.on("close", () => this.#channelClosed());
     this.#child?.on("exit", (code, signal) => {
@@ -152,7 +154,7 @@ export class InstanceProcess {
   #channelClosed(): void {
     this.#channelOpen = false;
     if (this.#phase !== "running") return;
-    const alive = setTimeout(() => this.#receiver.channelClosed(), END_MS);
+    const alive = setTimeout(() => this.#receiver.channelClosed(), EXIT_AFTER_CLOSE_MS);
     this.#child?.once("exit", () => clearTimeout(alive));
   }
 
@@ -171,7 +173,7 @@ export class InstanceProcess {
     this.#phase = "endingChildren";
     void this.#group?.end(this.#killAfterMs).then(() => {
       this.#phase = "ended";
-      // A program behind a shell shares the channel, and would die while it saves if that were closed earlier.
+      // If the instance was a shell, its child shares the channel. Closing it earlier could end that child while it saves.
       this.#channel?.destroy();
       this.#receiver.childrenEnded();
     });

@@ -42,8 +42,9 @@ export class ProcessGroup {
   }
 
   /**
-   * Sends a terminal's signal to all members. That is their warning, since a second signal could end one that is
-   * saving. The exception is those that ignore it, as the background commands of a shell script do.
+   * Sends a terminal's signal, such as SIGINT, to all members. `end` will not send them SIGTERM as well, because a second
+   * signal could end one that is saving its state. It still does for those that ignore this signal, as the background
+   * commands of a shell script do.
    */
   interrupt(signal: number): void {
     this.#unwarned ??= this.#members()
@@ -78,6 +79,7 @@ export class ProcessGroup {
       const pids = readdirSync("/proc").map(Number).filter(Number.isInteger);
       return pids.flatMap((pid) => this.#member(pid) ?? []);
     } catch {
+      // Without /proc, the members are unknown.
       return [];
     }
   }
@@ -92,6 +94,7 @@ export class ProcessGroup {
       const running = fields[STAT_FIELD.state] !== "Z" || Number(fields[STAT_FIELD.threads]) > 1;
       return { pid, running, ignoredSignals: Number(fields[STAT_FIELD.ignoredSignals]) };
     } catch {
+      // The process has exited, or /proc hides it.
       return null;
     }
   }
@@ -102,6 +105,6 @@ export function sendSignal(target: number, signal: number): void {
   try {
     process.kill(target, signal);
   } catch {
-    // No process is left.
+    // No process is left, or none that this one may signal.
   }
 }

@@ -85,19 +85,11 @@ export function completeOptions(options: SupervisionOptions): CompleteOptions {
     maxRestarts: options.maxRestarts ?? Number.POSITIVE_INFINITY,
     onEvent: options.onEvent ?? reportFailures,
   };
-  for (const name of [
-    "intervalMs",
-    "killAfterMs",
-    "restartDelayMs",
-    "maxRestartDelayMs",
-    "maxRestarts",
-  ] as const) {
-    const value = complete[name];
-    if (name === "maxRestarts" && value === Number.POSITIVE_INFINITY) continue;
-    if (name === "maxRestartDelayMs" && value === null) continue;
-    if (value === null || !Number.isInteger(value) || value < 0 || value > MAX_INT)
-      throw invalid(`${name} must be an integer between 0 and ${MAX_INT}, but is ${inspect(value)}.`);
-  }
+  checkInteger("intervalMs", intervalMs);
+  checkInteger("killAfterMs", complete.killAfterMs);
+  checkInteger("restartDelayMs", complete.restartDelayMs);
+  if (complete.maxRestartDelayMs !== null) checkInteger("maxRestartDelayMs", complete.maxRestartDelayMs);
+  if (complete.maxRestarts !== Number.POSITIVE_INFINITY) checkInteger("maxRestarts", complete.maxRestarts);
   if (complete.maxRestartDelayMs !== null && complete.maxRestartDelayMs < complete.restartDelayMs)
     throw invalid(
       `maxRestartDelayMs must be at least restartDelayMs (${complete.restartDelayMs}), but is ${complete.maxRestartDelayMs}.`,
@@ -105,6 +97,11 @@ export function completeOptions(options: SupervisionOptions): CompleteOptions {
   if (recovery !== "quit" && recovery !== "restart")
     throw invalid(`recovery must be "quit" or "restart", but is ${JSON.stringify(recovery)}.`);
   return complete;
+}
+
+function checkInteger(name: keyof SupervisionOptions, value: number): void {
+  if (!Number.isInteger(value) || value < 0 || value > MAX_INT)
+    throw invalid(`${name} must be an integer between 0 and ${MAX_INT}, but is ${inspect(value)}.`);
 }
 
 function invalid(advice: string): CsError {
