@@ -8,6 +8,7 @@ import {
   LINK_DEFAULTS,
   TOTEM_DEFAULTS,
 } from "@corosync/support/defaults";
+import { INTEGER_RANGES } from "../../catalogue/catalogue-key.ts";
 import type { ConfigMap } from "../../config-map.ts";
 import type { Link } from "./totem-draft.ts";
 
@@ -22,8 +23,6 @@ export const NO_FAILURE_TIMEOUT = 0;
 /** The `knet_mtu` that turns on path MTU discovery. */
 export const DISCOVER_MTU = 0;
 
-const MIN_I32 = -0x8000_0000;
-const MAX_I32 = 0x7fff_ffff;
 /** About the ping interval of three or four nodes with the default token. */
 const DOWN_PING_INTERVAL_MAX_MS = 1000;
 
@@ -84,7 +83,8 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
   };
 }
 
-type PingTimers = Pick<Link, "pongCount" | "pingTimeoutMs" | "pingIntervalMs">;
+/** The settings of a link that decide when it counts as up or down. */
+export type PingTimers = Pick<Link, "pongCount" | "pingTimeoutMs" | "pingIntervalMs">;
 
 /** Ping times that are not configured, and therefore 0, follow from the token (spec config 4.1). */
 export function pingTimers(configured: PingTimers, tokenTimeoutMs: number): PingTimers {
@@ -97,8 +97,9 @@ export function pingTimers(configured: PingTimers, tokenTimeoutMs: number): Ping
 }
 
 /**
- * The ping interval of a link that is not up. A long token is patience with a silent node, and must not delay one that
- * answers. A file that sets the interval or the pong count has chosen that delay itself (spec knet 5.7).
+ * The ping interval of a link that is not up. The default interval grows with the token timeout, but a long timeout must
+ * not delay a link that works again, so the interval is capped. It is not capped if the file sets the interval or the
+ * pong count (spec knet 5.7).
  */
 export function downPingIntervalMs(map: ConfigMap, { linkNumber, pingIntervalMs }: Link): number {
   const isSet = (name: string) => Boolean(map.number(`totem.interface.${linkNumber}.${name}`, "u32"));
@@ -144,8 +145,9 @@ function yesNo(map: ConfigMap, name: string, fallback: boolean): boolean {
 /** Converts a double to int and then to unsigned, as C does. A value outside the range of int becomes 2^31. */
 function unsignedOfDouble(value: number): number {
   const whole = Math.trunc(value);
-  const overflows = whole > MAX_I32 || whole < MIN_I32;
-  return toU32(overflows ? MIN_I32 : whole);
+  const { min, max } = INTEGER_RANGES.i32;
+  const overflows = whole > max || whole < min;
+  return toU32(overflows ? min : whole);
 }
 
 function toU32(value: number): number {
