@@ -2,7 +2,7 @@ import type { ByteSpan } from "@corosync/codec";
 import { PARTIAL_TYPE } from "../protocol/message-ids.ts";
 import type { CpgMember } from "./cpg-event.ts";
 
-/** The header fields of a fragment's event. The data starts at `dataAt` in the event. */
+/** The header fields of a fragment's event. */
 export interface Fragment {
   readonly nodeId: number;
   readonly pid: number;
@@ -10,6 +10,14 @@ export interface Fragment {
   readonly messageLength: number;
   readonly fragmentLength: number;
 }
+
+/**
+ * The complete message, or one of:
+ * - `incomplete`: there is nothing to deliver, because fragments are outstanding or the message was dropped.
+ * - `missed`: the message is complete only for the members that have its beginning.
+ * - `tooBig`: a limit is exceeded.
+ */
+export type FragmentOutcome = Uint8Array | "incomplete" | "missed" | "tooBig";
 
 interface Assembly {
   /** The length that the sender announced. */
@@ -35,45 +43,51 @@ const GROWTH_FACTOR = 4;
  */
 export class Assemblies {
   readonly #inFlight = new Map<string, Assembly>();
-  /** The members that have begun no message since they met this process, and may be in the middle of an earlier one. */
+  /**
+   * The members that have begun no message since they and this process are in the group together. If such a member sends
+   * a last fragment, it ends a message that began earlier, which this process has missed.
+   */
   readonly #newlyMet = new Set<string>();
+  /** The bytes received for all incomplete messages. */
   #bytes = 0;
-  malformed = 0;
+  #malformed = 0;
 
   /** @param maxBytes the limit on the bytes received for all incomplete messages together */
   constructor(readonly maxBytes: number) {}
 
-  /**
-   * Adds a fragment.
-   * @returns the message if it is complete, "missed" if it is complete only for the members that have its beginning,
-   *   "tooBig" if a limit is exceeded, and otherwise null
-   */
-  take(fragment: Fragment, event: ByteSpan, dataAt: number): Uint8Array | null | "missed" | "tooBig" {
+  /** The number of inconsistent fragments. */
+  get malformed(): number {
+    return this.#malformed;
+  }
+
+  /** Adds a fragment, whose data starts at offset `dataAt` of the event. */
+  take(fragment: Fragment, event: ByteSpan, dataAt: number): FragmentOutcome {
     const { type, messageLength, fragmentLength } = fragment;
     const sender = keyOf(fragment);
     if (type === PARTIAL_TYPE.first) {
       this.#drop(sender);
-      if (messageLength === 0) return null;
+      // A sender begins an empty message only to have its unfinished one dropped.
+      if (messageLength === 0) return "incomplete";
       if (this.#inFlight.size >= MAX_ASSEMBLIES) return "tooBig";
       this.#inFlight.set(sender, { messageLength, message: new Uint8Array(0), length: 0 });
     }
     // There is no assembly if we joined, or the sender left, in the middle of the message.
     const assembly = this.#inFlight.get(sender);
     const last = type === PARTIAL_TYPE.last;
-    if (assembly === undefined) return last && this.#newlyMet.has(sender) ? "missed" : null;
+    if (assembly === undefined) return last && this.#newlyMet.has(sender) ? "missed" : "incomplete";
     const end = assembly.length + fragmentLength;
     const expected = assembly.messageLength;
     if (messageLength !== expected || end > expected || (last && end < expected)) {
-      this.malformed++;
+      this.#malformed++;
       this.#drop(sender);
-      return null;
+      return "incomplete";
     }
     if (this.#bytes + fragmentLength > this.maxBytes) return "tooBig";
     this.#bytes += fragmentLength;
     grow(assembly, end);
     assembly.message.set(event.subarray(dataAt, dataAt + fragmentLength), assembly.length);
     assembly.length = end;
-    if (!last) return null;
+    if (!last) return "incomplete";
     this.#drop(sender);
     return assembly.message;
   }

@@ -49,7 +49,12 @@ export const JOIN_OPTIONS: OptionSchemas<JoinOptions> = {
   signal: SIGNAL,
 };
 
-/** `joining` lasts until this process's first join is delivered. */
+/**
+ * - `joining`: this process's first join has not been delivered yet.
+ * - `joined`: events are delivered.
+ * - `disconnected`: the connection was lost, and the join on a new one has not been delivered yet.
+ * - `closed`: the events have ended, although the last messages may still be on their way to the executive.
+ */
 type State = "joining" | "joined" | "disconnected" | "closed";
 
 /**
@@ -68,19 +73,22 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   readonly #options: JoinOptions;
   readonly #stream: EventStream<CpgEvent>;
   #state: State = "joining";
+  /** Whether `leave` was called. A lost connection is then not restored. */
   #leaving = false;
   #nodeId = 0;
   #connection: ClientConnection | null = null;
   #session: Session | null = null;
   #reader: EventReader | null = null;
+  /** Null until the join is delivered, and while disconnected. */
   #sender: Sender | null = null;
   /** Malformed events of former connections. */
   #earlierMalformed = 0;
   /** Multicasts fail with this while there is no sender. */
   #refusal = new CsError("CS_ERR_BAD_HANDLE", "cpg multicast");
+  /** Why an event could not be delivered. No further events are delivered, and the group ends with this error. */
   #failure: CsError | null = null;
+  /** Resolves when the connection has closed. The finalize request is sent only once. */
   #finalizing: Promise<void> | undefined;
-  #onJoined: () => void = () => undefined;
   readonly #whenClosed = deferred<Error | null>();
 
   private constructor(name: Uint8Array, options: JoinOptions) {
@@ -109,8 +117,8 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
       {
         resume: (connection, signal) => group.#resume(connection, signal),
         disconnected: (error) => group.#disconnected(error),
-        closing: () => (group.#sender?.isBusy ? group.#sendRest() : undefined),
-        ended: (error) => group.#connectionEnded(error),
+        closing: () => (group.#sender?.needsConnection ? group.#drainAndFinalize() : undefined),
+        ended: (error) => group.#sessionEnded(error),
       },
       options.signal,
     );
@@ -177,17 +185,17 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     listener: (event: EventOf<CpgEvent, T>) => void,
     options?: ListenOptions,
   ): () => void {
-    return (type === "error" ? this.#stream : this.#queue).on(type, listener, options);
+    return (type === "error" ? this.#stream : this.#eventQueue).on(type, listener, options);
   }
 
   /** @throws CsError when the connection broke; for a group whose events go to a receiver */
   async *events(options?: IterationOptions): AsyncGenerator<CpgEvent, void, undefined> {
-    yield* this.#queue.events(options);
+    yield* this.#eventQueue.events(options);
   }
 
   /** @throws CsError when the connection broke; for a group whose events go to a receiver */
   async *batches(options?: IterationOptions): AsyncGenerator<CpgEvent[], void, undefined> {
-    yield* this.#queue.batches(options);
+    yield* this.#eventQueue.batches(options);
   }
 
   /** The same as `events()`. */
@@ -212,7 +220,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     if (sender === null || connection === null) return this.close();
     const request = encodeRequest(REQUEST_ID.leave, leaveRequest, { name: this.name, pid: this.pid });
     const leaving = sender
-      .stop(new CsError("CS_ERR_NOT_EXIST", "cpg multicast after leave"))
+      .drain(new CsError("CS_ERR_NOT_EXIST", "cpg multicast after leave"))
       .then(() => ask(connection, request, "cpg leave"));
     await abortable(leaving, options?.signal);
   }
@@ -222,8 +230,8 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    * before are sent first. If the ring stalls, it gives up after 30 to 60 s, and the calls that still wait reject.
    */
   close(): Promise<void> {
-    void this.#sendRest();
-    return this.#disconnect();
+    void this.#drainAndFinalize();
+    return this.#endSession();
   }
 
   /** Leaves the group at the end of an `await using` block. */
@@ -231,7 +239,8 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     return this.close();
   }
 
-  get #queue(): EventStream<CpgEvent> {
+  /** @throws CsError if the events go to a receiver instead */
+  get #eventQueue(): EventStream<CpgEvent> {
     if (this.#options.receiver !== undefined)
       throw new CsError("CS_ERR_INVALID_PARAM", "cpg events", {
         advice: "The group was joined with a receiver, which gets all its events.",
@@ -243,39 +252,43 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   async #resume(connection: ClientConnection, signal: AbortSignal): Promise<void> {
     this.#connection = connection;
     this.#nodeId = await readLocalNodeId(connection, signal);
-    const reader = new EventReader({ nodeId: this.#nodeId, pid: this.pid }, this.#observer(connection), {
+    const joined = deferred();
+    const observer = this.#observer(connection, joined.resolve);
+    const reader = new EventReader({ nodeId: this.#nodeId, pid: this.pid }, observer, {
       maxAssemblyBytes: this.#options.maxAssemblyBytes ?? DEFAULT_MAX_ASSEMBLY_BYTES,
       initialConfiguration: this.#options.initialConfiguration ?? true,
     });
     this.#earlierMalformed = this.malformedEvents;
     this.#reader = reader;
-    const joined = new Promise<void>((resolve, reject) => {
-      this.#onJoined = resolve;
-      void connection.closed.then((error) => reject(error ?? new CsError("CS_ERR_LIBRARY", "cpg join")));
-    });
-    joined.catch(() => undefined); // a refused join is reported below
+    void connection.closed.then((error) => joined.reject(error ?? new CsError("CS_ERR_LIBRARY", "cpg join")));
+    // This is no unhandled rejection if the request fails first, because the request's error is thrown instead.
+    joined.promise.catch(() => undefined);
     connection.onEvent = (event) => this.#take(reader, event);
     try {
       await requestJoin(connection, this.name, this.#options, signal);
-      await abortable(joined, signal);
+      await abortable(joined.promise, signal);
     } catch (error) {
+      // The join may have been delivered before its request failed. The session closes this connection in any case.
       if (this.#state === "joined")
         this.#disconnected(new CsError("CS_ERR_LIBRARY", "cpg join", { cause: error }));
       throw error;
     }
   }
 
-  #observer(connection: ClientConnection): GroupObserver {
+  #observer(connection: ClientConnection, onJoined: () => void): GroupObserver {
     const { receiver } = this.#options;
     const delivery =
       receiver === undefined ? deliveryToStream(this.#stream) : deliveryToReceiver(receiver, this.name);
     return {
       ...delivery,
-      ownJoin: () => this.#ownJoin(connection),
+      ownJoin: () => {
+        this.#ownJoin(connection);
+        onJoined();
+      },
       ownLeave: () => {
-        this.#refuse(new CsError("CS_ERR_NOT_EXIST", "cpg group was left"));
+        this.#failMulticasts(new CsError("CS_ERR_NOT_EXIST", "cpg group was left"));
         this.#endEvents();
-        void this.#disconnect();
+        void this.#endSession();
       },
       tooBig: () => this.#fail(new CsError("CS_ERR_NO_MEMORY", "cpg message assembly")),
     };
@@ -302,16 +315,16 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     this.#sender = new Sender(connection, {
       maxPendingBytes: this.#options.maxPendingBytes ?? DEFAULT_MAX_PENDING_BYTES,
     });
-    this.#onJoined();
   }
 
   #disconnected(error: CsError): void {
+    // A group that is about to end is not joined again.
     if (this.#leaving || this.#failure !== null) {
       void this.#session?.close();
       return;
     }
     this.#state = "disconnected";
-    this.#sender?.close(error);
+    this.#sender?.fail(error);
     this.#sender = null;
     this.#connection = null;
     this.#refusal = new CsError("CS_ERR_TRY_AGAIN", "cpg multicast while disconnected", {
@@ -328,36 +341,41 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   /** Ends the events, refuses further multicasts, and closes the connection after those that are queued. */
-  #sendRest(): Promise<void> | undefined {
+  #drainAndFinalize(): Promise<void> | undefined {
     this.#refusal = new CsError("CS_ERR_BAD_HANDLE", "cpg group was closed");
-    const sent = this.#sender?.finish(this.#refusal);
+    const sent = this.#sender?.drainAndConfirm(this.#refusal);
     this.#endEvents();
+    // On a paused connection, the last responses could be stuck behind events that nobody reads any more.
     this.#connection?.resume();
     return this.#finalize(sent);
   }
 
-  #refuse(error: CsError): void {
-    this.#sender?.close(error);
+  #failMulticasts(error: CsError): void {
+    this.#sender?.fail(error);
     if (this.#sender === null) this.#refusal = error;
   }
 
-  async #disconnect(): Promise<void> {
+  async #endSession(): Promise<void> {
     await this.#finalize();
     await this.#session?.close();
   }
 
-  /** Sends finalize last. Requests are handled in order, so its response confirms all earlier multicasts. */
+  /**
+   * Closes the connection with a finalize request. Requests are handled in order, so its response confirms all earlier
+   * multicasts.
+   * @param after delays the request until it resolves
+   */
   #finalize(after?: Promise<void>): Promise<void> | undefined {
     const request = encodeBareRequest(REQUEST_ID.finalize);
     this.#finalizing ??= this.#connection?.close(after?.then(() => request) ?? request);
     return this.#finalizing;
   }
 
-  #connectionEnded(error: Error | null): void {
+  #sessionEnded(error: Error | null): void {
     const failure = this.#state === "closed" ? null : (this.#failure ?? error);
     const cause = failure === null ? {} : { cause: failure };
-    if (failure instanceof CsError) this.#refuse(failure);
-    else this.#refuse(new CsError("CS_ERR_LIBRARY", "cpg multicast", cause));
+    if (failure instanceof CsError) this.#failMulticasts(failure);
+    else this.#failMulticasts(new CsError("CS_ERR_LIBRARY", "cpg multicast", cause));
     this.#state = "closed";
     this.#stream.end(failure);
     this.#whenClosed.resolve(failure);
@@ -366,9 +384,9 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   /** Ends the group when a message cannot be delivered, because continuing would leave a gap in the order. */
   #fail(error: CsError): void {
     this.#failure = error;
-    this.#refuse(error);
+    this.#failMulticasts(error);
     this.#connection?.resume();
     // The group ends only when the executive has confirmed the leave, so that the program can join again at once.
-    void this.#disconnect();
+    void this.#endSession();
   }
 }

@@ -1,12 +1,14 @@
 import type { EventStream } from "@corosync/service";
+import { groupText } from "../protocol/cpg-name.ts";
 import type { CpgEvent, CpgMissed } from "./cpg-event.ts";
 import type { GroupObserver } from "./event-reader.ts";
 import type { CpgReceiver } from "./group-options.ts";
 
+/** Emits a process warning, for a program that does not handle the event `missed`. */
 export function warnOfMissed(group: Uint8Array, { nodeId, pid }: CpgMissed): void {
   process.emitWarning(
     `This process missed a message from process ${pid} of node ${nodeId} in group ` +
-      `"${new TextDecoder().decode(group)}". Handle the event "missed", and ask the others for their state again.`,
+      `"${groupText(group)}". Handle the event "missed", and ask the others for their state again.`,
     "ClusterWarning",
   );
 }

@@ -45,10 +45,14 @@ export class EventReader {
   readonly #observer: GroupObserver;
   readonly #assemblies: Assemblies;
   readonly #wantsInitialConfiguration: boolean;
+  /** Points at the data of each message in turn, so that a message costs no allocation. */
   readonly #borrowed = new ByteSpan(new Uint8Array(0));
   /** Whether this process's join has been delivered. */
   #hasJoined = false;
-  /** The latest configuration received before the join. It is kept because the executive may not send it again. */
+  /**
+   * The latest configuration that arrived before the join. It is delivered after the join, because the executive may not
+   * send it again. It is then kept until the next configuration, which is dropped if it is a repetition.
+   */
   #earlyConfiguration: CpgConfiguration | null = null;
   #malformed = 0;
 
@@ -95,11 +99,12 @@ export class EventReader {
       this.#malformed++;
       return;
     }
-    const data = this.#assemblies.take(fragment, event, partialDeliverHeader.size);
-    if (data === "tooBig") this.#observer.tooBig();
-    else if (data === "missed")
-      this.#observer.missed({ type: "missed", nodeId: fragment.nodeId, pid: fragment.pid });
-    else if (data !== null) this.#observer.message(fragment.nodeId, fragment.pid, new ByteSpan(data), data);
+    const { nodeId, pid } = fragment;
+    const outcome = this.#assemblies.take(fragment, event, partialDeliverHeader.size);
+    if (outcome === "incomplete") return;
+    if (outcome === "tooBig") this.#observer.tooBig();
+    else if (outcome === "missed") this.#observer.missed({ type: "missed", nodeId, pid });
+    else this.#observer.message(nodeId, pid, new ByteSpan(outcome), outcome);
   }
 
   #takeMembership(event: ByteSpan): void {

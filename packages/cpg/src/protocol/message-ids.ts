@@ -62,6 +62,9 @@ export const REASON = {
   procDown: 5,
 } as const;
 
+/** The delivery guarantee that this client requests. All guarantees result in agreed delivery. */
+export const GUARANTEE_AGREED = 2;
+
 /** Which part of a message a fragment is. */
 export const PARTIAL_TYPE = { first: 1, continued: 2, last: 3 } as const;
 
