@@ -34,7 +34,7 @@ import type { GroupConnection } from "./group.ts";
 import { Iterations } from "./iteration.ts";
 import type { GroupMembership } from "./membership.ts";
 import type { Multicast } from "./multicast.ts";
-import { Snapshots } from "./process-list.ts";
+import { Snapshots } from "./snapshots.ts";
 
 /** The handle in a response that refuses an iteration. */
 const NO_HANDLE = 0n;
@@ -88,14 +88,15 @@ export class ClientRequests {
     handlers[REQUEST_ID.zcAlloc] = this.#handler(atOnce, (connection, request) =>
       this.#zeroCopyAlloc(connection, request),
     );
-    handlers[REQUEST_ID.zcFree] = this.#handler(atOnce, zeroCopy);
-    handlers[REQUEST_ID.zcExecute] = this.#handler(atOnce, zeroCopy);
+    handlers[REQUEST_ID.zcFree] = this.#handler(atOnce, refuseZeroCopy);
+    handlers[REQUEST_ID.zcExecute] = this.#handler(atOnce, refuseZeroCopy);
     handlers[REQUEST_ID.partialMcast] = this.#handler(waitsForRing, (connection, request) =>
       this.#partialMcast(connection, request),
     );
     return handlers;
   }
 
+  /** Wraps `handle` so that it gets the engine's state of the connection. */
   #handler(
     { flowControl }: Pick<RequestHandler, "flowControl">,
     handle: (connection: GroupConnection, request: ByteSpan) => RequestOutcome,
@@ -230,6 +231,7 @@ export class ClientRequests {
     return answer(connection.server, RESPONSE_ID.iterationFinalize, closed ? null : "CS_ERR_LIBRARY");
   }
 
+  /** Refuses the buffer, and removes the file that libcpg has already created for it. */
   #zeroCopyAlloc(connection: GroupConnection, request: ByteSpan): RequestOutcome {
     const path = tryDecode(zeroCopyAllocRequest, request)?.path;
     const { credentials } = connection.server;
@@ -237,7 +239,7 @@ export class ClientRequests {
       const [upToNul = ""] = String.fromCharCode(...path).split("\0", 1);
       this.removeBuffer?.(upToNul, credentials);
     }
-    return zeroCopy(connection);
+    return refuseZeroCopy(connection);
   }
 
   /** Stops the connection's events. Its leave is sent when it closes. */
@@ -247,7 +249,10 @@ export class ClientRequests {
   }
 }
 
-/** Refuses zero copy, as newer C versions do, because it exposes the daemon's memory addresses to clients (5.4). */
-function zeroCopy(connection: GroupConnection): RequestOutcome {
+/**
+ * Refuses zero copy, as newer C versions do, because it exposes the daemon's memory addresses to clients (spec
+ * services-cpg-sam 5.4).
+ */
+function refuseZeroCopy(connection: GroupConnection): RequestOutcome {
   return answer(connection.server, RESPONSE_ID.zeroCopy, "CS_ERR_NOT_SUPPORTED");
 }

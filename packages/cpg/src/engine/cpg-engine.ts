@@ -1,15 +1,16 @@
-import { type ByteSpan, CodecError } from "@corosync/codec";
+import type { ByteSpan } from "@corosync/codec";
 import type { PeerCredentials, ServerConnection } from "@corosync/ipc";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
 import { CPG_BEHAVIOUR, type CpgBehaviour } from "../cpg-behaviour.ts";
 import { CPG_SERVICE_ID, REASON, RING_FN } from "../protocol/message-ids.ts";
 import { procChange } from "../protocol/ring-messages.ts";
 import { ClientRequests } from "./client-requests.ts";
+import { decodeOrWarn } from "./decode-or-warn.ts";
 import { Departures } from "./departures.ts";
 import { GroupConnection } from "./group.ts";
 import { GroupMembership } from "./membership.ts";
 import { Multicast } from "./multicast.ts";
-import { RingState } from "./ring-state.ts";
+import { Synchronization } from "./synchronization.ts";
 
 /** Options of `createCpgEngine`. */
 export interface CpgEngineOptions {
@@ -56,7 +57,7 @@ class CpgEngine implements CpgServiceEngine {
   readonly unloadPriority = 1;
   requests: readonly RequestHandler[] = [];
   messages: readonly MessageHandler[] = [];
-  sync: RingState | null = null;
+  sync: Synchronization | null = null;
   /** Null until the engine has started. */
   #running: { readonly membership: GroupMembership; readonly departures: Departures } | null = null;
 
@@ -80,9 +81,9 @@ class CpgEngine implements CpgServiceEngine {
     const membership = new GroupMembership(host, this.behaviour);
     const departures = new Departures(membership);
     const multicast = new Multicast(membership);
-    const ringState = new RingState(membership);
+    const synchronization = new Synchronization(membership);
     this.#running = { membership, departures };
-    this.sync = ringState;
+    this.sync = synchronization;
     this.requests = new ClientRequests(
       membership,
       departures,
@@ -92,12 +93,12 @@ class CpgEngine implements CpgServiceEngine {
     const messages: MessageHandler[] = [];
     messages[RING_FN.procJoin] = (nodeId, message) => procJoinDelivered(membership, nodeId, message);
     messages[RING_FN.procLeave] = (nodeId, message) =>
-      procLeaveDelivered(membership, departures, ringState, nodeId, message);
-    messages[RING_FN.joinlist] = (nodeId, message) => ringState.joinlistDelivered(nodeId, message);
+      procLeaveDelivered(membership, departures, synchronization, nodeId, message);
+    messages[RING_FN.joinlist] = (nodeId, message) => synchronization.joinlistDelivered(nodeId, message);
     messages[RING_FN.mcast] = (nodeId, message) => multicast.delivered(nodeId, message);
     messages[RING_FN.downlistOld] = (nodeId) =>
       host.logRarely("warning", "old downlist", `Ignoring a downlist in the old format from node ${nodeId}`);
-    messages[RING_FN.downlist] = (nodeId, message) => ringState.downlistDelivered(nodeId, message);
+    messages[RING_FN.downlist] = (nodeId, message) => synchronization.downlistDelivered(nodeId, message);
     messages[RING_FN.partialMcast] = (nodeId, message) => multicast.partialDelivered(nodeId, message);
     this.messages = messages;
   }
@@ -141,7 +142,7 @@ function procJoinDelivered(membership: GroupMembership, nodeId: number, message:
 function procLeaveDelivered(
   membership: GroupMembership,
   departures: Departures,
-  ringState: RingState,
+  synchronization: Synchronization,
   nodeId: number,
   message: ByteSpan,
 ): void {
@@ -153,17 +154,11 @@ function procLeaveDelivered(
     membership.host.logRarely("warning", `change ${nodeId}`, text);
     return;
   }
-  ringState.dropFromJoinlist(nodeId, change.pid, change.name);
+  synchronization.dropFromJoinlist(nodeId, change.pid, change.name);
   membership.processLeft(nodeId, change.pid, change.name, change.reason);
   if (nodeId === membership.host.nodeId) departures.delivered(change.pid, change.name);
 }
 
 function readChange(membership: GroupMembership, nodeId: number, message: ByteSpan) {
-  try {
-    return procChange.decodeSpan(message);
-  } catch (error) {
-    if (!(error instanceof CodecError)) throw error;
-    membership.host.logRarely("warning", `change ${nodeId}`, `from node ${nodeId}: ${error.message}`);
-    return null;
-  }
+  return decodeOrWarn(membership.host, "change", nodeId, () => procChange.decodeSpan(message));
 }

@@ -17,6 +17,7 @@ interface Departure {
 export class Departures {
   readonly #unsent: Departure[] = [];
   readonly #inFlight: Departure[] = [];
+  /** Whether sending is attempted again after each token. */
   #retrying = false;
 
   constructor(readonly membership: GroupMembership) {}
@@ -26,7 +27,7 @@ export class Departures {
   }
 
   add(pid: number, group: Group): void {
-    group.references++;
+    this.membership.groups.retain(group);
     this.#unsent.push({ pid, group });
     this.sendWaiting();
   }
@@ -43,38 +44,36 @@ export class Departures {
     const index = this.#inFlight.findIndex((departure) => departure.pid === pid && departure.group === group);
     if (group === null || index < 0) return;
     this.#inFlight.splice(index, 1);
-    group.references--;
     this.membership.groups.release(group);
   }
 
   /** Sends as many pending leaves as possible. */
   sendWaiting(): void {
-    const hadRoom = this.#sendWhileRoom();
-    if (!hadRoom) this.#retry();
+    const outcome = this.#send();
+    if (outcome === "noRoom") this.#retry();
   }
 
-  /** @returns false when the ring has no room */
-  #sendWhileRoom(): boolean {
+  #send(): "sent" | "held" | "noRoom" {
     const { host, behaviour } = this.membership;
     while (this.#unsent.length > 0) {
-      // This method is called again when the synchronization ends.
-      if (host.synchronizing && behaviour.holdLeavesWhileSynchronizing) return true;
+      // The engine calls `sendWaiting` again when the synchronization ends.
+      if (host.synchronizing && behaviour.holdLeavesWhileSynchronizing) return "held";
       const departure = this.#unsent[0]!;
       const { pid, group } = departure;
       const message = procChange.encode({ name: group.name, pid, reason: REASON.procDown });
       const isQueued = host.multicast(RING_FN.procLeave, new ByteSpan(message));
-      if (!isQueued) return false;
+      if (!isQueued) return "noRoom";
       this.#unsent.shift();
       this.#inFlight.push(departure);
     }
-    return true;
+    return "sent";
   }
 
   #retry(): void {
     if (this.#retrying) return;
     this.#retrying = true;
     this.membership.host.afterToken(() => {
-      const done = this.#sendWhileRoom();
+      const done = this.#send() !== "noRoom";
       this.#retrying = !done;
       return done;
     });

@@ -10,7 +10,7 @@ const name = (text: string) => new TextEncoder().encode(text);
 
 function listed(lists: Joinlists): string[] {
   const entries: string[] = [];
-  lists.backwards(OWN_NODE_ID, (nodeId, pid, message, nameAt) => {
+  lists.forEachLatestFirst(OWN_NODE_ID, (nodeId, pid, message, nameAt) => {
     const group = cpgName.read(message.view, message.offset + nameAt);
     entries.push(`${nodeId}/${pid} ${groupText(group)}`);
   });
@@ -39,7 +39,7 @@ it("stores only the entries of a message", () => {
   const bare = new Uint8Array(1024 * 1024);
   new DataView(bare.buffer).setInt32(responseHeader.at.size, responseHeader.size, true);
   for (const message of [long, bare]) lists.add(2, new ByteSpan(message));
-  lists.backwards(OWN_NODE_ID, (_nodeId, _pid, { bytes }) => kept.push(bytes.buffer.byteLength));
+  lists.forEachLatestFirst(OWN_NODE_ID, (_nodeId, _pid, { bytes }) => kept.push(bytes.buffer.byteLength));
   expect(kept).toEqual([joinlistEntryAt(1)]);
 });
 

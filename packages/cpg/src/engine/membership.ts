@@ -12,8 +12,8 @@ import {
   writeTotemConfchg,
 } from "../protocol/events.ts";
 import { EVENT_ID, REASON } from "../protocol/message-ids.ts";
-
-import { type Group, type GroupConnection, GroupTable, type Process } from "./group.ts";
+import type { Group, GroupConnection, Process } from "./group.ts";
+import { GroupTable } from "./group-table.ts";
 import { ProcessList } from "./process-list.ts";
 
 /** The most entries in one list of a membership event. Three full lists fit into a message of 1 MiB. */
@@ -28,10 +28,14 @@ export class GroupMembership {
   readonly connections = new Map<number, GroupConnection>();
   /** Connections that are still open but no longer receive events. */
   readonly #finalized = new Set<GroupConnection>();
-  /** Connections that get the ring's configuration after the next membership event of any group (spec 4.7). */
+  /**
+   * Connections that get the ring's configuration after the next membership event of any group (spec services-cpg-sam
+   * 4.7).
+   */
   readonly #awaitingConfiguration = new Set<GroupConnection>();
-  /** Members of the ring at the last completed activation. */
+  /** The nodes of the ring at the end of the last synchronization. */
   viewMembers: readonly number[] = [];
+  /** The id of the ring at the start of the last synchronization. */
   ringId: RingId = { representative: 0, sequence: 0 };
 
   constructor(
@@ -41,21 +45,19 @@ export class GroupMembership {
 
   /** Assigns a group to the connection, which receives events once its join is delivered. */
   enter(connection: GroupConnection, group: Group, pid: number, wantsTotemConfiguration: boolean): void {
-    this.detach(connection);
-    group.references++;
+    this.#detach(connection);
+    this.groups.retain(group);
     connection.enter(group, pid, this.host.nodeId);
     if (wantsTotemConfiguration) this.#awaitingConfiguration.add(connection);
     else this.#awaitingConfiguration.delete(connection);
   }
 
-  /** Detaches the connection from its group. */
-  detach(connection: GroupConnection): void {
+  #detach(connection: GroupConnection): void {
     const group = connection.group;
     connection.state = "unjoined";
     connection.group = null;
     if (group === null) return;
     group.receivers = group.receivers.filter((other) => other !== connection);
-    group.references--;
     this.groups.release(group);
   }
 
@@ -67,11 +69,12 @@ export class GroupMembership {
     if (group !== null) group.receivers = group.receivers.filter((other) => other !== connection);
   }
 
+  /** Removes a connection that has closed. */
   forget(connection: GroupConnection): void {
     this.#finalized.delete(connection);
     this.#awaitingConfiguration.delete(connection);
     this.connections.delete(connection.server.id);
-    this.detach(connection);
+    this.#detach(connection);
   }
 
   /** The local connection that joined that group under that pid, if it is still there. */
@@ -88,38 +91,38 @@ export class GroupMembership {
     const group = this.groups.obtain(name);
     if (this.processes.find(nodeId, pid, group) !== null) return;
     this.processes.add(nodeId, pid, group);
-    this.announce(group, [], [{ nodeId, pid, reason: REASON.join }]);
+    this.#announce(group, [], [{ nodeId, pid, reason: REASON.join }]);
   }
 
-  /** Handles a delivered PROCLEAVE. The group is notified even if the process is unknown (spec 4.1). */
+  /** Handles a delivered PROCLEAVE. The group is notified even if the process is unknown (spec services-cpg-sam 4.1). */
   processLeft(nodeId: number, pid: number, name: Uint8Array, reason: number): void {
     const group = this.groups.findName(name);
     if (group === null) return;
     const process = this.processes.find(nodeId, pid, group);
     if (process !== null) this.processes.remove(process);
-    this.announce(group, [{ nodeId, pid, reason }], []);
+    this.#announce(group, [{ nodeId, pid, reason }], []);
   }
 
   /** Removes processes and notifies each affected group once, in byte order of the group names. */
   removeTogether(processes: readonly Process[], reason: number): void {
     this.processes.removeAll(processes);
-    for (const [group, left] of byGroup(processes, reason)) this.announce(group, left, []);
+    for (const [group, left] of byGroup(processes, reason)) this.#announce(group, left, []);
   }
 
   /** Announces processes that were already added to the list, once per group, in byte order of the group names. */
   announceTogether(processes: readonly Process[], reason: number): void {
-    for (const [group, joined] of byGroup(processes, reason)) this.announce(group, [], joined);
+    for (const [group, joined] of byGroup(processes, reason)) this.#announce(group, [], joined);
   }
 
   /** Sends a membership event to every local connection of the group (spec services-cpg-sam 4.7). */
-  announce(group: Group, left: readonly ProcessAddress[], joined: readonly ProcessAddress[]): void {
+  #announce(group: Group, left: readonly ProcessAddress[], joined: readonly ProcessAddress[]): void {
     this.#completeJoins(group, joined);
     const change = { name: group.name, members: group.processes, left, joined };
     const shared = group.receivers.length > 1 ? encodeConfchg(change) : null;
     for (const connection of group.receivers) this.#notify(connection, change, shared);
     this.#completeLeaves(group, left);
     if (this.#awaitingConfiguration.size > 0) this.#sendConfiguration(this.#awaitingConfiguration);
-    this.groups.release(group);
+    this.groups.removeIfUnused(group);
   }
 
   /**
@@ -162,7 +165,7 @@ export class GroupMembership {
     for (const { nodeId, pid } of left) {
       if (nodeId !== this.host.nodeId) continue;
       const connection = this.localConnection(pid, group);
-      if (connection?.state === "leaveStarted") this.detach(connection);
+      if (connection?.state === "leaveStarted") this.#detach(connection);
     }
   }
 

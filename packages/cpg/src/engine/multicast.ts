@@ -37,7 +37,7 @@ export class Multicast {
       host.logRarely("warning", "mcast request", `mcast request of ${request.length} bytes is malformed`);
       return "done";
     }
-    if (!connection.sends) {
+    if (!connection.maySend) {
       host.logRarely(
         "warning",
         "mcast state",
@@ -85,7 +85,7 @@ export class Multicast {
     type: number,
   ): CsErrorName | null {
     if (!isPartialType(type)) return "CS_ERR_INVALID_PARAM";
-    if (!connection.sends) return "CS_ERR_NOT_EXIST";
+    if (!connection.maySend) return "CS_ERR_NOT_EXIST";
     if (messageLength > MAX_MESSAGE_BYTES) return "CS_ERR_TOO_BIG";
     if (
       length > MAX_ATOMIC_MESSAGE_BYTES ||
@@ -165,7 +165,7 @@ export class Multicast {
     }
   }
 
-  /** Returns the group that a message is for, or null if this node does not know it. */
+  /** Returns the group of an MCAST or a PARTIAL_MCAST, whose names are at the same offset, or null if it is unknown. */
   #groupOf(nodeId: number, message: ByteSpan): Group | null {
     const group = this.membership.groups.find(message, mcastHeader.at.name);
     if (group === null && message.u32(mcastHeader.at.name) > CPG_NAME_MAX_BYTES)
@@ -191,6 +191,7 @@ function isPartialType(type: number): boolean {
   return type >= PARTIAL_TYPE.first && type <= PARTIAL_TYPE.last;
 }
 
+/** Writes the header and the group's name, which are at the same offsets in both kinds of deliver event. */
 function startEvent(event: ByteSpan, group: Group, id: number): void {
   const { bytes, view, offset } = event;
   view.setInt32(offset + responseHeader.at.id, id, true);

@@ -13,12 +13,13 @@ export const cpgName: Field<Uint8Array> = {
   size: 136,
   read(view, at) {
     const length = view.getUint32(at, true);
-    if (length > CPG_NAME_MAX_BYTES) throw new CodecError("cpg_name", "length", `${length} exceeds 128`);
+    if (length > CPG_NAME_MAX_BYTES)
+      throw new CodecError("cpg_name", "length", `${length} exceeds ${CPG_NAME_MAX_BYTES}`);
     return new Uint8Array(view.buffer, view.byteOffset + at + CPG_NAME_DATA_AT, length).slice();
   },
   write(view, at, name) {
     if (name.length > CPG_NAME_MAX_BYTES)
-      throw new CodecError("cpg_name", "length", `${name.length} exceeds 128`);
+      throw new CodecError("cpg_name", "length", `${name.length} exceeds ${CPG_NAME_MAX_BYTES}`);
     const target = new Uint8Array(view.buffer, view.byteOffset + at, cpgName.size);
     target.fill(0);
     view.setUint32(at, name.length, true);

@@ -1,11 +1,9 @@
 import { ByteSpan, CodecError, list, struct, u32, u64 } from "@corosync/codec";
-import type { RingId } from "@corosync/service";
+import { type RingId, responseHeader } from "@corosync/service";
 import { addressEntry, type ProcessAddress } from "./address-entry.ts";
-import { CPG_NAME_DATA_AT, cpgName } from "./cpg-name.ts";
+import { cpgName } from "./cpg-name.ts";
 
 // Events (spec services-cpg-sam 5.3), 24-byte header included in the size.
-
-const EVENT_HEADER_BYTES = 24;
 
 /** The header of a membership event. The lists of processes follow it. */
 export const confchgHeader = struct("cpg confchg", 184, {
@@ -38,8 +36,7 @@ export interface MembershipChange extends Omit<Confchg, "members"> {
 export function writeConfchg(event: ByteSpan, change: MembershipChange): void {
   const { name, members, left, joined } = change;
   clearBody(event);
-  event.setU32(confchgHeader.at.name, name.length);
-  event.write(confchgHeader.at.name + CPG_NAME_DATA_AT, name);
+  cpgName.write(event.view, event.offset + confchgHeader.at.name, name);
   event.setU32(confchgHeader.at.memberCount, members.length);
   event.setU32(confchgHeader.at.joinedCount, joined.length);
   event.setU32(confchgHeader.at.leftCount, left.length);
@@ -71,7 +68,7 @@ function writeChanged(event: ByteSpan, start: number, changed: readonly ProcessA
 }
 
 function clearBody({ bytes, offset, length }: ByteSpan): void {
-  bytes.fill(0, offset + EVENT_HEADER_BYTES, offset + length);
+  bytes.fill(0, offset + responseHeader.size, offset + length);
 }
 
 /** @throws CodecError when the counts and the bytes disagree */

@@ -1,4 +1,4 @@
-import { type ByteSpan, CodecError } from "@corosync/codec";
+import type { ByteSpan } from "@corosync/codec";
 import { multicastAll, type OutgoingMessage, type SyncCallbacks, type SyncStart } from "@corosync/service";
 import { REASON, RING_FN } from "../protocol/message-ids.ts";
 import {
@@ -7,6 +7,7 @@ import {
   encodeJoinlist,
   joinlistCapacity,
 } from "../protocol/ring-messages.ts";
+import { decodeOrWarn } from "./decode-or-warn.ts";
 import type { Process } from "./group.ts";
 import { Joinlists } from "./joinlists.ts";
 import type { GroupMembership } from "./membership.ts";
@@ -15,7 +16,7 @@ import type { GroupMembership } from "./membership.ts";
  * Exchanges the members of all groups between the nodes in a synchronization, and applies the result (spec
  * services-cpg-sam 4.6).
  */
-export class RingState implements SyncCallbacks {
+export class Synchronization implements SyncCallbacks {
   #members: readonly number[] = [];
   #leftNodes: readonly number[] = [];
   readonly #joinlists = new Joinlists();
@@ -41,12 +42,12 @@ export class RingState implements SyncCallbacks {
   }
 
   process(): boolean {
-    this.#unsent ??= this.#state();
+    this.#unsent ??= this.#stateMessages();
     return multicastAll(this.membership.host, this.#unsent);
   }
 
   /** Builds the downlist and, if there are local processes, the joinlist, which may take several messages. */
-  #state(): OutgoingMessage[] {
+  #stateMessages(): OutgoingMessage[] {
     const { host, viewMembers, processes } = this.membership;
     const downlist = encodeDownlist({ oldMembers: viewMembers.length, left: this.#leftNodes });
     const messages: OutgoingMessage[] = [{ fn: RING_FN.downlist, message: () => downlist }];
@@ -83,7 +84,7 @@ export class RingState implements SyncCallbacks {
   #takeJoinlists(): void {
     const { host, groups, processes } = this.membership;
     const joined: Process[] = [];
-    this.#joinlists.backwards(host.nodeId, (nodeId, pid, message, nameAt) => {
+    this.#joinlists.forEachLatestFirst(host.nodeId, (nodeId, pid, message, nameAt) => {
       const group = groups.obtainAt(message, nameAt);
       let process = processes.find(nodeId, pid, group);
       if (process === null) {
@@ -101,34 +102,24 @@ export class RingState implements SyncCallbacks {
   }
 
   joinlistDelivered(nodeId: number, message: ByteSpan): void {
-    const isStored = this.#decode(nodeId, () => this.#joinlists.add(nodeId, message));
-    if (isStored === false)
-      this.membership.host.logRarely("warning", "joinlist", `too many joinlist entries from node ${nodeId}`);
+    const { host } = this.membership;
+    decodeOrWarn(host, "state", nodeId, () => {
+      const isStored = this.#joinlists.add(nodeId, message);
+      if (!isStored) host.logRarely("warning", "joinlist", `too many joinlist entries from node ${nodeId}`);
+    });
   }
 
   /** Only logs the downlist, because every node works out for itself which nodes have left. */
   downlistDelivered(nodeId: number, message: ByteSpan): void {
-    const downlist = this.#decode(nodeId, () => decodeDownlist(message));
+    const { host } = this.membership;
+    const downlist = decodeOrWarn(host, "state", nodeId, () => decodeDownlist(message));
     if (downlist === null) return;
     const { oldMembers, left } = downlist;
-    this.membership.host.log(
-      "debug",
-      `downlist of node ${nodeId}: left_list:${left.length} old_members:${oldMembers}`,
-    );
+    host.log("debug", `downlist of node ${nodeId}: left_list:${left.length} old_members:${oldMembers}`);
   }
 
   /** Keeps a joinlist from restoring a process that left after the list was sent. */
   dropFromJoinlist(nodeId: number, pid: number, name: Uint8Array): void {
     if (this.membership.behaviour.leaveDropsJoinlistEntry) this.#joinlists.drop(nodeId, pid, name);
-  }
-
-  #decode<T>(nodeId: number, decode: () => T): T | null {
-    try {
-      return decode();
-    } catch (error) {
-      if (!(error instanceof CodecError)) throw error;
-      this.membership.host.logRarely("warning", `state ${nodeId}`, `from node ${nodeId}: ${error.message}`);
-      return null;
-    }
   }
 }
