@@ -1,7 +1,35 @@
 import { ByteSpan } from "@corosync/codec";
 
-/** The list of waiters is compacted when this many of them have been resolved. */
+/** The number of empty slots at which a queue may be compacted. */
 const COMPACT_AT = 4096;
+
+/** A queue that takes constant time per item on average. `Array.shift` moves all items of a long array. */
+class Fifo<Item> {
+  /** The slots before `#head` are empty, so that the items taken from them can be freed. */
+  #slots: (Item | undefined)[] = [];
+  #head = 0;
+
+  get length(): number {
+    return this.#slots.length - this.#head;
+  }
+
+  push(item: Item): void {
+    this.#slots.push(item);
+  }
+
+  shift(): Item | undefined {
+    if (this.length === 0) return undefined;
+    const item = this.#slots[this.#head];
+    this.#slots[this.#head] = undefined;
+    this.#head++;
+    const isMostlyEmpty = this.#head >= COMPACT_AT && this.#head >= this.length;
+    if (this.length === 0 || isMostlyEmpty) {
+      this.#slots = this.#slots.slice(this.#head);
+      this.#head = 0;
+    }
+    return item;
+  }
+}
 
 interface Waiter {
   readonly resolve: (response: Uint8Array) => void;
@@ -10,11 +38,10 @@ interface Waiter {
 
 /** Calls that wait for responses, in the order of their requests. */
 export class ResponseQueue {
-  #waiters: Waiter[] = [];
-  #next = 0;
+  readonly #waiters = new Fifo<Waiter>();
 
   get length(): number {
-    return this.#waiters.length - this.#next;
+    return this.#waiters.length;
   }
 
   push(resolve: (response: Uint8Array) => void, reject: (error: Error) => void): void {
@@ -23,30 +50,20 @@ export class ResponseQueue {
 
   /** Resolves the oldest call. Returns false if no call is waiting. */
   resolveNext(response: Uint8Array): boolean {
-    const waiter = this.#waiters[this.#next];
+    const waiter = this.#waiters.shift();
     if (waiter === undefined) return false;
-    this.#next++;
-    if (this.#next === this.#waiters.length || this.#next === COMPACT_AT) {
-      this.#waiters = this.#waiters.slice(this.#next);
-      this.#next = 0;
-    }
     waiter.resolve(response);
     return true;
   }
 
   rejectAll(error: Error): void {
-    const waiters = this.#waiters;
-    const first = this.#next;
-    this.#waiters = [];
-    this.#next = 0;
-    for (let index = first; index < waiters.length; index++) waiters[index]!.reject(error);
+    while (this.#waiters.length > 0) this.#waiters.shift()?.reject(error);
   }
 }
 
 /** Copies of the events that arrived while their receiver was paused, in order. */
 export class HeldEvents {
-  #events: Uint8Array[] = [];
-  #next = 0;
+  readonly #events = new Fifo<Uint8Array>();
   #bytes = 0;
   readonly #maxBytes: number;
 
@@ -64,14 +81,9 @@ export class HeldEvents {
 
   /** Removes and returns the oldest event. */
   take(): ByteSpan | null {
-    const event = this.#events[this.#next];
+    const event = this.#events.shift();
     if (event === undefined) return null;
-    this.#next++;
     this.#bytes -= event.length;
-    if (this.#next === this.#events.length) {
-      this.#events = [];
-      this.#next = 0;
-    }
     return new ByteSpan(event);
   }
 }
