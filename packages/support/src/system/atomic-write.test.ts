@@ -38,3 +38,9 @@ it("keeps the old content when writing fails", async () => {
   await expect(replaceFile(path, () => Promise.reject(new Error("full")), 0o600)).rejects.toThrow("full");
   expect(readFileSync(path, "utf8")).toBe("old");
 });
+
+it("leaves no temporary file when writing fails", async () => {
+  const { directory, path } = oldFile();
+  await expect(replaceFile(path, () => Promise.reject(new Error("full")), 0o600)).rejects.toThrow("full");
+  expect(readdirSync(directory)).toEqual(["file"]);
+});

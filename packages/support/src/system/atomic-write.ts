@@ -7,13 +7,20 @@ import { closeSync, fsyncSync, lstatSync, openSync, renameSync, unlinkSync, writ
 import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 
-/** The content of a file, or a function that writes it. */
-type Content = string | Uint8Array | ((file: FileHandle) => Promise<void>);
+/** The content of a file, or a function that writes it. That gets the open file and its present, temporary name. */
+type Content = string | Uint8Array | ((file: FileHandle, path: string) => Promise<void>);
 
-/** Replaces a file atomically. Resolves when the new one is on the disk. */
+/** Replaces a file atomically. Resolves when the new one is on the disk. A failure leaves no temporary file. */
 export async function replaceFile(path: string, content: Content, mode: number): Promise<void> {
-  await writeNewFile(`${path}.new`, content, mode);
-  await rename(`${path}.new`, path);
+  const temporary = `${path}.new`;
+  try {
+    await writeNewFile(temporary, content, mode);
+    await rename(temporary, path);
+  } catch (error) {
+    // A partial file would keep a full disk full. If it cannot be removed, the first error is still the one to report.
+    await rm(temporary, { force: true }).catch(() => undefined);
+    throw error;
+  }
   await syncDirectory(dirname(path));
 }
 
@@ -22,7 +29,7 @@ export async function writeNewFile(path: string, content: Content, mode: number)
   await rm(path, { force: true });
   const file = await open(path, "wx", mode);
   try {
-    if (typeof content === "function") await content(file);
+    if (typeof content === "function") await content(file, path);
     else await file.writeFile(content);
     await file.sync();
   } finally {
