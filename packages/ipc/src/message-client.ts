@@ -11,8 +11,15 @@ import {
 } from "@corosync/support";
 import type { ClientConnection } from "./protocol/connection.ts";
 import { CS_OK, CsError } from "./protocol/cs-error.ts";
-import { MessageHeader, REQUEST_HEADER_BYTES, RESPONSE_HEADER_BYTES } from "./protocol/frame.ts";
-import { checkOutgoing, type IpcMessage, readMessage, writeMessage } from "./protocol/message.ts";
+import {
+  checkOutgoing,
+  type IpcMessage,
+  MessageHeader,
+  REQUEST_HEADER_BYTES,
+  RESPONSE_HEADER_BYTES,
+  readMessage,
+  writeMessage,
+} from "./protocol/message.ts";
 import { serviceAddress } from "./transports/stream/address.ts";
 import { type ConnectStreamOptions, connectStream } from "./transports/stream/connect.ts";
 

@@ -18,8 +18,15 @@ import {
 } from "./protocol/connection.ts";
 import { CS_OK, CsError, csErrorCode } from "./protocol/cs-error.ts";
 import { Errno } from "./protocol/errno.ts";
-import { MessageHeader, REQUEST_HEADER_BYTES, RESPONSE_HEADER_BYTES } from "./protocol/frame.ts";
-import { checkOutgoing, type IpcMessage, readMessage, writeMessage } from "./protocol/message.ts";
+import {
+  checkOutgoing,
+  type IpcMessage,
+  MessageHeader,
+  REQUEST_HEADER_BYTES,
+  RESPONSE_HEADER_BYTES,
+  readMessage,
+  writeMessage,
+} from "./protocol/message.ts";
 import type { TransportLog } from "./server/transport-log.ts";
 import { serviceAddress } from "./transports/stream/address.ts";
 import { type ListenStreamOptions, listenStream } from "./transports/stream/listen.ts";

@@ -5,6 +5,7 @@
 import { once } from "node:events";
 import type { AddressInfo, OnReadOpts, Socket } from "node:net";
 import { connect, createServer, type Server, type TLSSocket } from "node:tls";
+import { Waiters } from "@corosync/support";
 
 /** Whether this runtime has TLS 1.3 with pre-shared keys. Bun and Deno accept the option, but fail the handshake. */
 export const HAS_PRE_SHARED_KEYS = !("bun" in process.versions || "deno" in process.versions);
@@ -28,6 +29,7 @@ export function connectWithPsk(host: string, port: number, psk: Buffer, onread?:
     rejectUnauthorized: true,
     onread,
   };
+  // An error must not be thrown as an uncaught exception. The caller sees it as the end of the connection.
   return connect(options)
     .setNoDelay()
     .on("error", () => undefined);
@@ -45,7 +47,8 @@ export class PskListener {
   /** The connections that are in their handshake, oldest first, by the peer's address and port. */
   readonly #pending = new Map<string, PendingHandshake>();
   readonly #waiting: TLSSocket[] = [];
-  #wake: () => void = () => undefined;
+  /** The calls of `accept` that wait for a connection. */
+  readonly #acceptors = new Waiters();
 
   private constructor(key: Buffer) {
     // The server has no certificate, so a handshake can only succeed with the key.
@@ -72,10 +75,7 @@ export class PskListener {
 
   /** Waits for the next connection. Returns null once the port is closed. */
   async accept(): Promise<TLSSocket | null> {
-    while (this.#server.listening && this.#waiting.length === 0)
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
+    while (this.#server.listening && this.#waiting.length === 0) await this.#acceptors.wait();
     return this.#waiting.shift() ?? null;
   }
 
@@ -84,7 +84,7 @@ export class PskListener {
     this.#server.close();
     for (const peer of this.#pending.keys()) this.#takePending(peer)?.destroy();
     for (const connection of this.#waiting.splice(0)) connection.destroy();
-    this.#wake();
+    this.#acceptors.resolve();
   }
 
   #connected(socket: Socket): void {
@@ -123,7 +123,7 @@ export class PskListener {
     const pending = this.#takePending(peerOf(socket));
     if (pending !== undefined && this.#waiting.length < MAX_WAITING) this.#waiting.push(socket);
     else socket.destroy();
-    this.#wake();
+    this.#acceptors.resolve();
   }
 
   #takePending(peer: string): Socket | undefined {

@@ -5,7 +5,8 @@ import type { ClientConnection } from "../src/index.ts";
 import { ACCEPTED, FlowControl } from "../src/protocol/connection.ts";
 import { CsError } from "../src/protocol/cs-error.ts";
 import { Errno } from "../src/protocol/errno.ts";
-import { FRAME_HEADER_BYTES, REQUEST_HEADER_BYTES } from "../src/protocol/frame.ts";
+import { FRAME_HEADER_BYTES } from "../src/protocol/frame.ts";
+import { REQUEST_HEADER_BYTES } from "../src/protocol/message.ts";
 import { ASK, Echo, EXTRA_RESPONSE_BYTES, POST, shortRequest } from "./echo.ts";
 import {
   EVENT_ID,

@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { ConnectionHandler, RequestOutcome, ServerConnection, TransportServer } from "../src/index.ts";
 import { ACCEPTED } from "../src/protocol/connection.ts";
-import { MessageHeader, REQUEST_HEADER_BYTES, RESPONSE_HEADER_BYTES } from "../src/protocol/frame.ts";
+import { MessageHeader, REQUEST_HEADER_BYTES, RESPONSE_HEADER_BYTES } from "../src/protocol/message.ts";
 import { request as encodeRequest, fillReply, REQUEST_NUMBER_AT } from "./messages.ts";
 
 /** The id of a request that gets a response. */

@@ -1,17 +1,14 @@
 import { u32 } from "@corosync/codec";
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { ByteSink, IdentityCheck } from "../src/protocol/byte-channel.ts";
+import type { ByteSink } from "../src/protocol/byte-channel.ts";
 import { ACCEPTED } from "../src/protocol/connection.ts";
 import { Errno } from "../src/protocol/errno.ts";
 import {
   CHALLENGE_BYTES,
-  DISCONNECT_ID,
   encodeFrame,
   FRAME_HEADER_BYTES,
   FrameType,
-  MessageHeader,
-  REQUEST_HEADER_BYTES,
   writeFrameHeader,
 } from "../src/protocol/frame.ts";
 import {
@@ -24,6 +21,8 @@ import {
   LIBQB_REPLY_BYTES,
   NO_FEATURES,
 } from "../src/protocol/handshake.ts";
+import type { IdentityCheck } from "../src/protocol/identity-proof.ts";
+import { DISCONNECT_ID, MessageHeader, REQUEST_HEADER_BYTES } from "../src/protocol/message.ts";
 import { IpcServer } from "../src/server/ipc-server.ts";
 import type { ServerLimits } from "../src/server/limits.ts";
 import { MemoryChannel } from "../src/transports/memory/memory-transport.ts";

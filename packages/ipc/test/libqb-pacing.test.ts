@@ -9,8 +9,9 @@ import { waitFor } from "@corosync/lab-process";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { listenStream, serviceAddress } from "../src/index.ts";
 import { FlowControl } from "../src/protocol/connection.ts";
-import { encodeFrame, FrameType, RESPONSE_HEADER_BYTES } from "../src/protocol/frame.ts";
+import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
 import { decodeAnswer, encodeHello, NO_FEATURES } from "../src/protocol/handshake.ts";
+import { RESPONSE_HEADER_BYTES } from "../src/protocol/message.ts";
 import { FileRingBuffer } from "../src/transports/libqb/file-ring-buffer.ts";
 import {
   RING_BUFFER_HEADER_BYTES,

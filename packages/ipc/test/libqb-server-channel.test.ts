@@ -1,12 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { type ByteChannel, NO_SINK } from "../src/protocol/byte-channel.ts";
-import {
-  encodeFrame,
-  FrameType,
-  REQUEST_HEADER_BYTES,
-  RESPONSE_HEADER_BYTES,
-} from "../src/protocol/frame.ts";
+import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
 import { FrameReader } from "../src/protocol/frame-reader.ts";
+import { REQUEST_HEADER_BYTES, RESPONSE_HEADER_BYTES } from "../src/protocol/message.ts";
 import {
   dataFileBytes,
   RingBufferReader,

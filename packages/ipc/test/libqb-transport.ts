@@ -8,7 +8,7 @@ import { HeadAt, HelloAt } from "../src/protocol/handshake.ts";
 import { WORD_BYTES } from "../src/transports/libqb/ring-buffer.ts";
 import type { SharedMemory } from "../src/transports/libqb/shared-memory.ts";
 import { performHandshake } from "../src/transports/stream/connect.ts";
-import type { GetPeerCredentials } from "../src/transports/stream/socket-channel.ts";
+import type { GetPeerCredentials } from "../src/transports/stream/socket-descriptor.ts";
 
 const systemMemory = (await loadNative())?.shareMemory();
 

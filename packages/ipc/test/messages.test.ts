@@ -10,7 +10,7 @@ import {
   listen,
   type MessageServerOptions,
 } from "../src/index.ts";
-import { DISCONNECT_ID } from "../src/protocol/frame.ts";
+import { DISCONNECT_ID } from "../src/protocol/message.ts";
 
 async function serve(options: Partial<MessageServerOptions> = {}) {
   const name = randomUUID();

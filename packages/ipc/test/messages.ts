@@ -1,6 +1,6 @@
 import { type ByteSpan, u32 } from "@corosync/codec";
 import { CS_OK } from "../src/protocol/cs-error.ts";
-import { MessageHeader, REQUEST_HEADER_BYTES, RESPONSE_HEADER_BYTES } from "../src/protocol/frame.ts";
+import { MessageHeader, REQUEST_HEADER_BYTES, RESPONSE_HEADER_BYTES } from "../src/protocol/message.ts";
 
 /** The id of the events in tests. Transports do not interpret it. */
 export const EVENT_ID = 9;

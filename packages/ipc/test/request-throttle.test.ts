@@ -3,7 +3,7 @@ import { type ConnectionHandler, memoryTransport } from "@corosync/ipc";
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { ACCEPTED } from "../src/protocol/connection.ts";
-import { MessageHeader, REQUEST_HEADER_BYTES } from "../src/protocol/frame.ts";
+import { MessageHeader, REQUEST_HEADER_BYTES } from "../src/protocol/message.ts";
 
 const EVENT_ID = 4;
 const EVENT_BYTES = 50_000;

@@ -35,7 +35,7 @@ import { BacklogLimit } from "../src/server/backlog-limit.ts";
 import { UNKNOWN_PID } from "../src/transports/stream/identity.ts";
 import { AddressInUseError } from "../src/transports/stream/listen.ts";
 import { connectSocket, isAddressServed, listenSocket } from "../src/transports/stream/open-socket.ts";
-import type { GetPeerCredentials } from "../src/transports/stream/socket-channel.ts";
+import type { GetPeerCredentials } from "../src/transports/stream/socket-descriptor.ts";
 import { Echo, POST, shortRequest } from "./echo.ts";
 import { EVENT_ID, fillReply, isReply, REPLY_NUMBER_AT, range, request } from "./messages.ts";
 

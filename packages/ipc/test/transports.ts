@@ -13,7 +13,9 @@ import {
   serviceAddress,
   type TransportServer,
 } from "../src/index.ts";
-import { DEFAULT_SERVER_LIMITS, ROOT_RESERVE, ROOT_UID } from "../src/server/limits.ts";
+import { ROOT_UID } from "../src/protocol/connection.ts";
+import { ROOT_RESERVE } from "../src/server/connection-limit.ts";
+import { DEFAULT_SERVER_LIMITS } from "../src/server/limits.ts";
 import type { TransportLog } from "../src/server/transport-log.ts";
 import { connectPort, servePorts } from "../src/transports/port/port-transport.ts";
 import { connectLibqb, memoryOfFiles, ownCredentials } from "./libqb-transport.ts";

@@ -1,4 +1,4 @@
-import type { ByteChannel, ByteSink, IdentityProof } from "../protocol/byte-channel.ts";
+import type { ByteChannel, ByteSink } from "../protocol/byte-channel.ts";
 import { CsError } from "../protocol/cs-error.ts";
 import { csErrorOfErrno, describeErrno } from "../protocol/errno.ts";
 import {
@@ -22,6 +22,7 @@ import {
   SHARED_MEMORY_CONNECTION_TYPE,
   type StreamAnswer,
 } from "../protocol/handshake.ts";
+import type { IdentityProof } from "../protocol/identity-proof.ts";
 
 /** A connection that the server has accepted, before its first message. */
 export interface HandshakeResult {
@@ -43,6 +44,18 @@ export interface ClientHandshakeOptions {
   readonly done: (outcome: HandshakeResult | Error) => void;
 }
 
+/**
+ * What the handshake waits for: the server's `answer` to the hello, its `challenge`, or its `admission` after the proof
+ * of identity. When it is `over`, the outcome has been reported.
+ */
+type State = { readonly name: "answer" | "over" } | Identifying;
+
+interface Identifying {
+  readonly name: "challenge" | "admission";
+  /** The outcome if the server admits the client. */
+  readonly result: HandshakeResult;
+}
+
 /** The client's part of the handshake (spec ipc 10.5): hello, answer, and proof of identity when asked. */
 export class ClientHandshake implements ByteSink {
   readonly #channel: ByteChannel;
@@ -50,10 +63,7 @@ export class ClientHandshake implements ByteSink {
   readonly #answer = new Uint8Array(LIBQB_REPLY_BYTES);
   /** How much of the answer has arrived. */
   #receivedBytes = 0;
-  #maxMessageBytes = 0;
-  #reader: FrameReader | null = null;
-  #challenge: Uint8Array | null = null;
-  #over = false;
+  #state: State = { name: "answer" };
 
   constructor(channel: ByteChannel, options: ClientHandshakeOptions) {
     this.#channel = channel;
@@ -67,12 +77,12 @@ export class ClientHandshake implements ByteSink {
   }
 
   received(bytes: Uint8Array): void {
-    if (this.#over) return;
+    const state = this.#state;
     try {
-      if (this.#reader === null) this.#receiveAnswer(bytes);
-      else {
-        this.#reader.push(bytes);
-        this.#receiveFrame(this.#reader);
+      if (state.name === "answer") this.#receiveAnswer(bytes);
+      else if (state.name === "challenge" || state.name === "admission") {
+        state.result.reader.push(bytes);
+        this.#receiveFrame(state);
       }
     } catch (error) {
       this.#fail(new CsError("CS_ERR_LIBRARY", this.#options.operation, { cause: error }));
@@ -117,27 +127,33 @@ export class ClientHandshake implements ByteSink {
     return bytes.subarray(taken.length);
   }
 
-  #accepted(answer: StreamAnswer, rest: Uint8Array): void {
-    this.#maxMessageBytes = answer.maxMessageBytes;
-    this.#reader = new FrameReader(answer.maxMessageBytes);
-    this.#reader.push(rest);
-    const needsProof = (answer.features & FEATURE_PROVE_IDENTITY) !== 0;
-    if (needsProof) this.#receiveFrame(this.#reader);
-    else this.#finish(this.#reader);
+  #accepted({ maxMessageBytes, features }: StreamAnswer, rest: Uint8Array): void {
+    const result = { maxMessageBytes, reader: new FrameReader(maxMessageBytes) };
+    result.reader.push(rest);
+    const needsProof = (features & FEATURE_PROVE_IDENTITY) !== 0;
+    if (!needsProof) {
+      this.#end(result);
+      return;
+    }
+    const state: Identifying = { name: "challenge", result };
+    this.#state = state;
+    this.#receiveFrame(state);
   }
 
-  #receiveFrame(reader: FrameReader): void {
+  #receiveFrame({ name: awaited, result }: Identifying): void {
+    const { reader } = result;
     if (!reader.peek()) return;
     const { type, body } = reader;
-    if (type === FrameType.identityChallenge && this.#challenge === null && body.length === CHALLENGE_BYTES) {
-      this.#challenge = body.copy();
+    if (awaited === "challenge" && type === FrameType.identityChallenge && body.length === CHALLENGE_BYTES) {
+      const challenge = body.copy();
       reader.advance();
-      this.#prove(this.#challenge);
-    } else if (type === FrameType.admission && this.#challenge !== null && body.length === ADMISSION_BYTES) {
+      this.#state = { name: "admission", result };
+      this.#prove(challenge);
+    } else if (awaited === "admission" && type === FrameType.admission && body.length === ADMISSION_BYTES) {
       const error = body.i32(0);
       reader.advance();
       if (error < 0) this.#refused(error);
-      else this.#finish(reader);
+      else this.#end(result);
     } else
       throw new ProtocolError(
         `unexpected ${frameTypeName(type)} frame of ${body.length} bytes in the handshake`,
@@ -149,8 +165,10 @@ export class ClientHandshake implements ByteSink {
     if (proof === null)
       throw new ProtocolError("the server requires a proof of identity, which this client cannot give");
     const sendProof = (): void => {
-      if (!this.#over) this.#channel.write(encodeFrame(FrameType.identityProof, new Uint8Array(0)));
+      if (this.#state.name !== "over")
+        this.#channel.write(encodeFrame(FrameType.identityProof, new Uint8Array(0)));
     };
+    // If the proof cannot be created, the server treats this client as unidentified.
     proof.create(challenge).then(sendProof, sendProof);
   }
 
@@ -159,20 +177,17 @@ export class ClientHandshake implements ByteSink {
     this.#fail(new CsError(csErrorOfErrno(-error), this.#options.operation, { cause }));
   }
 
-  #finish(reader: FrameReader): void {
-    this.#end({ maxMessageBytes: this.#maxMessageBytes, reader });
-  }
-
   #fail(error: Error): void {
-    if (this.#over) return;
+    if (this.#state.name === "over") return;
     this.#channel.destroy();
     this.#end(error);
   }
 
   #end(outcome: HandshakeResult | Error): void {
-    if (this.#over) return;
-    this.#over = true;
-    if (this.#challenge !== null) this.#options.proof?.remove().catch(() => undefined);
+    const { name } = this.#state;
+    if (name === "over") return;
+    this.#state = { name: "over" };
+    if (name === "admission") this.#options.proof?.remove().catch(() => undefined);
     this.#options.done(outcome);
   }
 }

@@ -3,17 +3,11 @@ import { deferred } from "@corosync/support";
 import type { ByteChannel, ByteSink, TaskScheduler } from "../protocol/byte-channel.ts";
 import { type ClientConnection, FlowControl } from "../protocol/connection.ts";
 import { CsError } from "../protocol/cs-error.ts";
-import {
-  checkMessage,
-  FLOW_CONTROL_BYTES,
-  FrameType,
-  frameTypeName,
-  ProtocolError,
-  REQUEST_HEADER_BYTES,
-  RESPONSE_HEADER_BYTES,
-} from "../protocol/frame.ts";
+import { FLOW_CONTROL_BYTES, FrameType, frameTypeName, ProtocolError } from "../protocol/frame.ts";
 import type { FrameReader } from "../protocol/frame-reader.ts";
+import { checkMessage, REQUEST_HEADER_BYTES, RESPONSE_HEADER_BYTES } from "../protocol/message.ts";
 import { ChunkPool, OutputBuffer } from "../protocol/output-buffer.ts";
+import { CoalescedTask, Timer } from "../protocol/scheduling.ts";
 import type { HandshakeResult } from "./client-handshake.ts";
 import { HeldEvents, ResponseQueue } from "./queues.ts";
 
@@ -46,7 +40,10 @@ const DEFAULT_CLIENT_LIMITS: ClientLimits = {
   stallTimeoutMs: 30_000,
 };
 
-/** A server cannot send its reason to a client whose socket is full, and the client cannot tell that from a stop. */
+/**
+ * A server cannot tell a client whose socket is full why it disconnects it. To the client that looks the same as a node
+ * that has stopped, so the advice names both causes.
+ */
 const LOST_ADVICE =
   "Either the node has stopped, or it has disconnected this program, for example for its backlog of unread events. " +
   "The node's log tells which. After a backlog, read events faster, or raise system.ipc_backlog_limit.";
@@ -58,7 +55,7 @@ interface DrainWaiter {
   readonly reject: (error: Error) => void;
 }
 
-/** `closing`: `close` was called and the server has not closed its end yet. */
+/** `closing` lasts from `close`, or from a failure, until the channel is gone. */
 type State = "open" | "closing" | "closed";
 
 /** The client's end of a connection over any kind of channel. */
@@ -78,23 +75,22 @@ export class IpcClient implements ClientConnection, ByteSink {
   #state: State = "open";
   /** The number of completed writes. Unlike `pendingBytes`, it shows progress while the program still sends. */
   #writes = 0;
+  /** Whether the program has paused the delivery of events. */
   #paused = false;
+  /** Whether the server has disconnected. The remaining events are then delivered even while paused. */
   #serverGone = false;
   #channelPaused = false;
-  #turnScheduled = false;
+  /** Why the connection has failed; null while it works, and after an orderly close. */
   #error: Error | null = null;
   readonly #whenClosed = deferred<Error | null>();
-  /** Cancels the timer that waits either for the program to read events or, after `close`, for the server. */
-  #cancelTimer: (() => void) | null = null;
-  readonly #turn = (): void => {
-    this.#turnScheduled = false;
-    this.#work();
-  };
-  #sendScheduled = false;
-  readonly #sendBuffered = (): void => {
-    this.#sendScheduled = false;
-    this.#work();
-  };
+  /** Runs while a response is stuck behind events that the program does not read. */
+  readonly #stallTimer: Timer;
+  /** Runs after `close`, until the server has read the remaining data and disconnected. */
+  readonly #lingerTimer: Timer;
+  /** Sends and receives in a later turn of the event loop. */
+  readonly #nextTurn: CoalescedTask;
+  /** Does the same as soon as the program yields, so that the messages it has sent leave in one batch. */
+  readonly #afterSend: CoalescedTask;
 
   constructor(
     channel: ByteChannel,
@@ -109,6 +105,12 @@ export class IpcClient implements ClientConnection, ByteSink {
     this.#reader = handshake.reader;
     this.#output = new OutputBuffer(new ChunkPool(), (bytes) => channel.write(bytes));
     this.#held = new HeldEvents(this.#limits.heldBytes);
+    this.#stallTimer = new Timer(loop);
+    this.#lingerTimer = new Timer(loop);
+    const work = () => this.#work();
+    const soon = loop.soon?.bind(loop);
+    this.#nextTurn = new CoalescedTask((run) => loop.schedule(run), work);
+    this.#afterSend = soon === undefined ? this.#nextTurn : new CoalescedTask(soon, work);
     this.closed = this.#whenClosed.promise;
     if (handshake.reader.bufferedBytes > 0) this.#wake();
   }
@@ -128,7 +130,7 @@ export class IpcClient implements ClientConnection, ByteSink {
     if (length < REQUEST_HEADER_BYTES) throw new CsError("CS_ERR_INVALID_PARAM", `send of ${length} bytes`);
     if (this.#output.pendingBytes + length > this.#limits.pendingBytes)
       throw new CsError("CS_ERR_TRY_AGAIN", "send");
-    this.#sendSoon();
+    this.#afterSend.request();
     return this.#output.reserve(FrameType.request, length);
   }
 
@@ -158,7 +160,7 @@ export class IpcClient implements ClientConnection, ByteSink {
 
   resume(): void {
     this.#paused = false;
-    if (this.#state === "open") this.#clearTimer();
+    this.#stallTimer.cancel();
     this.#wake();
   }
 
@@ -184,9 +186,9 @@ export class IpcClient implements ClientConnection, ByteSink {
   /** Sends a last request and waits for the response. Aborts the connection if the server stalls for too long. */
   async #sendLastRequest(request: Uint8Array | Promise<Uint8Array>): Promise<void> {
     const response = "then" in request ? request.then((bytes) => this.request(bytes)) : this.request(request);
-    let cancel: () => void = () => undefined;
+    const timer = new Timer(this.#loop);
     const watch = (before: number): void => {
-      cancel = this.#loop.setTimer(this.#limits.stallTimeoutMs, () => {
+      timer.start(this.#limits.stallTimeoutMs, () => {
         if (this.#writes > before) {
           watch(this.#writes);
           return;
@@ -197,16 +199,17 @@ export class IpcClient implements ClientConnection, ByteSink {
       });
     };
     watch(this.#writes);
+    // The connection is closed whether or not the request succeeds.
     await response.catch(() => undefined);
-    cancel();
+    timer.cancel();
   }
 
   /** Aborts a closing connection when the server neither reads the remaining data nor disconnects in time. */
   #linger(): void {
     const before = this.pendingBytes;
     const { lingerMs, stallTimeoutMs } = this.#limits;
-    this.#clearTimer();
-    this.#cancelTimer = this.#loop.setTimer(before === 0 ? lingerMs : stallTimeoutMs, () => {
+    this.#stallTimer.cancel();
+    this.#lingerTimer.start(before === 0 ? lingerMs : stallTimeoutMs, () => {
       if (this.pendingBytes < before) this.#linger();
       else this.#channel.destroy();
     });
@@ -215,7 +218,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   received(bytes: Uint8Array): void {
     if (this.#state !== "open") return;
     this.#reader.push(bytes);
-    this.#takeFrames();
+    this.#handleInput();
   }
 
   written(): void {
@@ -234,11 +237,12 @@ export class IpcClient implements ClientConnection, ByteSink {
     if (this.#state !== "open") this.#channel.destroy();
     else if (error === null) this.#lost(new Error("the server closed the connection"));
     else if ("code" in error && CLOSED_BY_SERVER.includes(error.code)) this.#lost(error);
-    else this.#break(error);
+    else this.#fail(error);
   }
 
   gone(): void {
-    this.#clearTimer();
+    this.#stallTimer.cancel();
+    this.#lingerTimer.cancel();
     if (this.#state === "open") this.#lost(new Error("the connection broke"));
     this.#state = "closed";
     this.#output.drop();
@@ -253,32 +257,21 @@ export class IpcClient implements ClientConnection, ByteSink {
   }
 
   #wake(): void {
-    if (this.#turnScheduled || this.#state !== "open") return;
-    this.#turnScheduled = true;
-    this.#loop.schedule(this.#turn);
-  }
-
-  /** Sends the buffered messages in one batch as soon as the program yields. */
-  #sendSoon(): void {
-    if (this.#loop.soon === undefined) this.#wake();
-    else if (!this.#sendScheduled) {
-      this.#sendScheduled = true;
-      this.#loop.soon(this.#sendBuffered);
-    }
+    if (this.#state === "open") this.#nextTurn.request();
   }
 
   #work(): void {
     if (this.#state !== "open") return;
     this.#output.flush();
-    this.#takeFrames();
+    this.#handleInput();
   }
 
-  #takeFrames(): void {
+  #handleInput(): void {
     try {
       let mayHaveMore = true;
-      while (mayHaveMore && this.#state === "open") mayHaveMore = this.#takeFrame();
+      while (mayHaveMore && this.#state === "open") mayHaveMore = this.#handleNext();
     } catch (error) {
-      this.#break(error instanceof Error ? error : new Error(String(error)));
+      this.#fail(error instanceof Error ? error : new Error(String(error)));
     }
   }
 
@@ -287,7 +280,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   }
 
   /** Handles the next held event or received frame. Returns false if none can be handled now. */
-  #takeFrame(): boolean {
+  #handleNext(): boolean {
     if (!this.#isHoldingEvents) {
       const held = this.#held.take();
       if (held !== null) {
@@ -298,7 +291,7 @@ export class IpcClient implements ClientConnection, ByteSink {
     // Keep reading during `drained`: the server may not read requests until this client has read its events.
     const wanted = !this.#isHoldingEvents || this.#responses.length > 0 || this.#drains.length > 0;
     if (wanted && this.#reader.peek()) {
-      const isConsumed = this.#take();
+      const isConsumed = this.#consumeFrame();
       if (!isConsumed) this.#setChannelPaused(true);
       return isConsumed;
     }
@@ -307,7 +300,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   }
 
   /** Consumes the reader's current frame. Returns false if the frame must wait until `resume`. */
-  #take(): boolean {
+  #consumeFrame(): boolean {
     const { type, body } = this.#reader;
     if (type === FrameType.event) {
       checkMessage("event", body, RESPONSE_HEADER_BYTES);
@@ -337,20 +330,15 @@ export class IpcClient implements ClientConnection, ByteSink {
 
   /** Starts the timeout for a program whose event buffer is full while more events precede its response. */
   #startStallTimer(): void {
-    this.#cancelTimer ??= this.#loop.setTimer(this.#limits.stallTimeoutMs, () => {
-      this.#cancelTimer = null;
+    if (this.#stallTimer.isRunning) return;
+    this.#stallTimer.start(this.#limits.stallTimeoutMs, () => {
       if (this.#responses.length > 0)
-        this.#break(
+        this.#fail(
           new Error(
             "timed out waiting for a response: it is queued after events that the program does not read",
           ),
         );
     });
-  }
-
-  #clearTimer(): void {
-    this.#cancelTimer?.();
-    this.#cancelTimer = null;
   }
 
   #setChannelPaused(paused: boolean): void {
@@ -362,11 +350,11 @@ export class IpcClient implements ClientConnection, ByteSink {
 
   /** The server has ended the connection. */
   #lost(cause: Error): void {
-    this.#break(new CsError("CS_ERR_LIBRARY", "connection lost", { cause, advice: LOST_ADVICE }));
+    this.#fail(new CsError("CS_ERR_LIBRARY", "connection lost", { cause, advice: LOST_ADVICE }));
   }
 
   /** The connection failed; `closed` resolves when the channel is gone. */
-  #break(cause: Error): void {
+  #fail(cause: Error): void {
     if (this.#state !== "open") return;
     this.#state = "closing";
     this.#error =

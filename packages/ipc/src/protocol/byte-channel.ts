@@ -1,4 +1,4 @@
-import type { PeerCredentials } from "./connection.ts";
+// What clients and servers need from their transport: a stream of bytes, and an event loop.
 
 /** Receives the bytes and events of a channel. */
 export interface ByteSink {
@@ -50,7 +50,7 @@ export interface ByteChannel {
   destroy(): void;
 }
 
-/** The parts of the event loop that the core uses. */
+/** The parts of the event loop that clients and servers use. */
 export interface TaskScheduler {
   /** Monotonic time in ms. */
   now(): number;
@@ -60,38 +60,4 @@ export interface TaskScheduler {
   setTimer(delayMs: number, task: () => void): () => void;
   /** Runs `task` after the current task and its promises. If this method is absent, `schedule` is used. */
   soon?(task: () => void): void;
-}
-
-/** A libqb client that has passed the access check. */
-export interface LibqbClient {
-  readonly id: number;
-  readonly credentials: PeerCredentials;
-  readonly maxMessageBytes: number;
-}
-
-/** The resources that a libqb client needs in addition to its socket. */
-export interface LibqbConnection {
-  /** The handshake reply, which tells the client where its ring buffers are. */
-  readonly reply: Uint8Array;
-  /** Creates the channel for the client's messages. Call it after sending the reply. */
-  attach(socket: ByteChannel): ByteChannel;
-  /** Called instead of `attach` when the client has left. */
-  close(): void;
-}
-
-/** Creates the ring buffers for a libqb client. If that fails, it rejects with the system error. */
-export type LibqbAcceptor = (client: LibqbClient, socket: ByteChannel) => Promise<LibqbConnection>;
-
-/** The server's check of a client's identity. */
-export interface IdentityCheck {
-  /** 16 random bytes that name the directory a client has to own. */
-  challenge(): Uint8Array;
-  /** Removes the directory and returns its owner, or null if there is no such directory. */
-  owner(challenge: Uint8Array): Promise<PeerCredentials | null>;
-}
-
-/** Proves a client's identity. Neither call fails: a client that cannot create a proof continues without one. */
-export interface IdentityProof {
-  create(challenge: Uint8Array): Promise<void>;
-  remove(): Promise<void>;
 }

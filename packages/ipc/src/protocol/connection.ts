@@ -7,6 +7,8 @@ export const ACCEPTED = 0;
 export const FlowControl = { open: 0, off: 1, offForBulk: 2 } as const;
 export type FlowControlWord = (typeof FlowControl)[keyof typeof FlowControl];
 
+export const ROOT_UID = 0;
+
 /** The process at the other end, as far as the transport can know. */
 export interface PeerCredentials {
   readonly pid: number;

@@ -4,6 +4,7 @@ import type { CsErrorName } from "./cs-error.ts";
 export const Errno = {
   ENOENT: 2,
   EINTR: 4,
+  E2BIG: 7,
   EBADF: 9,
   EAGAIN: 11,
   ENOMEM: 12,
@@ -18,9 +19,8 @@ export const Errno = {
   ENOMSG: 42,
   EBADE: 52,
   ETIME: 62,
-  EOVERFLOW: 75,
   EBADMSG: 74,
-  E2BIG: 7,
+  EOVERFLOW: 75,
   EMSGSIZE: 90,
   ENOTSUP: 95,
   ENOBUFS: 105,

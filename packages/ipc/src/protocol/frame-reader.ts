@@ -3,7 +3,9 @@ import { FRAME_HEADER_BYTES, FRAME_TYPE_AT, FrameType, isFrameType, ProtocolErro
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 const NOTHING_VIEW: DataView = new DataView(NOTHING.buffer);
+/** The initial size of the buffer that collects a frame which spans chunks. */
 const CARRY_START_BYTES = 4096;
+/** A larger buffer is freed after use, so that an idle connection does not keep the memory of its longest frame. */
 const CARRY_KEEP_BYTES = 128 * 1024;
 
 /**
@@ -56,7 +58,7 @@ export class FrameReader {
     if (this.#carryLength > 0) return this.#peekCarried();
     const left = this.#chunk.length - this.#at;
     if (left >= FRAME_HEADER_BYTES) {
-      const length = this.#checkHeader(this.#view, this.#at);
+      const length = this.#readHeader(this.#view, this.#at);
       if (left >= FRAME_HEADER_BYTES + length) {
         this.body.pointAt(this.#chunk, this.#view, this.#at + FRAME_HEADER_BYTES, length);
         return true;
@@ -86,7 +88,7 @@ export class FrameReader {
   #peekCarried(): boolean {
     const hasHeader = this.#fillCarry(FRAME_HEADER_BYTES);
     if (!hasHeader) return false;
-    const length = this.#checkHeader(this.#carryView, 0);
+    const length = this.#readHeader(this.#carryView, 0);
     const hasBody = this.#fillCarry(FRAME_HEADER_BYTES + length);
     if (!hasBody) return false;
     this.body.pointAt(this.#carry, this.#carryView, FRAME_HEADER_BYTES, length);
@@ -124,7 +126,8 @@ export class FrameReader {
     this.#carryView = new DataView(grown.buffer);
   }
 
-  #checkHeader(view: DataView, at: number): number {
+  /** Sets `type` from the header at `at`, and returns the length of the body. @throws ProtocolError */
+  #readHeader(view: DataView, at: number): number {
     const length = view.getUint32(at, true);
     if (length > this.#maxBodyBytes)
       throw new ProtocolError(`frame of ${length} bytes exceeds the limit of ${this.#maxBodyBytes}`);

@@ -1,5 +1,3 @@
-import type { ByteSpan } from "@corosync/codec";
-
 /**
  * Frames of the stream transport (spec ipc 10.5): u32 body length, u8 type, u8 flags (0), u16 reserved
  * (0), then the body; little-endian.
@@ -59,24 +57,4 @@ export function encodeFrame(type: FrameType, body: Uint8Array): Uint8Array {
 /** The peer violated the transport's protocol, so the connection cannot continue. */
 export class ProtocolError extends Error {
   override readonly name = "ProtocolError";
-}
-
-/** The offsets of the i32 fields in the header of a message (spec ipc 4). A request has no error field. */
-export const MessageHeader = { idAt: 0, sizeAt: 8, errorAt: 16 } as const;
-export const REQUEST_HEADER_BYTES = 16;
-/** The size of the header of a response or an event. */
-export const RESPONSE_HEADER_BYTES = 24;
-
-/** The id of a request that asks to be disconnected; all other negative ids are reserved. */
-export const DISCONNECT_ID = -3;
-
-/** @throws ProtocolError unless the header's size is the message's length */
-export function checkMessage(kind: string, message: ByteSpan, headerBytes: number): void {
-  if (message.length < headerBytes)
-    throw new ProtocolError(`${kind} of ${message.length} bytes is shorter than its header`);
-  const size = message.i32(MessageHeader.sizeAt);
-  if (size !== message.length)
-    throw new ProtocolError(
-      `${kind} ${message.i32(MessageHeader.idAt)} declares ${size} bytes but has ${message.length}`,
-    );
 }

@@ -18,7 +18,9 @@ export const NO_FEATURES = 0;
 /** libqb raises the message limit that a client requests to at least this value. */
 export const MIN_MESSAGE_LIMIT_BYTES = 12328;
 
+/** The message id with which libqb begins every hello and answer. */
 export const AUTHENTICATE = -1;
+/** Distinguishes this project's hellos and answers from libqb's. */
 const MAGIC = 0x50495354; // "TSIP"
 const STREAM_CONNECTION_TYPE = 0x5453;
 /** The type of a connection whose messages go through shared memory. */
@@ -132,10 +134,11 @@ export function encodeLibqbReply({ maxMessageBytes, connectionNumber, paths }: L
   return bytes;
 }
 
+/** Reads a NUL-terminated path. The last byte of its field counts as a NUL, whatever it is. */
 function pathAt(bytes: Uint8Array, start: number): string {
-  const path = bytes.subarray(start, start + LIBQB_PATH_BYTES);
+  const path = bytes.subarray(start, start + LIBQB_PATH_BYTES - 1);
   const nulAt = path.indexOf(0);
-  return new TextDecoder().decode(path.subarray(0, nulAt));
+  return new TextDecoder().decode(nulAt < 0 ? path : path.subarray(0, nulAt));
 }
 
 function libqbAnswer(error: number): { bytes: Uint8Array; view: DataView } {

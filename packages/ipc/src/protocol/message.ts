@@ -1,7 +1,26 @@
 import type { ByteSpan } from "@corosync/codec";
-import { MessageHeader } from "./frame.ts";
+import { ProtocolError } from "./frame.ts";
 
+/** The offsets of the i32 fields in the header of a message (spec ipc 4). A request has no error field. */
+export const MessageHeader = { idAt: 0, sizeAt: 8, errorAt: 16 } as const;
+export const REQUEST_HEADER_BYTES = 16;
+/** The size of the header of a response or an event. */
+export const RESPONSE_HEADER_BYTES = 24;
+
+/** The id of a request that asks to be disconnected; all other negative ids are reserved. */
+export const DISCONNECT_ID = -3;
 const MAX_ID = 2 ** 31 - 1;
+
+/** @throws ProtocolError unless the header's size is the message's length */
+export function checkMessage(kind: string, message: ByteSpan, headerBytes: number): void {
+  if (message.length < headerBytes)
+    throw new ProtocolError(`${kind} of ${message.length} bytes is shorter than its header`);
+  const size = message.i32(MessageHeader.sizeAt);
+  if (size !== message.length)
+    throw new ProtocolError(
+      `${kind} ${message.i32(MessageHeader.idAt)} declares ${size} bytes but has ${message.length}`,
+    );
+}
 
 /** A request or an event, without its header. */
 export interface IpcMessage {

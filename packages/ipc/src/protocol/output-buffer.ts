@@ -25,7 +25,9 @@ function ceilLog2(value: number): number {
   return 32 - Math.clz32(value - 1);
 }
 
+/** The usual size of a chunk. */
 const CHUNK_BYTES = 64 * 1024;
+/** The most memory that the pool keeps in free chunks. */
 const MAX_FREE_BYTES = 4 * 1024 * 1024;
 
 /**
@@ -74,8 +76,11 @@ export interface Backlog {
 export class OutputBuffer {
   #queuedBytes = 0;
   #unsentBytes = 0;
+  /** The chunk to which frames are appended. It follows those in `#full`. */
   #filling: Chunk | null = null;
+  /** Chunks that wait to be handed to the channel. */
   readonly #full: Chunk[] = [];
+  /** Chunks that the channel has, and has not reported as written. */
   readonly #unsent: Chunk[] = [];
   readonly #span = new ByteSpan(new Uint8Array(0));
   readonly #pool: ChunkPool;

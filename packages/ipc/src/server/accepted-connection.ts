@@ -9,28 +9,34 @@ import {
   type ServerConnection,
 } from "../protocol/connection.ts";
 import {
-  checkMessage,
-  DISCONNECT_ID,
   FLOW_CONTROL_BYTES,
   FRAME_HEADER_BYTES,
   FrameType,
   frameTypeName,
-  MessageHeader,
   ProtocolError,
-  REQUEST_HEADER_BYTES,
-  RESPONSE_HEADER_BYTES,
 } from "../protocol/frame.ts";
 import { FrameReader } from "../protocol/frame-reader.ts";
+import {
+  checkMessage,
+  DISCONNECT_ID,
+  MessageHeader,
+  REQUEST_HEADER_BYTES,
+  RESPONSE_HEADER_BYTES,
+} from "../protocol/message.ts";
 import type { ChunkPool } from "../protocol/output-buffer.ts";
+import { Timer } from "../protocol/scheduling.ts";
 import type { BacklogLimit, Reader } from "./backlog-limit.ts";
 import { RequestThrottle } from "./request-throttle.ts";
 import { type Output, outputTo } from "./split-output.ts";
 
 /**
- * `open`; `draining`: the client is gone, the requests it sent are still handled; `closing`: we
- * disconnect it, the handler is notified in the next turn; `closed`: the handler was notified.
+ * - `open`: requests are handled, and output is sent.
+ * - `draining`: the client has disconnected, but the requests that it has sent are still handled.
+ * - `closing`: in the next turn the buffered output is sent, and the client is disconnected.
+ * - `aborting`: in the next turn the buffered output is discarded, and the client is disconnected.
+ * - `closed`: the handler has been notified. The channel may still be sending the rest of the output.
  */
-type State = "open" | "draining" | "closing" | "closed";
+type State = "open" | "draining" | "closing" | "aborting" | "closed";
 
 /** The size of a client's event queue above which `RequestThrottle` delays its requests. */
 const THROTTLE_BYTES = 32 * 1024 * 1024;
@@ -58,13 +64,14 @@ interface Server {
   readonly turnShare: number;
   wake(connection: AcceptedConnection): void;
   notifyClosed(connection: AcceptedConnection): void;
-  forget(peer: ByteSink): void;
+  forgetConnection(connection: AcceptedConnection): void;
 }
 
 /** The executive's end of one client connection. */
 export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   readonly id: number;
   readonly credentials: PeerCredentials | null;
+  /** `declare` keeps the property absent, rather than undefined, for the other clients. */
   declare readonly clientLibrary?: "libqb";
   readonly counters = newConnectionCounters();
   readonly #server: Server;
@@ -74,18 +81,18 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   readonly #output: Output;
   #state: State = "open";
   #channelGone = false;
-  /** Whether the buffered output is still sent when the client is disconnected. */
-  #flushLast = false;
   /** Whether the handler answered `later` and has not been asked again. */
   #deferred = false;
   #pause: PauseReason | null = null;
   readonly #throttle: RequestThrottle;
   #turnScheduled = false;
-  /** The flow-control word that was last sent to the client. */
+  /** The current flow-control word, and the one that was last sent to the client. */
+  #flowControl: number = FlowControl.open;
   #sentFlowControl: number = FlowControl.open;
+  /** What the client may still use in this turn. */
   #requestsLeft: number;
   #bytesLeft: number;
-  #cancelLinger: (() => void) | null = null;
+  readonly #lingerTimer: Timer;
 
   constructor(server: Server, channel: ByteChannel, client: AcceptedClient) {
     this.id = client.id;
@@ -98,6 +105,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     this.#output = outputTo(channel, server.pool, server.backlogLimit);
     const throttleBytes = Math.min(THROTTLE_BYTES, server.backlogLimit.limitBytes / 2);
     this.#throttle = new RequestThrottle(throttleBytes, server.loop, () => this.wake());
+    this.#lingerTimer = new Timer(server.loop);
     this.#requestsLeft = server.limits.requestsPerTurn;
     this.#bytesLeft = server.limits.bytesPerTurn;
   }
@@ -110,7 +118,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   /** Disconnects a client that does not read, and discards its queued output at once. */
   disconnect(reason: string): void {
     this.#output.drop();
-    this.#drop(reason);
+    this.#abort(reason);
   }
 
   get open(): boolean {
@@ -139,12 +147,12 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     if (this.#state === "draining") this.#finish();
     if (this.#state !== "open") return;
     this.#state = "closing";
-    this.#flushLast = true;
     this.wake();
   }
 
   /** Sends the client the flow-control word (spec ipc 5.6) in its next turn, if it differs from the last one sent. */
   setFlowControl(word: number): void {
+    this.#flowControl = word;
     this.counters.flowControl = word;
     if (word !== FlowControl.open) this.counters.flowControlCount++;
     this.wake();
@@ -170,8 +178,8 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     const { limits, turnShare } = this.#server;
     this.#requestsLeft = limits.requestsPerTurn * turnShare;
     this.#bytesLeft = limits.bytesPerTurn * turnShare;
-    if (this.#state === "open" || this.#state === "draining") this.#work();
-    if (this.#state === "closing") this.#finish();
+    if (this.#handlesRequests) this.#work();
+    if (this.#state === "closing" || this.#state === "aborting") this.#finish();
     else if (this.#state === "open") this.#flush();
   }
 
@@ -193,7 +201,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   ended(error: Error | null): void {
     if (this.#state !== "open") return;
     if (error instanceof ProtocolError) {
-      this.#drop(error.message);
+      this.#abort(error.message);
       return;
     }
     this.#state = "draining";
@@ -207,8 +215,12 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     this.#forgetIfDone();
   }
 
+  get #handlesRequests(): boolean {
+    return this.#state === "open" || this.#state === "draining";
+  }
+
   #flush(): void {
-    const { flowControl } = this.counters;
+    const flowControl = this.#flowControl;
     if (flowControl !== this.#sentFlowControl) {
       this.#sentFlowControl = flowControl;
       this.#output.reserve(FrameType.flowControl, FLOW_CONTROL_BYTES).setU32(0, flowControl);
@@ -220,8 +232,9 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     if (length < RESPONSE_HEADER_BYTES)
       throw new RangeError(`a ${frameTypeName(type)} of ${length} bytes is shorter than its header`);
     if (this.open && length > this.#maxMessageBytes)
-      this.#drop(`message of ${length} bytes exceeds its limit of ${this.#maxMessageBytes}`);
+      this.#abort(`message of ${length} bytes exceeds its limit of ${this.#maxMessageBytes}`);
     if (this.open) this.#server.backlogLimit.makeRoom(FRAME_HEADER_BYTES + length);
+    // Making room may have disconnected this very client.
     if (!this.open) return new ByteSpan(new Uint8Array(length));
     this.wake();
     return this.#output.reserve(type, length);
@@ -241,9 +254,9 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
       pause = this.#handleRequests();
     } catch (error) {
       if (error instanceof InvariantError) throw error;
-      this.#drop(error instanceof Error ? error.message : String(error));
+      this.#abort(error instanceof Error ? error.message : String(error));
     }
-    if (this.#state === "closing" || this.#state === "closed") return;
+    if (!this.#handlesRequests) return;
     if (pause === null && this.#state === "draining") {
       this.#finish();
       return;
@@ -272,7 +285,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
       this.#requestsLeft--;
       this.#bytesLeft -= request.length;
       reader.advance();
-      if (this.#state === "closing" || this.#state === "closed") return null;
+      if (!this.#handlesRequests) return null;
     }
     return null;
   }
@@ -287,10 +300,10 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   }
 
   /** Logs the reason and disconnects a client that broke the rules or whose handler failed. */
-  #drop(reason: string): void {
-    if (this.#state === "closing" || this.#state === "closed") return;
+  #abort(reason: string): void {
+    if (!this.#handlesRequests) return;
     this.#server.logClientError(`client ${this.id} disconnected: ${reason}`);
-    this.#state = "closing";
+    this.#state = "aborting";
     this.wake();
   }
 
@@ -302,28 +315,25 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   }
 
   #finish(): void {
-    const broken = this.#state === "closing" && !this.#flushLast;
-    if (this.#flushLast) this.#output.flushAll();
+    const isAborted = this.#state === "aborting";
+    if (this.#state === "closing") this.#output.flushAll();
     this.#state = "closed";
     this.#throttle.end();
     this.#output.drop();
-    if (broken) this.#channel.destroy();
+    if (isAborted) this.#channel.destroy();
     else {
       this.#channel.end();
       this.#setPause(null);
     }
     this.#server.notifyClosed(this);
     if (!this.#channelGone)
-      this.#cancelLinger = this.#server.loop.setTimer(this.#server.limits.lingerMs, () =>
-        this.#channel.destroy(),
-      );
+      this.#lingerTimer.start(this.#server.limits.lingerMs, () => this.#channel.destroy());
     this.#forgetIfDone();
   }
 
   #forgetIfDone(): void {
     if (this.#state !== "closed" || !this.#channelGone) return;
-    this.#cancelLinger?.();
-    this.#cancelLinger = null;
-    this.#server.forget(this);
+    this.#lingerTimer.cancel();
+    this.#server.forgetConnection(this);
   }
 }

@@ -1,11 +1,5 @@
-import { InvariantError, LogLimiter } from "@corosync/support";
-import type {
-  ByteChannel,
-  ByteSink,
-  IdentityCheck,
-  LibqbAcceptor,
-  TaskScheduler,
-} from "../protocol/byte-channel.ts";
+import { type Deferred, deferred, InvariantError, LogLimiter } from "@corosync/support";
+import type { ByteChannel, TaskScheduler } from "../protocol/byte-channel.ts";
 import {
   type ConnectionHandler,
   FlowControl,
@@ -14,10 +8,13 @@ import {
   type TransportServer,
 } from "../protocol/connection.ts";
 import { Errno } from "../protocol/errno.ts";
+import type { IdentityCheck } from "../protocol/identity-proof.ts";
+import type { LibqbAcceptor } from "../protocol/libqb-acceptor.ts";
 import { ChunkPool } from "../protocol/output-buffer.ts";
 import { type AcceptedClient, AcceptedConnection } from "./accepted-connection.ts";
 import { BacklogLimit } from "./backlog-limit.ts";
-import { ConnectionLimit, DEFAULT_SERVER_LIMITS, type ServerLimits } from "./limits.ts";
+import { ConnectionLimit } from "./connection-limit.ts";
+import { DEFAULT_SERVER_LIMITS, type ServerLimits } from "./limits.ts";
 import { ServerHandshake } from "./server-handshake.ts";
 import type { TransportLog } from "./transport-log.ts";
 
@@ -35,11 +32,11 @@ export interface IpcServerOptions {
   readonly identity?: IdentityCheck | null;
   /** Creates ring buffers for libqb clients. Without it they are refused. */
   readonly libqb?: LibqbAcceptor | null;
-  /** The credentials of clients that come without any of their own. */
-  readonly knownCredentials?: PeerCredentials | null;
-  /** Returns connection ids that are unique within the process. */
-  readonly nextConnectionId: () => number;
+  /** Returns connection ids that are unique within the process. The default is a counter. */
+  readonly nextConnectionId?: (() => number) | undefined;
 }
+
+let lastConnectionId = 0;
 
 /**
  * The server end of one service over any kind of channel: all its clients and their flow control.
@@ -51,7 +48,6 @@ export class IpcServer implements TransportServer {
   readonly limits: ServerLimits;
   readonly identity: IdentityCheck | null;
   readonly libqb: LibqbAcceptor | null;
-  readonly knownCredentials: PeerCredentials | null;
   readonly #service: string;
   readonly #limiter = new LogLimiter({ linesPerSubject: 10 });
   /** Any local user can cause these lines, which must not crowd out those about admitted clients. */
@@ -59,10 +55,9 @@ export class IpcServer implements TransportServer {
   readonly pool = new ChunkPool();
   readonly backlogLimit: BacklogLimit;
   /** The flow-control word (spec ipc 5.6). */
-  flowControl: FlowControlWord = FlowControl.open;
+  #flowControl: FlowControlWord = FlowControl.open;
   /** The share of its limits that a client may use in a turn. */
   turnShare = 1;
-  closing = false;
   readonly #log: TransportLog;
   readonly #nextConnectionId: () => number;
   readonly #connectionLimit: ConnectionLimit;
@@ -72,9 +67,8 @@ export class IpcServer implements TransportServer {
   #nextTurn: AcceptedConnection[] = [];
   #currentTurn: AcceptedConnection[] = [];
   readonly #runTurns = (): void => this.#turns();
-  /** Resolves the promise of `close` when the last peer has gone. */
-  #onAllClosed: (() => void) | null = null;
-  #closed: Promise<void> | null = null;
+  /** Null until `close` is called. It resolves when the last peer has gone. */
+  #allGone: Deferred<void> | null = null;
 
   constructor(options: IpcServerOptions) {
     this.handler = options.handler;
@@ -84,10 +78,14 @@ export class IpcServer implements TransportServer {
     this.backlogLimit = options.backlogLimit ?? new BacklogLimit(this.limits.queuedBytes);
     this.identity = options.identity ?? null;
     this.libqb = options.libqb ?? null;
-    this.knownCredentials = options.knownCredentials ?? null;
     this.#service = options.service;
     this.#log = options.log;
-    this.#nextConnectionId = options.nextConnectionId;
+    this.#nextConnectionId = options.nextConnectionId ?? (() => ++lastConnectionId);
+  }
+
+  /** Whether `close` has been called. */
+  get closing(): boolean {
+    return this.#allGone !== null;
   }
 
   /** Logs a line about a misbehaving client, unless there were too many. */
@@ -109,7 +107,7 @@ export class IpcServer implements TransportServer {
    * Takes over a channel that a client opened.
    * @param credentials the client's identity; null if the client has to prove it
    */
-  accept(channel: ByteChannel, credentials: PeerCredentials | null = this.knownCredentials): void {
+  accept(channel: ByteChannel, credentials: PeerCredentials | null = null): void {
     if (this.closing) {
       channel.destroy();
       return;
@@ -122,7 +120,7 @@ export class IpcServer implements TransportServer {
     this.logHandshakeError(
       `connection refused: too many connections (${this.#connectionLimit.taken} files are open)`,
     );
-    handshake.break();
+    handshake.abort();
   }
 
   /** Reserves `count` more open files for a pending connection. Returns false at the limit. */
@@ -144,7 +142,7 @@ export class IpcServer implements TransportServer {
       if (error instanceof InvariantError) throw error;
       connection.close(`its service failed: ${String(error)}`);
     }
-    if (this.flowControl !== FlowControl.open) connection.setFlowControl(this.flowControl);
+    if (this.#flowControl !== FlowControl.open) connection.setFlowControl(this.#flowControl);
   }
 
   /** Gives the connection a share of the next turn. */
@@ -158,6 +156,7 @@ export class IpcServer implements TransportServer {
     if (this.closing) return -Errno.ENOSYS;
     try {
       const error = this.handler.accept(credentials);
+      // A handler that forgets the sign must still refuse the client.
       return error > 0 ? -error : error;
     } catch (error) {
       if (error instanceof InvariantError) throw error;
@@ -175,18 +174,22 @@ export class IpcServer implements TransportServer {
     }
   }
 
-  forget(peer: ByteSink): void {
-    this.#connectionLimit.release(peer);
-    if (peer instanceof AcceptedConnection) {
-      this.#connections.delete(peer);
-      this.backlogLimit.readers.delete(peer);
-    } else if (peer instanceof ServerHandshake) this.#handshakes.delete(peer);
-    if (this.#connections.size + this.#handshakes.size === 0) this.#onAllClosed?.();
+  forgetConnection(connection: AcceptedConnection): void {
+    this.#connectionLimit.release(connection);
+    this.#connections.delete(connection);
+    this.backlogLimit.readers.delete(connection);
+    this.#resolveIfAllGone();
+  }
+
+  forgetHandshake(handshake: ServerHandshake): void {
+    this.#connectionLimit.releasePending(handshake);
+    this.#handshakes.delete(handshake);
+    this.#resolveIfAllGone();
   }
 
   setFlowControl(word: FlowControlWord): void {
-    if (this.flowControl === word) return;
-    this.flowControl = word;
+    if (this.#flowControl === word) return;
+    this.#flowControl = word;
     for (const connection of this.#connections) connection.setFlowControl(word);
   }
 
@@ -200,15 +203,16 @@ export class IpcServer implements TransportServer {
 
   /** Disconnects everyone; resolves when all channels are gone. */
   close(): Promise<void> {
-    if (this.#closed !== null) return this.#closed;
-    this.closing = true;
-    this.#closed = new Promise((resolve) => {
-      this.#onAllClosed = resolve;
-    });
-    for (const handshake of this.#handshakes) handshake.break();
+    if (this.#allGone !== null) return this.#allGone.promise;
+    this.#allGone = deferred();
+    for (const handshake of this.#handshakes) handshake.abort();
     for (const connection of this.#connections) connection.shutDown();
-    if (this.#connections.size + this.#handshakes.size === 0) this.#onAllClosed?.();
-    return this.#closed;
+    this.#resolveIfAllGone();
+    return this.#allGone.promise;
+  }
+
+  #resolveIfAllGone(): void {
+    if (this.#connections.size + this.#handshakes.size === 0) this.#allGone?.resolve();
   }
 
   #turns(): void {

@@ -1,7 +1,15 @@
 import type { TaskScheduler } from "../protocol/byte-channel.ts";
+import { Timer } from "../protocol/scheduling.ts";
 
 /** Requests are no longer delayed once the client has read nothing for this long, since it may be waiting for them. */
 const STALL_TIMEOUT_MS = 1000;
+
+/**
+ * - `passing`: the client's queue is short, so its requests are handled.
+ * - `holding`: its requests are delayed.
+ * - `stalled`: it has stopped reading, so its requests are handled however long its queue is.
+ */
+type State = "passing" | "holding" | "stalled";
 
 /**
  * Delays a client's requests while many events are queued for it. Requests usually cause more events, and a client that
@@ -10,14 +18,10 @@ const STALL_TIMEOUT_MS = 1000;
  */
 export class RequestThrottle {
   readonly #limitBytes: number;
-  readonly #loop: TaskScheduler;
+  readonly #stallTimer: Timer;
   readonly #release: () => void;
-  /** Whether the client's requests are being delayed. */
-  #holding = false;
-  /** Whether the client has stopped reading, so that its requests are let through. */
-  #isStalled = false;
+  #state: State = "passing";
   #hasReadSinceTimerStart = false;
-  #cancelTimer: (() => void) | null = null;
 
   /**
    * @param limitBytes the queue size above which requests wait
@@ -25,41 +29,40 @@ export class RequestThrottle {
    */
   constructor(limitBytes: number, loop: TaskScheduler, release: () => void) {
     this.#limitBytes = limitBytes;
-    this.#loop = loop;
+    this.#stallTimer = new Timer(loop);
     this.#release = release;
   }
 
   /** Starts or stops delaying requests, given the number of bytes queued for the client. Returns whether they wait. */
   holdIfBacklogged(queuedBytes: number): boolean {
-    this.#holding = queuedBytes > this.#limitBytes && !this.#isStalled;
-    if (this.#holding) this.#watch();
-    return this.#holding;
+    if (this.#state === "stalled") return false;
+    this.#state = queuedBytes > this.#limitBytes ? "holding" : "passing";
+    if (this.#state === "passing") return false;
+    if (!this.#stallTimer.isRunning) this.#watch();
+    return true;
   }
 
   /** Records that the client has read some output. */
   taken(): void {
     this.#hasReadSinceTimerStart = true;
-    this.#isStalled = false;
-    if (this.#holding) this.#release();
+    if (this.#state === "stalled") this.#state = "passing";
+    else if (this.#state === "holding") this.#release();
   }
 
   /** Cancels the timer when the client has disconnected. */
   end(): void {
-    this.#cancelTimer?.();
-    this.#cancelTimer = null;
+    this.#stallTimer.cancel();
   }
 
   #watch(): void {
-    if (this.#cancelTimer !== null) return;
     this.#hasReadSinceTimerStart = false;
-    this.#cancelTimer = this.#loop.setTimer(STALL_TIMEOUT_MS, () => {
-      this.#cancelTimer = null;
-      if (!this.#holding) return;
+    this.#stallTimer.start(STALL_TIMEOUT_MS, () => {
+      if (this.#state !== "holding") return;
       if (this.#hasReadSinceTimerStart) {
         this.#watch();
         return;
       }
-      this.#isStalled = true;
+      this.#state = "stalled";
       this.#release();
     });
   }

@@ -1,11 +1,4 @@
-import type {
-  ByteChannel,
-  ByteSink,
-  IdentityCheck,
-  LibqbAcceptor,
-  LibqbConnection,
-  TaskScheduler,
-} from "../protocol/byte-channel.ts";
+import type { ByteChannel, ByteSink, TaskScheduler } from "../protocol/byte-channel.ts";
 import { ACCEPTED, type PeerCredentials } from "../protocol/connection.ts";
 import { describeErrno, Errno, errnoOf } from "../protocol/errno.ts";
 import { ADMISSION_BYTES, encodeFrame, FrameType, frameTypeName } from "../protocol/frame.ts";
@@ -20,8 +13,10 @@ import {
   NO_FEATURES,
   STREAM_VERSION,
 } from "../protocol/handshake.ts";
+import type { IdentityCheck } from "../protocol/identity-proof.ts";
+import type { LibqbAcceptor, LibqbConnection } from "../protocol/libqb-acceptor.ts";
 import type { AcceptedClient } from "./accepted-connection.ts";
-import type { PendingConnection } from "./limits.ts";
+import type { PendingConnection } from "./connection-limit.ts";
 
 /** The number of open files that a libqb client needs in addition to its socket. */
 const LIBQB_FILES = 6;
@@ -39,6 +34,7 @@ interface AwaitingProof {
   readonly name: "proof";
   readonly identity: IdentityCheck;
   readonly challenge: Uint8Array;
+  readonly maxMessageBytes: number;
 }
 
 type StreamHello = Extract<Hello, { kind: "stream" }>;
@@ -53,7 +49,7 @@ interface Server {
   authorize(credentials: PeerCredentials | null): number;
   reserveFiles(handshake: ServerHandshake, count: number, credentials: PeerCredentials): boolean;
   admit(handshake: ServerHandshake, channel: ByteChannel, client: AcceptedClient): void;
-  forget(peer: ByteSink): void;
+  forgetHandshake(handshake: ServerHandshake): void;
 }
 
 /**
@@ -69,7 +65,6 @@ export class ServerHandshake implements ByteSink, PendingConnection {
   readonly #hello = new Uint8Array(HELLO_BYTES);
   #helloLength = 0;
   #state: State = { name: "hello" };
-  #maxMessageBytes = 0;
   readonly #reader = new FrameReader(MAX_PROOF_BYTES);
   readonly #cancelTimeout: () => void;
 
@@ -92,13 +87,13 @@ export class ServerHandshake implements ByteSink, PendingConnection {
   written(): void {}
 
   ended(): void {
-    this.break();
+    this.abort();
   }
 
   gone(): void {
     this.#state = { name: "over" };
     this.#cancelTimeout();
-    this.#server.forget(this);
+    this.#server.forgetHandshake(this);
   }
 
   get isAuthorized(): boolean {
@@ -107,11 +102,11 @@ export class ServerHandshake implements ByteSink, PendingConnection {
 
   evict(): void {
     this.#drop("handshake not finished and the connection limit is reached");
-    this.break();
+    this.abort();
   }
 
   /** Aborts the connection, whatever the state. */
-  break(): void {
+  abort(): void {
     this.#state = { name: "over" };
     this.#channel.destroy();
   }
@@ -131,7 +126,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
   }
 
   /** Gives a libqb client its ring buffers, or refuses it if shared memory is not available. */
-  #acceptLibqb(maxMessageBytes: number): void {
+  #acceptLibqb(wantedMessageBytes: number): void {
     const credentials = this.#credentials;
     const { libqb, limits } = this.#server;
     if (libqb === null || credentials === null) {
@@ -148,18 +143,19 @@ export class ServerHandshake implements ByteSink, PendingConnection {
       this.#refuseLibqb("too many open files", -Errno.EMFILE);
       return;
     }
-    this.#maxMessageBytes = Math.min(maxMessageBytes, limits.maxMessageBytes);
+    const maxMessageBytes = Math.min(wantedMessageBytes, limits.maxMessageBytes);
+    const client = { id: this.#id, credentials, maxMessageBytes };
     this.#state = { name: "checking" };
-    libqb({ id: this.#id, credentials, maxMessageBytes: this.#maxMessageBytes }, this.#channel).then(
-      (connection) => this.#attachLibqb(connection, credentials),
+    libqb(client, this.#channel).then(
+      (connection) => this.#attachLibqb(connection, client),
       (error: unknown) =>
         this.#refuseLibqb(`cannot create its shared memory: ${reasonOf(error)}`, errnoOf(error)),
     );
   }
 
-  #attachLibqb(connection: LibqbConnection, credentials: PeerCredentials): void {
+  #attachLibqb(connection: LibqbConnection, client: AcceptedClient): void {
     if (this.#state.name !== "checking") connection.close();
-    else this.#admit(connection.reply, credentials, connection);
+    else this.#admit(connection.reply, { ...client, clientLibrary: "libqb" }, connection);
   }
 
   #refuseLibqb(reason: string, error: number): void {
@@ -169,24 +165,29 @@ export class ServerHandshake implements ByteSink, PendingConnection {
   }
 
   #acceptStream(hello: StreamHello): void {
-    this.#maxMessageBytes = Math.min(hello.maxMessageBytes, this.#server.limits.maxMessageBytes);
+    const maxMessageBytes = Math.min(hello.maxMessageBytes, this.#server.limits.maxMessageBytes);
     const credentials = this.#credentials;
     const identity = credentials === null ? this.#server.identity : null;
     const offersProof = (hello.features & FEATURE_PROVE_IDENTITY) !== 0;
     if (hello.version < STREAM_VERSION) this.#refuse(encodeStreamRefusal(-Errno.EINVAL));
     else if (identity !== null && offersProof) {
       const challenge = identity.challenge();
-      this.#state = { name: "proof", identity, challenge };
-      this.#channel.write(this.#acceptance(FEATURE_PROVE_IDENTITY));
+      this.#state = { name: "proof", identity, challenge, maxMessageBytes };
+      this.#channel.write(this.#acceptance(FEATURE_PROVE_IDENTITY, maxMessageBytes));
       this.#channel.write(encodeFrame(FrameType.identityChallenge, challenge));
     } else {
       const error = this.#server.authorize(credentials);
       if (error !== ACCEPTED) this.#refuse(encodeStreamRefusal(error));
-      else this.#admit(this.#acceptance(NO_FEATURES), credentials);
+      else
+        this.#admit(this.#acceptance(NO_FEATURES, maxMessageBytes), {
+          id: this.#id,
+          credentials,
+          maxMessageBytes,
+        });
     }
   }
 
-  #receiveProof(bytes: Uint8Array, { identity, challenge }: AwaitingProof): void {
+  #receiveProof(bytes: Uint8Array, { identity, challenge, maxMessageBytes }: AwaitingProof): void {
     try {
       this.#reader.push(bytes);
       if (!this.#reader.peek()) return;
@@ -205,42 +206,32 @@ export class ServerHandshake implements ByteSink, PendingConnection {
     }
     this.#state = { name: "checking" };
     identity.owner(challenge).then(
-      (credentials) => this.#identified(credentials),
+      (credentials) => this.#identified({ id: this.#id, credentials, maxMessageBytes }),
       (error: unknown) => this.#drop(`cannot check its identity: ${String(error)}`),
     );
   }
 
-  #identified(credentials: PeerCredentials | null): void {
+  #identified(client: AcceptedClient): void {
     if (this.#state.name !== "checking") return;
-    const error = this.#server.authorize(credentials);
+    const error = this.#server.authorize(client.credentials);
     const verdict = new Uint8Array(ADMISSION_BYTES);
     new DataView(verdict.buffer).setInt32(0, error, true);
     const frame = encodeFrame(FrameType.admission, verdict);
     if (error !== ACCEPTED) this.#refuse(frame);
-    else this.#admit(frame, credentials);
+    else this.#admit(frame, client);
   }
 
-  #acceptance(features: number): Uint8Array {
-    return encodeStreamAnswer({
-      error: ACCEPTED,
-      features,
-      maxMessageBytes: this.#maxMessageBytes,
-      connectionNumber: this.#id,
-    });
+  #acceptance(features: number, maxMessageBytes: number): Uint8Array {
+    return encodeStreamAnswer({ error: ACCEPTED, features, maxMessageBytes, connectionNumber: this.#id });
   }
 
   /** The answer goes out before the handler learns of the connection (spec ipc 3.6). */
-  #admit(answer: Uint8Array, credentials: PeerCredentials | null, libqb?: LibqbConnection): void {
+  #admit(answer: Uint8Array, client: AcceptedClient, libqb?: LibqbConnection): void {
     this.#state = { name: "over" };
     this.#cancelTimeout();
     this.#channel.write(answer);
     const channel = libqb?.attach(this.#channel) ?? this.#channel;
-    this.#server.admit(this, channel, {
-      id: this.#id,
-      credentials,
-      maxMessageBytes: this.#maxMessageBytes,
-      ...(libqb && { clientLibrary: "libqb" }),
-    });
+    this.#server.admit(this, channel, client);
   }
 
   /**
@@ -249,13 +240,13 @@ export class ServerHandshake implements ByteSink, PendingConnection {
    */
   #refuse(answer: Uint8Array): void {
     this.#channel.write(answer);
-    this.break();
+    this.abort();
   }
 
   #drop(reason: string): void {
     if (this.#state.name === "over") return;
     this.#server.logHandshakeError(`client ${this.#id} disconnected: ${reason}`);
-    this.break();
+    this.abort();
   }
 }
 

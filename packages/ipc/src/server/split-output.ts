@@ -1,8 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { ByteChannel } from "../protocol/byte-channel.ts";
 import { FrameType } from "../protocol/frame.ts";
-import type { ChunkPool } from "../protocol/output-buffer.ts";
-import { type Backlog, OutputBuffer } from "../protocol/output-buffer.ts";
+import { type Backlog, type ChunkPool, OutputBuffer } from "../protocol/output-buffer.ts";
 
 /** The output of a connection. It either keeps all frames in order, or lets responses overtake events. */
 export type Output = Pick<

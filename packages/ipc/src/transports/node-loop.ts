@@ -26,10 +26,3 @@ export const clientLoop: TaskScheduler = {
  * answer to a message can leave with the next token.
  */
 export const ringLoop: TaskScheduler = { ...nodeLoop, schedule: (task) => process.nextTick(task) };
-
-let lastConnectionId = 0;
-
-/** Returns a connection id that is unique within the process. */
-export function nextConnectionId(): number {
-  return ++lastConnectionId;
-}

@@ -1,12 +1,13 @@
-import type { LibqbAcceptor } from "../../protocol/byte-channel.ts";
 import { Errno } from "../../protocol/errno.ts";
+import type { LibqbAcceptor } from "../../protocol/libqb-acceptor.ts";
 // Not loaded on demand, because an upgrade may have replaced the file by the time that the first client comes.
 import { createLibqbConnection } from "./server-files.ts";
 import type { SharedMemory } from "./shared-memory.ts";
 
 /**
- * A client can be ahead by this many requests, plus the 278 notifications that fill its socket (spec ipc 5.4). An
- * unlimited read takes up to 500, because the client refills the socket meanwhile.
+ * Each byte on the socket announces one request, and a client waits when 278 unread bytes have filled its socket (spec
+ * ipc 5.4). Short reads therefore limit how far it can get ahead of the server. A read without a limit returns up to 500
+ * bytes, because the client refills the socket meanwhile.
  */
 const NOTIFICATIONS_PER_READ = 64;
 

@@ -1,8 +1,13 @@
 import { type ByteChannel, type ByteSink, NO_SINK, type TaskScheduler } from "../../protocol/byte-channel.ts";
 import { FlowControl } from "../../protocol/connection.ts";
 import { FrameType } from "../../protocol/frame.ts";
-import type { ReadableRingBuffer, WritableRingBuffer } from "./ring-buffer.ts";
-import { RingBufferReader, RingBufferWriter } from "./ring-buffer.ts";
+import { CoalescedTask } from "../../protocol/scheduling.ts";
+import {
+  type ReadableRingBuffer,
+  RingBufferReader,
+  RingBufferWriter,
+  type WritableRingBuffer,
+} from "./ring-buffer.ts";
 
 /** The request ring buffer, with the state that the daemon publishes in its header. */
 export interface OutgoingRingBuffer extends WritableRingBuffer {
@@ -38,6 +43,9 @@ const FAST_POLLS = 1000;
 const FAST_POLL_MS = 1;
 const SLOW_POLL_MS = 10;
 
+/** `ending` lasts from `end` until the daemon has read all requests and the socket has closed. */
+type State = "open" | "ending" | "gone";
+
 /** Presents the ring buffers of a C daemon to our client as a channel of frames (spec ipc 10.4). */
 export class LibqbClientChannel implements ByteChannel, ByteSink {
   sink: ByteSink = NO_SINK;
@@ -47,6 +55,7 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
   readonly #requests: RingBufferWriter;
   readonly #responses: RingBufferReader;
   readonly #events: RingBufferReader;
+  /** The requests that the daemon has not read yet, and how much of the first chunk is in the ring buffer. */
   readonly #chunks: Uint8Array[] = [];
   #chunkAt = 0;
   /** The number of responses still expected. */
@@ -54,14 +63,13 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
   /** The number of announced events that have not been read yet. */
   #unreadEvents = 0;
   #paused = false;
-  #ending = false;
-  #gone = false;
-  #pollScheduled = false;
-  #polls = 0;
-  readonly #onPoll = (): void => {
-    this.#pollScheduled = false;
-    this.#poll();
-  };
+  #state: State = "open";
+  /** The number of polls since the last progress. */
+  #idlePolls = 0;
+  readonly #nextPoll = new CoalescedTask(
+    (run) => this.#afterPollDelay(run),
+    () => this.#poll(),
+  );
 
   constructor(socket: ByteChannel, buffers: ClientRingBuffers, maxMessageBytes: number, loop: TaskScheduler) {
     this.#socket = socket;
@@ -74,7 +82,7 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
   }
 
   get flowControl(): number {
-    return this.#gone ? FlowControl.open : this.#buffers.request.flowControl;
+    return this.#state === "gone" ? FlowControl.open : this.#buffers.request.flowControl;
   }
 
   write(bytes: Uint8Array): void {
@@ -98,7 +106,7 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
 
   /** Closes once the daemon has read all requests, because a C daemon drops unread ones when the socket closes. */
   end(): void {
-    this.#ending = true;
+    if (this.#state === "open") this.#state = "ending";
     this.#pollSoon();
   }
 
@@ -121,40 +129,42 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
   }
 
   gone(): void {
-    this.#gone = true;
+    this.#state = "gone";
     this.#buffers.close();
     this.sink.gone();
   }
 
   /** Schedules a poll, and returns to the fastest polling rate. */
   #pollSoon(): void {
-    this.#polls = 0;
+    this.#idlePolls = 0;
     this.#schedulePoll();
   }
 
   #schedulePoll(): void {
-    if (this.#pollScheduled || this.#gone) return;
-    this.#pollScheduled = true;
-    const polls = this.#polls++;
-    if (polls < IMMEDIATE_POLLS) this.#loop.schedule(this.#onPoll);
-    else this.#loop.setTimer(polls < FAST_POLLS ? FAST_POLL_MS : SLOW_POLL_MS, this.#onPoll);
+    if (this.#state !== "gone") this.#nextPoll.request();
+  }
+
+  #afterPollDelay(poll: () => void): void {
+    const polls = this.#idlePolls++;
+    if (polls < IMMEDIATE_POLLS) this.#loop.schedule(poll);
+    else this.#loop.setTimer(polls < FAST_POLLS ? FAST_POLL_MS : SLOW_POLL_MS, poll);
   }
 
   /** Reads and sends as much as possible, and polls again if work remains. */
   #poll(): void {
-    if (this.#gone) return;
+    if (this.#state === "gone") return;
     try {
       const responses = this.#takeResponses();
       const events = this.#takeEvents();
       const requests = this.#send();
-      if (responses + events + requests > 0) this.#polls = 0;
+      if (responses + events + requests > 0) this.#idlePolls = 0;
     } catch (error) {
       this.sink.ended(error instanceof Error ? error : new Error(String(error)));
       return;
     }
-    const awaitsResponse = this.#pendingResponses > 0 && !this.#ending;
+    const awaitsResponse = this.#pendingResponses > 0 && this.#state === "open";
     if (this.#chunks.length > 0 || awaitsResponse) this.#schedulePoll();
-    else if (this.#ending) this.#socket.destroy();
+    else if (this.#state === "ending") this.#socket.destroy();
   }
 
   #takeResponses(): number {

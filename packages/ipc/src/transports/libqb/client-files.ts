@@ -57,10 +57,12 @@ export function openRingBuffers(announced: RingBufferPaths): ClientRingBuffers {
  */
 class OpenedRingBuffer {
   readonly wordCount: number;
+  /** The descriptors of the two files. */
   readonly #header: number;
   readonly #data: number;
-  /** Not a DataView, which the file calls of Node 24 refuse in optimized code. */
-  readonly #number = Buffer.alloc(WORD_BYTES);
+  /** Holds one header word. It is not a DataView, which the file calls of Node 24 refuse in optimized code. */
+  readonly #word = Buffer.alloc(WORD_BYTES);
+
   constructor(header: number, data: number) {
     this.#header = header;
     this.#data = data;
@@ -90,19 +92,19 @@ class OpenedRingBuffer {
   }
 
   protected headerWord(at: number): number {
-    readSync(this.#header, this.#number, 0, WORD_BYTES, at);
-    return this.#number.readUInt32LE();
+    readSync(this.#header, this.#word, 0, WORD_BYTES, at);
+    return this.#word.readUInt32LE();
   }
 
   /** Writes a header word. The write is not atomic, so the daemon may see it half done. */
   protected setHeaderWord(at: number, value: number): void {
-    this.#number.writeUInt32LE(value);
-    writeSync(this.#header, this.#number, 0, WORD_BYTES, at);
+    this.#word.writeUInt32LE(value);
+    writeSync(this.#header, this.#word, 0, WORD_BYTES, at);
   }
 
   protected setHeaderByte(at: number, value: number): void {
-    this.#number.writeUInt8(value);
-    writeSync(this.#header, this.#number, 0, 1, at);
+    this.#word.writeUInt8(value);
+    writeSync(this.#header, this.#word, 0, 1, at);
   }
 
   #readAt(into: Uint8Array, at: number): void {
@@ -132,7 +134,7 @@ class RequestFiles extends OpenedRingBuffer implements OutgoingRingBuffer {
 }
 
 /** A ring buffer that this client reads. The daemon may check the read position at any moment. */
-class IncomingRingBuffer extends OpenedRingBuffer {
+class IncomingFiles extends OpenedRingBuffer {
   /** The read position that was last published to the daemon. */
   #released = 0;
 
@@ -161,7 +163,7 @@ class IncomingRingBuffer extends OpenedRingBuffer {
   }
 }
 
-class EventFiles extends IncomingRingBuffer implements ReadableRingBuffer {
+class EventFiles extends IncomingFiles implements ReadableRingBuffer {
   /**
    * When the ring buffer is empty, the daemon checks the count and treats the ring buffer as full unless it is 0.
    * Resetting the count may lose concurrent increments. That is harmless, because each event is also announced on the
@@ -180,8 +182,9 @@ class EventFiles extends IncomingRingBuffer implements ReadableRingBuffer {
  * It checks the count only when the ring buffer is empty. So the ring buffer is marked empty only when all responses
  * have been counted; until then, the space of the last response is not released.
  */
-class ResponseFiles extends IncomingRingBuffer implements ResponseRingBuffer {
+class ResponseFiles extends IncomingFiles implements ResponseRingBuffer {
   readonly #nextHeader = new DataView(new ArrayBuffer(MESSAGE_HEADER_BYTES));
+  /** The position after the previous response, which is where the one being released begins. */
   #lastWord = 0;
   /** The number of responses read since the count was last reset. */
   #taken = 0;

@@ -10,11 +10,13 @@ import type { SharedWords } from "./shared-memory.ts";
  */
 export class FileRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
   readonly wordCount: number;
+  /** The descriptors of the two files. */
   readonly #header: number;
   readonly #data: number;
+  /** The header file, for the fields that both sides change and that need atomic operations. */
   readonly #words: SharedWords;
-  /** Not a DataView, which the file calls of Node 24 refuse in optimized code. */
-  readonly #number = Buffer.alloc(WORD_BYTES);
+  /** Holds one header word. It is not a DataView, which the file calls of Node 24 refuse in optimized code. */
+  readonly #headerBytes = Buffer.alloc(WORD_BYTES);
   #lastReadWord = 0;
   /** The read position that was last published to the client. */
   #released = 0;
@@ -62,14 +64,14 @@ export class FileRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
   }
 
   #headerWord(at: number): number {
-    readWhole(this.#header, this.#number, at);
-    return this.#number.readUInt32LE();
+    readWhole(this.#header, this.#headerBytes, at);
+    return this.#headerBytes.readUInt32LE();
   }
 
   /** Writes a header word that the client never changes. */
   #setWord(at: number, value: number): void {
-    this.#number.writeUInt32LE(value);
-    writeSync(this.#header, this.#number, 0, WORD_BYTES, at);
+    this.#headerBytes.writeUInt32LE(value);
+    writeSync(this.#header, this.#headerBytes, 0, WORD_BYTES, at);
   }
 
   read(into: Uint8Array, fromWord: number): void {

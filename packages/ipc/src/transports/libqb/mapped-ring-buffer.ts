@@ -12,6 +12,12 @@ const FLOW_CONTROL = RingBufferHeader.flowControl / WORD_BYTES;
 /** The unit of `blocks` in the result of stat(2). */
 const BLOCK_BYTES = 512;
 
+interface MappedData {
+  readonly mapping: SharedWords;
+  /** The contents of the data file, or null if touching them could kill the process. */
+  bytes: Uint8Array | null;
+}
+
 /**
  * A ring buffer mapped into this process, which needs a system call only to wake the client. A client that truncates
  * the files kills this process, so this class is only for clients that have the right to kill it anyway.
@@ -21,10 +27,8 @@ export class MappedRingBuffer extends FileRingBuffer {
   readonly #dataFile: number;
   readonly #mapData: () => SharedWords;
   #headerWords: Uint32Array;
-  /** The data file, which is mapped when the first message passes. */
-  #data: SharedWords | null = null;
-  /** The contents of the data file; null unless they are mapped and safe to access. */
-  #bytes: Uint8Array | null = null;
+  /** Null until the first message passes. */
+  #data: MappedData | null = null;
 
   /** @param mapData maps the data file */
   constructor(
@@ -93,8 +97,9 @@ export class MappedRingBuffer extends FileRingBuffer {
     super.detach();
     // The memory is no longer mapped, and touching it would crash the process.
     this.#headerWords = new Uint32Array(0);
-    this.#bytes = null;
-    this.#data?.unmap();
+    if (this.#data === null) return;
+    this.#data.bytes = null;
+    this.#data.mapping.unmap();
   }
 
   /**
@@ -102,11 +107,11 @@ export class MappedRingBuffer extends FileRingBuffer {
    * libqb does when it opens it, because touching an unallocated page on a full file system kills the process.
    */
   #mappedBytes(): Uint8Array | null {
-    if (this.#data !== null) return this.#bytes;
-    this.#data = this.#mapData();
+    if (this.#data !== null) return this.#data.bytes;
+    this.#data = { mapping: this.#mapData(), bytes: null };
     const { blocks, size } = fstatSync(this.#dataFile);
     const isAllocated = blocks * BLOCK_BYTES >= size;
-    if (isAllocated) this.#bytes = new Uint8Array(this.#data.memory());
-    return this.#bytes;
+    if (isAllocated) this.#data.bytes = new Uint8Array(this.#data.mapping.memory());
+    return this.#data.bytes;
   }
 }

@@ -14,6 +14,7 @@ import { processExists } from "@corosync/support/system";
 import { ProtocolError } from "../../protocol/frame.ts";
 import type { RingBufferPaths } from "../../protocol/handshake.ts";
 
+/** The folder of a client's ring buffers. The first number is the daemon's pid. */
 const FOLDER = /^\/dev\/shm\/qb-(\d+)-[^/]+$/;
 /** The flag of a process that is exiting (`PF_EXITING` in the kernel's `sched.h`). */
 const EXITING = 4;
@@ -28,7 +29,7 @@ const STAT_FIELD = { state: 0, flags: 6 } as const;
  */
 export function checkedPaths(announced: RingBufferPaths): RingBufferPaths {
   const folder = dirname(announced.request);
-  // Older daemons send names without a folder.
+  // Older versions of libqb send names without a folder.
   if (folder === ".")
     return {
       request: pathOfBareName(announced.request),
@@ -74,6 +75,7 @@ function isRunning(pid: number): boolean {
     const isExiting = (flags & EXITING) !== 0;
     return !isZombie && !isExiting;
   } catch {
+    // Either the process is gone, or /proc hides it from this user.
     return processExists(pid);
   }
 }

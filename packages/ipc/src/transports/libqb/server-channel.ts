@@ -8,14 +8,17 @@ import {
 } from "../../protocol/byte-channel.ts";
 import { FlowControl } from "../../protocol/connection.ts";
 import { FRAME_HEADER_BYTES, FRAME_TYPE_AT, FrameType, ProtocolError } from "../../protocol/frame.ts";
+import { CoalescedTask, Timer } from "../../protocol/scheduling.ts";
+import { EventAnnouncer } from "./event-announcer.ts";
+import { RequestPacing } from "./request-pacing.ts";
 import {
   maxMessageCount,
   type ReadableRingBuffer,
   RingBufferReader,
   RingBufferWriter,
   type WritableRingBuffer,
-  WriteQueue,
 } from "./ring-buffer.ts";
+import { WriteQueue } from "./write-queue.ts";
 
 /** The ring buffer of requests. */
 export interface IncomingRingBuffer extends ReadableRingBuffer {
@@ -33,14 +36,15 @@ export interface RingBuffers {
   close(): void;
 }
 
-/** Each event is announced on the socket with one byte, whose value does not matter. */
-const NOTIFICATIONS = new Uint8Array(64 * 1024);
 /** The shortest and longest delay before checking a full ring buffer for room again, in ms. */
 const MIN_POLL_MS = 1;
 const MAX_POLL_MS = 64;
 /** Restarts the back-off, so that the next delay is the shortest. */
 const NO_BACKOFF_MS = 0;
-/** The rest of a ring buffer of 1 MiB has room for a full socket and one more read, with requests of up to 2.6 KiB. */
+/**
+ * The share of its ring buffer that a client's requests may fill before it is slowed down. The rest of a ring buffer of
+ * 1 MiB holds all that the client can still announce before its socket is full, if its requests have up to 2.6 KiB.
+ */
 const UNPACED_SHARE = 1 / 8;
 
 /**
@@ -58,10 +62,20 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   /** Requests that take less of the ring buffer than this are not paced. */
   readonly #unpacedBytes: number;
   readonly #pacing = new RequestPacing();
+  readonly #announcer: EventAnnouncer;
+  /** False once the server has closed the channel, and the ring buffers with it. */
   #open = true;
+  /** The channel outlives its socket, until the client's last requests have been passed on. */
+  #socketState: "open" | "ended" | "gone" = "open";
+  /** Whether the sink has been told that no more requests will come. */
+  #endReported = false;
+  /** Why the sink takes no requests, or null if it does. */
   #pause: PauseReason | null = null;
   #socketPaused = false;
-  #scheduled = false;
+  readonly #resumption = new CoalescedTask(
+    (run) => this.#loop.schedule(run),
+    () => this.#guard(() => this.#takeRequests()),
+  );
   /** The number of announced requests not read yet. */
   #unreadRequests = 0;
   /** The mean length of the requests that were read last, as an estimate for those that follow. */
@@ -69,18 +83,14 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   /** The flow-control word that was last published to the client. */
   #flowControl: number = FlowControl.open;
   #pollMs = MIN_POLL_MS;
-  #cancelPoll: (() => void) | null = null;
-  /** The number of events not announced yet, because the previous write to the socket is still pending. */
-  #unannounced = 0;
-  #announcing = false;
-  #socketEnded = false;
-  #socketGone = false;
-  #endReported = false;
+  readonly #pollTimer: Timer;
 
   constructor(socket: ByteChannel, buffers: RingBuffers, maxMessageBytes: number, loop: TaskScheduler) {
     this.#socket = socket;
     this.#buffers = buffers;
     this.#loop = loop;
+    this.#announcer = new EventAnnouncer(socket);
+    this.#pollTimer = new Timer(loop);
     this.#unpacedBytes = maxMessageBytes * UNPACED_SHARE;
     this.#requests = new RingBufferReader(buffers.request, FrameType.request, maxMessageBytes);
     this.#responses = new WriteQueue(new RingBufferWriter(buffers.response), () => undefined);
@@ -92,12 +102,12 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   write(bytes: Uint8Array): void {
     if (!this.#open) return;
     this.#events.push(bytes);
-    if (this.#cancelPoll === null) this.#guard(() => this.#flushQueues());
+    if (!this.#pollTimer.isRunning) this.#guard(() => this.#flushQueues());
   }
 
   writeResponses(bytes: Uint8Array): void {
-    // Nobody would read them, and queued responses would hold up the last requests forever.
-    if (!this.#socketEnded) this.#guard(() => this.#respond(bytes));
+    // A client that has left reads no responses, and queued ones would hold up its last requests forever.
+    if (this.#socketState === "open") this.#guard(() => this.#respond(bytes));
   }
 
   pause(reason: PauseReason = "blocked"): void {
@@ -107,12 +117,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
 
   resume(): void {
     this.#pause = null;
-    if (this.#scheduled) return;
-    this.#scheduled = true;
-    this.#loop.schedule(() => {
-      this.#scheduled = false;
-      this.#guard(() => this.#takeRequests());
-    });
+    this.#resumption.request();
   }
 
   end(): void {
@@ -123,12 +128,13 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   destroy(): void {
     if (!this.#open) return;
     this.#open = false;
-    this.#cancelPoll?.();
+    this.#pollTimer.cancel();
+    this.#announcer.close();
     this.#events.drop();
     this.#responses.drop();
     this.#buffers.close();
     this.#socket.destroy();
-    if (this.#socketGone) this.#loop.schedule(() => this.sink.gone());
+    if (this.#socketState === "gone") this.#loop.schedule(() => this.sink.gone());
   }
 
   received(bytes: Uint8Array): void {
@@ -145,15 +151,15 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   }
 
   written(): void {
-    this.#announcing = false;
-    this.#announce(0);
+    this.#announcer.written();
   }
 
   ended(error: Error | null): void {
-    this.#socketEnded = true;
+    this.#socketState = "ended";
     this.#responses.drop();
     this.#guard(() => {
       // A write to a client that has exited breaks the socket, and Node discards the notifications that it still held.
+      // So the requests are counted in the ring buffer instead.
       if (error !== null) {
         this.#requests.release();
         const { request } = this.#buffers;
@@ -165,7 +171,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   }
 
   gone(): void {
-    this.#socketGone = true;
+    this.#socketState = "gone";
     if (!this.#open || this.#endReported) this.sink.gone();
   }
 
@@ -202,13 +208,15 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
     if (this.#events.isEmpty || isSmall || this.#pacing.maySend) this.#requests.release();
     this.#pacing.sent(taken);
     this.#paceSocket();
-    if (this.#socketEnded && this.#unreadRequests === 0) this.#reportEnd(null);
+    if (this.#socketState !== "open" && this.#unreadRequests === 0) this.#reportEnd(null);
   }
 
   /**
-   * Leaves notifications in the socket while many announced requests wait to be taken. libqb waits at a full socket, which
-   * paces the client. At a full ring buffer it returns "try again" instead, after which pmxcfs sleeps for 100 ms. But
-   * libqb waits by spinning (spec ipc 5.4), so the socket is read whenever requests wait for more than their turn.
+   * Stops reading the socket while many announced requests wait for their turn. That slows the client down gently,
+   * because libqb waits at a full socket. At a full ring buffer it returns "try again" instead, after which a program
+   * such as pmxcfs sleeps for 100 ms.
+   *
+   * libqb waits by spinning (spec ipc 5.4), so the socket is read anyway while requests are blocked for an unknown time.
    */
   #paceSocket(): void {
     const isBlocked = this.#pause === "blocked" || !this.#responses.isEmpty;
@@ -223,7 +231,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
     if (this.#endReported) return;
     this.#endReported = true;
     this.sink.ended(error);
-    if (this.#socketGone) this.sink.gone();
+    if (this.#socketState === "gone") this.sink.gone();
   }
 
   #respond(frames: Uint8Array): void {
@@ -236,7 +244,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
       at = end;
     }
     this.#responses.move();
-    this.#responses.detach();
+    this.#responses.copyQueued();
     this.#schedulePoll(0);
   }
 
@@ -249,7 +257,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   #flushQueues(): void {
     const responses = this.#responses.move();
     const events = this.#events.move();
-    this.#announce(events);
+    this.#announcer.announce(events);
     if (events > 0) {
       this.#requests.release();
       this.#pacing.read(this.#events.isEmpty, this.#buffers.request.messageCount());
@@ -258,8 +266,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   }
 
   #pollNow(): void {
-    this.#cancelPoll?.();
-    this.#cancelPoll = null;
+    this.#pollTimer.cancel();
     this.#pollMs = NO_BACKOFF_MS;
     this.#flushQueues();
   }
@@ -268,11 +275,10 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   #schedulePoll(moved: number): void {
     // Progress restarts the back-off even if the queues are empty now, because the connection may hand over more.
     if (moved > 0) this.#pollMs = NO_BACKOFF_MS;
-    if (this.#cancelPoll !== null || (this.#responses.isEmpty && this.#events.isEmpty)) return;
+    if (this.#pollTimer.isRunning || (this.#responses.isEmpty && this.#events.isEmpty)) return;
     const doubledMs = Math.max(2 * this.#pollMs, MIN_POLL_MS);
     this.#pollMs = Math.min(doubledMs, MAX_POLL_MS);
-    this.#cancelPoll = this.#loop.setTimer(this.#pollMs, () => {
-      this.#cancelPoll = null;
+    this.#pollTimer.start(this.#pollMs, () => {
       this.#guard(() => {
         // Time under flow control does not count: the client is stuck sending, so it never gets to read.
         if (this.#flowControl === FlowControl.open) this.#pacing.waited(this.#pollMs);
@@ -280,62 +286,5 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
         this.#takeRequests();
       });
     });
-  }
-
-  /** Announces events in batches, because each unread write occupies a kernel buffer. */
-  #announce(events: number): void {
-    this.#unannounced += events;
-    if (this.#announcing || this.#unannounced === 0 || !this.#open) return;
-    const count = Math.min(this.#unannounced, NOTIFICATIONS.length);
-    this.#unannounced -= count;
-    this.#announcing = true;
-    this.#socket.write(NOTIFICATIONS.subarray(0, count));
-  }
-}
-
-/** The initial wait for a client to read. One that reads between requests usually does so at once. */
-const MIN_TIMEOUT_MS = 10;
-/** The longest wait, which allows for a client that gets little CPU time. */
-const MAX_TIMEOUT_MS = 250;
-
-/**
- * Decides when a client whose event ring buffer is full may send another large request. A client that alternates
- * between sending and reading, as a single-threaded program does, gets room for its next request once it has read.
- * Otherwise it would send twice for each read, and its event queue would grow until `RequestThrottle` stalls it. A
- * client that reads only after many requests may continue after a timeout.
- */
-class RequestPacing {
-  /** The number of requests sent before the latest events arrived, when the client may have found nothing to read. */
-  #sentBefore = 0;
-  #stallTimeoutMs = MIN_TIMEOUT_MS;
-  #waitedMs = 0;
-
-  /** Whether the client may send although it has not read. */
-  get maySend(): boolean {
-    return this.#sentBefore > 0 || this.#waitedMs >= this.#stallTimeoutMs;
-  }
-
-  /** Records that `count` requests were read, and their space released if the client was allowed to send. */
-  sent(count: number): void {
-    this.#sentBefore = Math.max(0, this.#sentBefore - count);
-  }
-
-  /** Records time in which the client read nothing, and only the lack of room kept it from sending. */
-  waited(ms: number): void {
-    this.#waitedMs += ms;
-  }
-
-  /**
-   * Records that the client has read and was given new events. If the wait had timed out and events are still queued,
-   * the next wait is longer.
-   * @param all whether the event queue is now empty
-   * @param requestCount the number of requests still in the ring buffer
-   */
-  read(all: boolean, requestCount: number): void {
-    if (all) this.#stallTimeoutMs = MIN_TIMEOUT_MS;
-    else if (this.#waitedMs >= this.#stallTimeoutMs)
-      this.#stallTimeoutMs = Math.min(2 * this.#stallTimeoutMs, MAX_TIMEOUT_MS);
-    this.#waitedMs = 0;
-    this.#sentBefore = requestCount;
   }
 }

@@ -9,11 +9,10 @@ import {
   statfsSync,
   writeSync,
 } from "node:fs";
-import type { LibqbClient, LibqbConnection } from "../../protocol/byte-channel.ts";
-import type { PeerCredentials } from "../../protocol/connection.ts";
+import { type PeerCredentials, ROOT_UID } from "../../protocol/connection.ts";
 import { Errno } from "../../protocol/errno.ts";
 import { encodeLibqbReply, type RingBufferPaths } from "../../protocol/handshake.ts";
-import { ROOT_UID } from "../../server/limits.ts";
+import type { LibqbClient, LibqbConnection } from "../../protocol/libqb-acceptor.ts";
 import { nodeLoop } from "../node-loop.ts";
 import { FileRingBuffer } from "./file-ring-buffer.ts";
 import { MappedRingBuffer } from "./mapped-ring-buffer.ts";

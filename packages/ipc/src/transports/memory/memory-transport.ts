@@ -8,10 +8,11 @@ import type {
   TransportServer,
 } from "../../protocol/connection.ts";
 import { CsError } from "../../protocol/cs-error.ts";
+import { CoalescedTask } from "../../protocol/scheduling.ts";
 import { IpcServer } from "../../server/ipc-server.ts";
 import { DEFAULT_SERVER_LIMITS, type ServerLimits } from "../../server/limits.ts";
 import type { TransportLog } from "../../server/transport-log.ts";
-import { nextConnectionId, nodeLoop } from "../node-loop.ts";
+import { nodeLoop } from "../node-loop.ts";
 
 /** Options of a transport in memory. */
 export interface MemoryTransportOptions {
@@ -43,21 +44,20 @@ export function memoryTransport(
   handler: ConnectionHandler,
   options: MemoryTransportOptions = {},
 ): MemoryTransport {
-  const loop = options.loop ?? nodeLoop;
+  const { service = "memory", loop = nodeLoop, credentials = null } = options;
   const server = new IpcServer({
-    service: options.service ?? "memory",
+    service,
     handler,
     loop,
     log: options.log ?? (() => undefined),
     limits: options.limits,
-    knownCredentials: options.credentials ?? null,
-    nextConnectionId: options.nextConnectionId ?? nextConnectionId,
+    nextConnectionId: options.nextConnectionId,
   });
-  const operation = `connect to ${options.service ?? "memory"}`;
+  const operation = `connect to ${service}`;
   const connect = (): Promise<ClientConnection> => {
     if (server.closing) return Promise.reject(new CsError("CS_ERR_LIBRARY", operation));
     const { near, far } = MemoryChannel.pair(loop);
-    server.accept(far);
+    server.accept(far, credentials);
     return connectChannel(near, {
       operation,
       maxMessageBytes: options.limits?.maxMessageBytes ?? DEFAULT_SERVER_LIMITS.maxMessageBytes,
@@ -68,28 +68,31 @@ export function memoryTransport(
   return { server, connect };
 }
 
+/** Writes of up to this length are copied into a shared slab, which is cheaper than an allocation each. */
 const SHORT_BYTES = 1024;
 const SLAB_BYTES = 8 * 1024;
 
 /** One end of a pipe within the process. Bytes written at one end arrive at the other in a later turn. */
 export class MemoryChannel implements ByteChannel {
   sink: ByteSink = NO_SINK;
+  /** The other end, which `pair` sets. */
   #other: MemoryChannel = this;
-  readonly #loop: TaskScheduler;
   /** Bytes from the other end that were not received yet, and the end of the stream. */
   #inbox: (Uint8Array | "end")[] = [];
   #slab = new Uint8Array(0);
   #slabAt = 0;
   #paused = false;
-  #scheduled = false;
   /** Whether this end has sent the end of the stream, through `end` or `destroy`. */
   #endSent = false;
   #endReceived = false;
   #gone = false;
-  readonly #run = (): void => this.#deliver();
+  readonly #delivery: CoalescedTask;
 
   private constructor(loop: TaskScheduler) {
-    this.#loop = loop;
+    this.#delivery = new CoalescedTask(
+      (run) => loop.schedule(run),
+      () => this.#deliver(),
+    );
   }
 
   static pair(loop: TaskScheduler): { near: MemoryChannel; far: MemoryChannel } {
@@ -148,13 +151,10 @@ export class MemoryChannel implements ByteChannel {
   }
 
   #schedule(): void {
-    if (this.#scheduled || this.#gone) return;
-    this.#scheduled = true;
-    this.#loop.schedule(this.#run);
+    if (!this.#gone) this.#delivery.request();
   }
 
   #deliver(): void {
-    this.#scheduled = false;
     while (!this.#paused) {
       const item = this.#inbox.shift();
       if (item === undefined) break;

@@ -6,7 +6,7 @@ import type { ClientConnection, ConnectionHandler, TransportServer } from "../..
 import { IpcServer } from "../../server/ipc-server.ts";
 import { DEFAULT_SERVER_LIMITS, type ServerLimits } from "../../server/limits.ts";
 import type { TransportLog } from "../../server/transport-log.ts";
-import { nextConnectionId, nodeLoop } from "../node-loop.ts";
+import { nodeLoop } from "../node-loop.ts";
 
 /** Options for serving clients in other threads. */
 export interface PortServerOptions {
@@ -32,7 +32,6 @@ export function servePorts({ service, handler, log, limits }: PortServerOptions)
     loop: nodeLoop,
     log: log ?? (() => undefined),
     limits,
-    nextConnectionId,
   });
   return { server, accept: (port) => server.accept(new PortChannel(port)) };
 }
@@ -127,7 +126,7 @@ class PortChannel implements ByteChannel {
     while (!this.#paused) {
       const bytes = this.#inbox.shift();
       if (bytes === undefined) break;
-      if (bytes === "end") this.#end();
+      if (bytes === "end") this.#receiveEnd();
       else {
         if (this.#unacknowledged === 0) setImmediate(() => this.#acknowledge());
         this.#unacknowledged++;
@@ -141,7 +140,7 @@ class PortChannel implements ByteChannel {
     this.#unacknowledged = 0;
   }
 
-  #end(): void {
+  #receiveEnd(): void {
     if (this.#endReceived) return;
     this.#endReceived = true;
     this.sink.ended(null);

@@ -27,7 +27,17 @@ export function serviceAddress(service: string, directory?: string): string {
   return path;
 }
 
+/** Returns the directory that `COROSYNC_SOCKET_DIR` names, or undefined if the variable is unset or empty. */
+export function defaultSocketDirectory(): string | undefined {
+  return process.env["COROSYNC_SOCKET_DIR"] || undefined;
+}
+
+/** Whether an address is a name in Linux's abstract namespace, rather than the path of a socket file. */
+export function isAbstract(address: string): boolean {
+  return address.startsWith("\0");
+}
+
 /** Formats an address for display: `@cpg` for an abstract name, or the path. */
 export function describeAddress(address: string): string {
-  return address.startsWith("\0") ? `@${address.replaceAll("\0", "")}` : address;
+  return isAbstract(address) ? `@${address.replaceAll("\0", "")}` : address;
 }

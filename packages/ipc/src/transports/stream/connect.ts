@@ -2,17 +2,19 @@ import type { Socket } from "node:net";
 import { whenAborted } from "@corosync/support";
 import { ClientHandshake, type HandshakeResult } from "../../client/client-handshake.ts";
 import { type ClientLimits, IpcClient } from "../../client/ipc-client.ts";
-import type { ByteChannel } from "../../protocol/byte-channel.ts";
+import { type ByteChannel, NO_SINK } from "../../protocol/byte-channel.ts";
 import type { ClientConnection } from "../../protocol/connection.ts";
 import { CsError } from "../../protocol/cs-error.ts";
 import { csErrorOfErrno } from "../../protocol/errno.ts";
+import { DEFAULT_SERVER_LIMITS } from "../../server/limits.ts";
 import { LibqbClientChannel } from "../libqb/client-channel.ts";
 import { openRingBuffers } from "../libqb/client-files.ts";
 import { clientLoop } from "../node-loop.ts";
 import { describeAddress } from "./address.ts";
 import { canProveIdentity, shmIdentityProof } from "./identity.ts";
 import { AbstractNameError, connectSocket } from "./open-socket.ts";
-import { onCloseWhilePaused, SocketChannel } from "./socket-channel.ts";
+import { SocketChannel } from "./socket-channel.ts";
+import { onCloseWhilePaused } from "./socket-descriptor.ts";
 
 /** The `startAdvice` for the services of Corosync. */
 export const START_THE_DAEMON =
@@ -105,15 +107,10 @@ export function performHandshake(
   options: ConnectStreamOptions,
   done: (outcome: ClientConnection | Error) => void,
 ): void {
-  const channel: SocketChannel = new SocketChannel(socket, {
-    received: (bytes) => handshake.received(bytes),
-    written: () => undefined,
-    ended: (error) => handshake.ended(error),
-    gone: () => undefined,
-  });
+  const channel = new SocketChannel(socket, NO_SINK);
   const handshake = new ClientHandshake(channel, {
     operation,
-    maxMessageBytes: options.maxMessageBytes ?? 1024 * 1024,
+    maxMessageBytes: options.maxMessageBytes ?? DEFAULT_SERVER_LIMITS.maxMessageBytes,
     proof: canProveIdentity() ? shmIdentityProof(options.address) : null,
     done: (outcome) => {
       if (outcome instanceof Error) {
@@ -131,5 +128,6 @@ export function performHandshake(
       done(client);
     },
   });
+  channel.sink = handshake;
   handshake.start();
 }

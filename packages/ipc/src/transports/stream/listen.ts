@@ -3,16 +3,18 @@ import { createServer, type Server } from "node:net";
 import { NO_SINK } from "../../protocol/byte-channel.ts";
 import type { ConnectionHandler, FlowControlWord, TransportServer } from "../../protocol/connection.ts";
 import type { BacklogLimit } from "../../server/backlog-limit.ts";
+import type { ConnectionLimit } from "../../server/connection-limit.ts";
 import { IpcServer } from "../../server/ipc-server.ts";
-import type { ConnectionLimit, ServerLimits } from "../../server/limits.ts";
+import type { ServerLimits } from "../../server/limits.ts";
 import type { TransportLog } from "../../server/transport-log.ts";
 import { libqbAcceptor } from "../libqb/acceptor.ts";
 import type { SharedMemory } from "../libqb/shared-memory.ts";
-import { nextConnectionId, nodeLoop } from "../node-loop.ts";
-import { describeAddress } from "./address.ts";
+import { nodeLoop } from "../node-loop.ts";
+import { describeAddress, isAbstract } from "./address.ts";
 import { canProveIdentity, shmIdentityCheck } from "./identity.ts";
 import { isAddressServed, listenSocket } from "./open-socket.ts";
-import { type GetPeerCredentials, SocketChannel, socketPeer } from "./socket-channel.ts";
+import { SocketChannel } from "./socket-channel.ts";
+import { type GetPeerCredentials, socketPeer } from "./socket-descriptor.ts";
 
 /** The address of a service, and its handler. */
 export interface ListenStreamOptions {
@@ -71,7 +73,6 @@ export async function listenStream(options: ListenStreamOptions): Promise<Transp
     backlogLimit: options.backlogLimit,
     identity,
     libqb: getPeerCredentials === null ? null : libqbAcceptor(options.service, options.sharedMemory ?? null),
-    nextConnectionId,
   });
   const listener = createServer({ allowHalfOpen: true }, (socket) =>
     server.accept(new SocketChannel(socket, NO_SINK), socketPeer(socket, getPeerCredentials)),
@@ -111,19 +112,20 @@ class StreamServer implements TransportServer {
 }
 
 async function listenOn(listener: Server, address: string): Promise<void> {
-  const isFile = !address.startsWith("\0");
+  const isFile = !isAbstract(address);
   try {
     await listenSocket(listener, address);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
-    // After a `stat` of a socket without `bigint`, which `rmSync` also makes, Node no longer resolves symbolic links in
-    // the program's imports.
+    // Node's module loader stops resolving symbolic links while the last ordinary `stat` of the process was that of a
+    // socket. One with `bigint` does not count. `rmSync` makes an ordinary one, so the file is removed with `unlinkSync`.
     const isSocketFile = isFile && lstatSync(address, { bigint: true }).isSocket();
     const isStale = isSocketFile && !(await isAddressServed(address));
     if (!isStale) throw new AddressInUseError(address);
     removeFile(address);
     await listenSocket(listener, address);
   }
+  // Any user may connect, as to an abstract name. The handler decides whom to admit.
   if (isFile) chmodSync(address, 0o777);
 }
 

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { connect, type Server, Socket } from "node:net";
 import { loadUnixSockets, type OpenUnixSocket } from "@corosync/native/unix-socket";
 import { isListening } from "@corosync/support/system";
-import { describeAddress } from "./address.ts";
+import { describeAddress, isAbstract } from "./address.ts";
 
 /** The most connections that may wait to be accepted, as in libqb (spec ipc 2.2). */
 const BACKLOG = 128;
@@ -16,10 +16,13 @@ const BACKLOG = 128;
 export class AbstractNameError extends Error {
   override readonly name = "AbstractNameError";
 
-  /** @param restriction completes "Node can open NAME only …", and begins the advice */
-  constructor(address: string, restriction: string, cause: unknown) {
+  /**
+   * @param restriction completes the sentence "Node can open NAME only …"
+   * @param remedy an instruction, to which the message adds the alternatives
+   */
+  constructor(address: string, restriction: string, remedy: string, cause: unknown) {
     super(
-      `Node ${process.versions.node} (libuv ${process.versions.uv}) can open ${describeAddress(address)} only ${restriction}, or use a Node whose libuv is not 1.48 to 1.50, such as the releases 20.20, 22.17 and 24.4 of nodejs.org, or later ones. Without C programs, socket files work too: set system.ipc_socket_dir in corosync.conf, and COROSYNC_SOCKET_DIR for the clients.`,
+      `Node ${process.versions.node} (libuv ${process.versions.uv}) can open ${describeAddress(address)} only ${restriction}. ${remedy}, or use a Node whose libuv is not 1.48 to 1.50, such as the releases 20.20, 22.17 and 24.4 of nodejs.org, or later ones. Without C programs, socket files work too: set system.ipc_socket_dir in corosync.conf, and COROSYNC_SOCKET_DIR for the clients.`,
       { cause },
     );
   }
@@ -52,8 +55,8 @@ export async function listenSocket(listener: Server, address: string): Promise<v
     if (!isNameRefused(error, address)) throw error;
     // A worker cannot listen on a descriptor of its own: the primary process would use the one that has this number there.
     if (cluster.isWorker) {
-      const restriction = "outside the workers of node:cluster. Listen in the primary process";
-      throw new AbstractNameError(address, restriction, error);
+      const restriction = "outside the workers of node:cluster";
+      throw new AbstractNameError(address, restriction, "Listen in the primary process", error);
     }
     await once(listener.listen({ fd: openNatively("bind", address) }, BACKLOG), "listening");
   }
@@ -65,20 +68,21 @@ export function isAddressServed(address: string): Promise<boolean> {
 }
 
 function isNameRefused(error: unknown, address: string): boolean {
-  const isAbstract = process.platform === "linux" && address.startsWith("\0");
-  return isAbstract && (error as NodeJS.ErrnoException).code === "EINVAL";
+  const { code } = error as NodeJS.ErrnoException;
+  return process.platform === "linux" && isAbstract(address) && code === "EINVAL";
 }
 
+/** Loaded on first use, because most versions of Node do not need koffi. */
 let open: OpenUnixSocket | undefined;
 
 function openNatively(call: "bind" | "connect", address: string): number {
   try {
     open ??= loadUnixSockets();
   } catch (error) {
-    // When a package is missing, Node adds where it was looked for.
+    // Only the first line is the reason. For a missing package, the others list where Node looked for it.
     const [reason] = (error as Error).message.split("\n", 1);
-    const restriction = `with the optional package koffi, which is not usable (${reason}). Install koffi`;
-    throw new AbstractNameError(address, restriction, error);
+    const restriction = `with the optional package koffi, which is not usable (${reason})`;
+    throw new AbstractNameError(address, restriction, "Install koffi", error);
   }
   return open(call, address);
 }

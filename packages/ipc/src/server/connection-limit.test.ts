@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { ConnectionLimit, ROOT_RESERVE } from "./limits.ts";
+import { ConnectionLimit, ROOT_RESERVE } from "./connection-limit.ts";
 
 const USER = { pid: 1, uid: 1000, gid: 1000 };
 const STRANGER = { pid: 3, uid: 65_534, gid: 65_534 };
