@@ -7,8 +7,9 @@ import {
   memoryTransport,
   type ServerConnection,
 } from "@corosync/ipc";
+import { ACCEPTED } from "@corosync/ipc/internal";
 import { responseHeader } from "@corosync/service";
-import { ACCEPTED, writeResponseHeader } from "@corosync/service/internal";
+import { writeResponseHeader } from "@corosync/service/internal";
 
 const EVENT_ID = 1;
 const EVENT_BYTES = 28;

@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import { Icmap } from "@corosync/icmap";
 import type { ConnectionHandler, PeerCredentials, TransportServer } from "@corosync/ipc";
-import { Errno } from "@corosync/ipc/internal";
+import { ACCEPTED, Errno } from "@corosync/ipc/internal";
 import {
   QuorumState,
   type ServiceEngine,
@@ -9,30 +9,23 @@ import {
   type ServiceStorage,
   type SyncCallbacks,
 } from "@corosync/service";
-import { ACCEPTED, FLOW_CONTROL, memoryStorage } from "@corosync/service/internal";
+import { memoryStorage } from "@corosync/service/internal";
 import { abortable, deferred, invariantViolated, LogLimiter, whenAborted } from "@corosync/support";
 import type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import type { AccessPolicy } from "./access-policy.ts";
+import { ClientFlow } from "./client-flow.ts";
 import { MemberKeys } from "./map-keys.ts";
 import { MessageRouter } from "./message-router.ts";
 import { type ExecutiveLog, RareLog } from "./rare-log.ts";
 import { type ClientObserver, ServiceEndpoint } from "./service-endpoint.ts";
 import { ServiceLoadError } from "./service-load-error.ts";
 import { ServiceTimers, type SetTimer } from "./service-timers.ts";
+import { warnOfSlowSync } from "./slow-sync-warning.ts";
 import { EMPTY_ROUND, LAST_ROUND_ID, SyncEngine } from "./sync-engine.ts";
 
 /** The names of C's process groups for the services' messages and for their synchronization. */
 const SERVICES_GROUP = "a";
 const SYNC_GROUP = "sync";
-/** A synchronization is logged when it has lasted this long, and then at doubling intervals up to the maximum. */
-const SYNC_WARNING_MS = 10_000;
-const SYNC_WARNING_INTERVAL_MAX_MS = 600_000;
-
-/**
- * The share of its turn that a client gets, by how full the queue towards the ring is. C gives its clients high,
- * medium and low priority instead (spec services-cpg-sam 1.7).
- */
-const TURN_SHARES = { low: 1, good: 1 / 2, high: 1 / 4, critical: 1 / 4 } as const;
 
 /** Options of `createExecutive`. */
 export interface ExecutiveOptions {
@@ -120,19 +113,17 @@ class RunningExecutive implements Executive {
   readonly #members: MemberKeys;
   readonly #router: MessageRouter;
   readonly #sync: SyncEngine;
+  readonly #flow: ClientFlow;
   /** The loaded engines, sorted by id. */
   readonly #engines: ServiceEngine[] = [];
   readonly #endpoints: ServiceEndpoint[] = [];
   readonly #listeners = new Set<(ring: ConfigurationChange) => void>();
   #synchronizing = true;
   #cancelSyncWarning: (() => void) | null = null;
-  #queueFull = false;
+  /** Whether clients may connect. That begins with the first synchronization, or when the ring stalls before it. */
   #admitting = false;
+  /** The latest regular configuration. */
   #ring: ConfigurationChange | null = null;
-  /** Whether a request is waiting for room on the ring. */
-  #requestWaits = false;
-  /** Whether waiting requests are scheduled to be offered again after the next token. */
-  #offering = false;
   readonly #whenReady = deferred();
   #closed: Promise<void> | null = null;
 
@@ -142,6 +133,7 @@ class RunningExecutive implements Executive {
     const { totem, log, nowMs } = options;
     this.#rareLog = new RareLog(log, nowMs);
     this.#members = new MemberKeys(this.map, options.interfaces ?? (() => ""));
+    this.#flow = new ClientFlow(totem, this.#endpoints, () => this.#synchronizing);
     this.ready = this.#whenReady.promise;
     const services: TotemGroup = totem.join(SERVICES_GROUP, {
       deliver: (nodeId, message) => this.#router.deliver(nodeId, message),
@@ -150,6 +142,7 @@ class RunningExecutive implements Executive {
         if (this.#closed === null) for (const engine of this.#engines) engine.ringProposed?.(proposal);
       },
     });
+    // The services are added below, because they have their callbacks only once they have started.
     const callbacks = new Map<number, SyncCallbacks>([[LAST_ROUND_ID, EMPTY_ROUND]]);
     const group = totem.join(SYNC_GROUP, {
       deliver: (nodeId, message) => this.#sync.deliver(nodeId, message),
@@ -177,8 +170,8 @@ class RunningExecutive implements Executive {
     }
     this.#engines.sort((a, b) => a.id - b.id);
     for (const { id, sync } of this.#engines) if (sync !== null) callbacks.set(id, sync);
-    totem.onQueueLevel(() => this.#updateFlowControl());
-    this.#updateFlowControl();
+    totem.onQueueLevel(() => this.#flow.update());
+    this.#flow.update();
   }
 
   get nodeId(): number {
@@ -234,9 +227,7 @@ class RunningExecutive implements Executive {
 
   #start(engine: ServiceEngine): void {
     try {
-      this.#router.add(engine);
-      engine.start(this.#hostOf(engine));
-      this.#router.count(engine);
+      this.#router.add(engine, () => engine.start(this.#hostOf(engine)));
     } catch (error) {
       throw new ServiceLoadError(engine.name, error);
     }
@@ -244,9 +235,9 @@ class RunningExecutive implements Executive {
     this.#options.log("SERV", "notice", `Service started: ${engine.description} [${engine.id}]`);
     if (engine.ipcName === null) return;
     const endpoint = new ServiceEndpoint(engine.ipcName, engine, {
-      isRingBusy: () => this.#synchronizing || this.#queueFull,
+      isRingBusy: () => this.#flow.isRingBusy,
       accept: (credentials) => this.#accept(credentials),
-      requestWaits: () => this.#waitForRoom(),
+      requestWaits: () => this.#flow.requestWaits(),
       clients: this.#options.clients ?? null,
     });
     this.#endpoints.push(endpoint);
@@ -305,42 +296,19 @@ class RunningExecutive implements Executive {
 
   /** Notifies the services and the map of a new configuration, in the order of spec services-cpg-sam 1.6. */
   #configurationChanged(change: ConfigurationChange): void {
-    const interrupted = this.#synchronizing;
     this.#synchronizing = true;
-    this.#updateFlowControl();
+    this.#flow.update();
     this.#members.configurationChanged(change);
     for (const engine of this.#engines) engine.configurationChanged?.(change);
-    if (interrupted) this.#sync.abort();
     this.#cancelSyncWarning?.();
     if (change.kind === "transitional") {
       this.#sync.transitionalConfiguration(change.members);
       return;
     }
     this.#ring = change;
-    if (this.#closed === null) this.#watchSynchronization(this.#options.nowMs(), SYNC_WARNING_MS);
+    if (this.#closed === null)
+      this.#cancelSyncWarning = warnOfSlowSync(this.#sync, this.#engines, this.#options);
     this.#sync.regularConfiguration(change.members, change.ringId);
-  }
-
-  #watchSynchronization(startMs: number, delayMs: number): void {
-    const { setTimer, nowMs, log } = this.#options;
-    this.#cancelSyncWarning = setTimer(delayMs, () => {
-      const { service, nodeIds } = this.#sync.awaited;
-      const seconds = Math.round((nowMs() - startMs) / 1000);
-      const nodes = `${nodeIds.length === 1 ? "node" : "nodes"} ${nodeIds.join(", ")}`;
-      log(
-        "SYNC",
-        "warning",
-        `The synchronization has held up all messages for ${seconds} s. It waits for ${this.#describeRound(service)} on ${nodes}. Check the log there.`,
-      );
-      this.#watchSynchronization(startMs, Math.min(2 * delayMs, SYNC_WARNING_INTERVAL_MAX_MS));
-    });
-  }
-
-  #describeRound(service: number | null): string {
-    if (service === null) return "the list of services";
-    const engine = this.#engines.find(({ id, sync }) => id === service && sync !== null);
-    if (engine !== undefined) return `the service ${engine.name}`;
-    return service === LAST_ROUND_ID ? "the last round" : `the service with id ${service}`;
   }
 
   #synchronized(): void {
@@ -351,37 +319,11 @@ class RunningExecutive implements Executive {
     this.#admitting = true;
     totem.acknowledgeTransition();
     for (const engine of this.#engines) engine.synchronized?.();
-    this.#updateFlowControl();
-    for (const endpoint of this.#endpoints) endpoint.offerAgain();
+    this.#flow.update();
+    this.#flow.offerAgain();
     this.#whenReady.resolve();
     const ring = this.#ring ?? invariantViolated("the services have synchronized without a ring");
     for (const listener of this.#listeners) listener(ring);
-  }
-
-  /** Signals to clients whether to send (spec ipc 8.3), and how much they may send at once. */
-  #updateFlowControl(): void {
-    const level = this.#options.totem.queueLevel;
-    const hasDrained = this.#queueFull && level !== "critical";
-    this.#queueFull = level === "critical";
-    const word = this.#queueFull || this.#synchronizing ? FLOW_CONTROL.offForBulk : FLOW_CONTROL.open;
-    for (const endpoint of this.#endpoints) {
-      endpoint.setFlowControl(word);
-      endpoint.setTurnShare(TURN_SHARES[level]);
-      if (hasDrained) endpoint.offerAgain();
-    }
-  }
-
-  /** Offers waiting requests again after each token, as long as there are any. */
-  #waitForRoom(): void {
-    this.#requestWaits = true;
-    if (this.#offering) return;
-    this.#offering = true;
-    this.#options.totem.afterToken(() => {
-      this.#requestWaits = false;
-      for (const endpoint of this.#endpoints) endpoint.offerAgain();
-      this.#offering = this.#requestWaits;
-      return !this.#requestWaits;
-    });
   }
 
   async #unload(signal: AbortSignal | undefined): Promise<void> {

@@ -22,8 +22,8 @@ export class LocalRing extends MemoryGroups {
   #queue: { readonly group: string; readonly bytes: Uint8Array }[] = [];
   #queuedBytes = 0;
   #scheduled = false;
-  #formed = false;
-  #left = false;
+  /** The ring forms in its first turn. */
+  #state: "forming" | "formed" | "left" = "forming";
 
   constructor({ nodeId, schedule, queueBytes = 4 * 1024 * 1024 }: LocalRingOptions) {
     super(nodeId);
@@ -39,20 +39,24 @@ export class LocalRing extends MemoryGroups {
 
   /** Leaves the ring. Nothing is delivered afterwards. */
   leave(): void {
-    this.#left = true;
+    this.#state = "left";
     this.#queue = [];
   }
 
   protected override queue(group: string, bytes: Uint8Array): boolean {
-    if (this.#left || this.#queuedBytes + bytes.length > this.#queueBytes) return false;
+    if (this.#hasLeft || this.#queuedBytes + bytes.length > this.#queueBytes) return false;
     this.#queue.push({ group, bytes });
     this.#account(bytes.length);
     this.#wake();
     return true;
   }
 
+  get #hasLeft(): boolean {
+    return this.#state === "left";
+  }
+
   #wake(): void {
-    if (this.#scheduled || this.#left) return;
+    if (this.#scheduled || this.#hasLeft) return;
     this.#scheduled = true;
     this.#schedule(() => this.#turn());
   }
@@ -60,12 +64,12 @@ export class LocalRing extends MemoryGroups {
   /** Does the same as a visit of the token: delivers queued messages, then runs the work that waits for it. */
   #turn(): void {
     this.#scheduled = false;
-    if (this.#left) return;
-    if (!this.#formed) this.#form();
+    if (this.#hasLeft) return;
+    if (this.#state === "forming") this.#form();
     const queue = this.#queue;
     this.#queue = [];
     for (const { group, bytes } of queue) {
-      if (this.#left) return;
+      if (this.#hasLeft) return;
       this.#account(-bytes.length);
       this.hand(group, this.nodeId, bytes);
     }
@@ -74,7 +78,7 @@ export class LocalRing extends MemoryGroups {
   }
 
   #form(): void {
-    this.#formed = true;
+    this.#state = "formed";
     const members = [this.nodeId];
     const ringId = { representative: this.nodeId, sequence: FIRST_RING_SEQUENCE };
     this.notify({ kind: "transitional", members, left: [], joined: [], ringId });

@@ -6,22 +6,21 @@ import { functionOf, STAMP_AT, serviceOf } from "@corosync/service/internal";
 import type { ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import { ServiceKeys } from "./map-keys.ts";
 import type { RareLog } from "./rare-log.ts";
+import { MAX_SERVICES, SERVICES_OF_C } from "./service-ids.ts";
 
-/** Services have ids 0..63 (spec services-cpg-sam 1.1). */
-const MAX_SERVICES = 64;
-/** Ids below this belong to C Corosync's services. Their absence is not logged, as it depends on the configuration. */
-const SERVICES_OF_C = 8;
 /** The most ids of absent services to remember. Only a peer that invents ids can exceed it. */
 const MAX_ABSENT = 64;
 
 /** Routes the services' messages to and from the ring's group `a` (spec services-cpg-sam 1.4, 1.5). */
 export class MessageRouter {
+  /** The loaded services, by id. */
   readonly #engines: (ServiceEngine | null)[] = new Array<ServiceEngine | null>(MAX_SERVICES).fill(null);
   /** Counters of all services that were ever loaded. */
   readonly #keys: (ServiceKeys | null)[] = new Array<ServiceKeys | null>(MAX_SERVICES).fill(null);
   /** The services that only other nodes have and that were already logged. */
   readonly #absent = new Set<number>();
   readonly #group: TotemGroup;
+  /** The number of messages that this node has multicast, and how many of them have been delivered here. */
   #sent = 0;
   #returned = 0;
   #whenReturned: (() => void) | null = null;
@@ -35,16 +34,20 @@ export class MessageRouter {
     this.#group = group;
   }
 
-  add(engine: ServiceEngine): void {
+  /**
+   * Adds a service.
+   * @param start starts the engine, which may multicast at once, and declares its messages only then
+   * @throws if the id is invalid or taken; the error of `start`
+   */
+  add(engine: ServiceEngine, start: () => void): void {
     if (!Number.isInteger(engine.id) || engine.id < 0 || engine.id >= MAX_SERVICES)
-      throw new RangeError(`service ${engine.name} must have an id between 0 and 63, but has ${engine.id}`);
+      throw new RangeError(
+        `service ${engine.name} must have an id between 0 and ${MAX_SERVICES - 1}, but has ${engine.id}`,
+      );
     const other = this.#engines[engine.id];
     if (other) throw new Error(`services ${other.name} and ${engine.name} both have id ${engine.id}`);
     this.#engines[engine.id] = engine;
-  }
-
-  /** Creates the message counters of a service that has started. */
-  count(engine: ServiceEngine): void {
+    start();
     this.#keys[engine.id] = new ServiceKeys(this.map, engine);
   }
 
@@ -106,6 +109,7 @@ export class MessageRouter {
   /** Logs once that this node lacks a service. That is normal when nodes run different services; C logs nothing. */
   #logAbsent(nodeId: number, service: number): void {
     const wasHere = (this.#keys[service] ?? null) !== null;
+    // Which of C's services a node has depends on its configuration.
     if (service < SERVICES_OF_C || wasHere || this.#absent.has(service)) return;
     if (this.#absent.size >= MAX_ABSENT) return;
     this.#absent.add(service);

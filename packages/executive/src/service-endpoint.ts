@@ -7,15 +7,9 @@ import type {
   ServerConnection,
   TransportServer,
 } from "@corosync/ipc";
-import { Errno } from "@corosync/ipc/internal";
+import { Errno, FlowControl, type FlowControlWord } from "@corosync/ipc/internal";
 import { requestHeader, responseHeader, type ServiceEngine } from "@corosync/service";
-import {
-  answer,
-  FLOW_CONTROL,
-  type FlowControlWord,
-  reserveResponse,
-  STAMP_AT,
-} from "@corosync/service/internal";
+import { answer, reserveResponse, STAMP_AT } from "@corosync/service/internal";
 
 /** Observes the clients of all services, for statistics. */
 export interface ClientObserver {
@@ -43,7 +37,7 @@ export class ServiceEndpoint implements ConnectionHandler {
   readonly #servers: TransportServer[] = [];
   /** Open connections, oldest first. */
   readonly #connections = new Set<ServerConnection>();
-  #word: FlowControlWord = FLOW_CONTROL.open;
+  #word: FlowControlWord = FlowControl.open;
   #turnShare = 1;
   #closed = false;
 

@@ -97,7 +97,6 @@ class Harness {
   }
 
   install(members: readonly number[], ringId: RingId, transitional = members): void {
-    this.engine.abort();
     this.engine.transitionalConfiguration(transitional);
     this.engine.regularConfiguration(members, ringId);
   }

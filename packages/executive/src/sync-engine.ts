@@ -2,10 +2,8 @@ import { ByteSpan, CodecError } from "@corosync/codec";
 import type { SyncCallbacks } from "@corosync/service";
 import { invariantViolated } from "@corosync/support";
 import type { RingId } from "@corosync/virtual-synchrony";
-import { decodeSyncMessage, encodeBarrier, encodeServiceBuild } from "./sync-messages.ts";
-
-/** The maximum number of distinct services across all nodes. */
-const MAX_SERVICES = 64;
+import { MAX_SERVICES } from "./service-ids.ts";
+import { decodeSyncMessage, encodeBarrier, encodeServiceBuild, type SyncMessage } from "./sync-messages.ts";
 
 /**
  * The id of the empty round that ends a synchronization. A node holds its services' messages back in the last round
@@ -25,27 +23,41 @@ export interface SyncEnvironment {
   malformed(nodeId: number, reason: string): void;
 }
 
-type Phase = "idle" | "build" | "process" | "barrier";
+/** A step in which the members list their services. */
+interface Build {
+  readonly phase: "build";
+}
+
+/**
+ * The step of one service. In phase `process` this node sends the service's state. In phase `barrier` it sends its
+ * barrier, and waits for those of the others.
+ */
+interface Round {
+  phase: "process" | "barrier";
+  readonly service: number;
+}
+
+/** A synchronization in progress. */
+interface Run {
+  readonly ringId: RingId;
+  readonly members: readonly number[];
+  /** The ids of the services of all members that have listed theirs, in ascending order. */
+  services: readonly number[];
+  step: Build | Round;
+  /** The members whose last message of the step has been delivered. */
+  readonly heard: Set<number>;
+}
 
 /**
  * Leads the services of all members through their synchronization, one after the other, with a barrier
  * after each (spec services-cpg-sam 2). Everything but the moment at which this node multicasts its
  * state follows from the total order. Services that only other nodes have get their barriers too.
- * docs/protocol/services-cpg-sam.md describes it.
  */
 export class SyncEngine {
-  #phase: Phase = "idle";
-  #ringId: RingId | null = null;
-  #members: readonly number[] = [];
-  /** Members whose message of the present phase has been delivered. */
-  readonly #heard = new Set<number>();
-  #services: number[] = [];
-  #round = 0;
+  /** Null between synchronizations. */
+  #run: Run | null = null;
   /** For each service, the nodes that were in every transitional configuration since its last activation. */
   readonly #transitional = new Map<number, readonly number[]>();
-  /** The generation of the work that runs after tokens. Incrementing it cancels earlier work. */
-  #workGeneration = 0;
-  #serviceQueue: "current" | "normal" = "current";
 
   /** @param local the synchronizing services of this node by id, and its last round */
   constructor(
@@ -59,20 +71,27 @@ export class SyncEngine {
    * packet of the normal queue, and lose it together with that queue's backlog (spec totem 10.5).
    */
   get serviceQueue(): "current" | "normal" {
-    return this.#serviceQueue;
+    const run = this.#run;
+    return run?.step.phase === "barrier" && run.step.service === run.services.at(-1) ? "normal" : "current";
   }
 
-  /** What a running synchronization waits for. `service` is null while the members list their services. */
-  get awaited(): { readonly service: number | null; readonly nodeIds: readonly number[] } {
+  /**
+   * What the synchronization waits for, or null if none runs. `service` is null while the members list their services.
+   */
+  get awaited(): { readonly service: number | null; readonly nodeIds: readonly number[] } | null {
+    if (this.#run === null) return null;
+    const { step, members, heard } = this.#run;
     return {
-      service: this.#phase === "build" ? null : this.#services[this.#round]!,
-      nodeIds: this.#members.filter((id) => !this.#heard.has(id)),
+      service: step.phase === "build" ? null : step.service,
+      nodeIds: members.filter((id) => !heard.has(id)),
     };
   }
 
-  /** Records the members that move to the new ring together with this node. Call `abort` first. */
+  /** Aborts a running synchronization, and records the members that move to the new ring together with this node. */
   transitionalConfiguration(members: readonly number[]): void {
-    // C overwrites the lists. We intersect them, to exclude a node that was absent in between (spec 2.2).
+    this.#abort();
+    // C overwrites the lists. We intersect them, to exclude a node that was absent in between (spec
+    // services-cpg-sam 2.2).
     for (const service of this.local.keys()) {
       const before = this.#transitional.get(service) ?? [];
       // An empty list means startup or a completed activation. Otherwise it contains at least this node.
@@ -83,130 +102,124 @@ export class SyncEngine {
 
   /** Starts the synchronization for a newly installed ring. */
   regularConfiguration(members: readonly number[], ringId: RingId): void {
-    this.abort();
-    this.#ringId = ringId;
-    this.#members = members;
-    this.#services = [...this.local.keys()].sort((a, b) => a - b);
-    this.#round = 0;
-    this.#phase = "build";
-    const build = new ByteSpan(encodeServiceBuild(ringId, this.#services));
-    this.#work(() => this.environment.multicast(build));
-    for (const service of this.#services) {
+    this.#abort();
+    const local = [...this.local].sort(([a], [b]) => a - b);
+    const services = local.map(([service]) => service);
+    const step: Build = { phase: "build" };
+    this.#run = { ringId, members, services, step, heard: new Set() };
+    const build = new ByteSpan(encodeServiceBuild(ringId, services));
+    this.#work(step, () => this.environment.multicast(build));
+    for (const [service, callbacks] of local) {
       const before = this.#transitional.get(service) ?? [];
       const transitional = before.filter((id) => members.includes(id));
       this.#transitional.set(service, transitional);
-      const callbacks = this.local.get(service) ?? invariantViolated(`service ${service} has vanished`);
       callbacks.init({ transitional, members, ringId });
     }
   }
 
-  /** Cancels the running synchronization when the configuration changes again. */
-  abort(): void {
-    this.#workGeneration++;
-    if (this.#phase === "process" || this.#phase === "barrier") this.#current?.abort();
-    this.#phase = "idle";
-    this.#serviceQueue = "current";
-    this.#ringId = null;
-    this.#heard.clear();
-  }
-
   /** Handles a message of the group `sync`. */
   deliver(nodeId: number, message: ByteSpan): void {
-    let decoded: ReturnType<typeof decodeSyncMessage>;
+    const decoded = this.#decode(nodeId, message);
+    const run = this.#run;
+    if (decoded === null || run === null || !sameRing(decoded.ringId, run.ringId)) return;
+    if (decoded.kind === "barrier") this.#barrierDelivered(run, nodeId);
+    else this.#buildDelivered(run, nodeId, decoded.services);
+  }
+
+  /** Returns null for a message that is malformed or unknown, and reports it. */
+  #decode(nodeId: number, message: ByteSpan): SyncMessage | null {
     try {
-      decoded = decodeSyncMessage(message);
+      const decoded = decodeSyncMessage(message);
+      if (decoded === null) this.environment.malformed(nodeId, "unknown synchronization message");
+      return decoded;
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       this.environment.malformed(nodeId, error.message);
-      return;
+      return null;
     }
-    if (decoded === null) this.environment.malformed(nodeId, "unknown synchronization message");
-    else if (!sameRing(decoded.ringId, this.#ringId)) return;
-    else if (decoded.kind === "barrier") this.#barrierDelivered(nodeId, decoded.ringId);
-    else this.#buildDelivered(nodeId, decoded.ringId, decoded.services);
   }
 
-  /** The callbacks of the service whose round it is, if this node has it. */
-  get #current(): SyncCallbacks | undefined {
-    const id = this.#services[this.#round];
-    return id === undefined ? undefined : this.local.get(id);
+  #abort(): void {
+    const step = this.#run?.step;
+    if (step !== undefined && step.phase !== "build") this.local.get(step.service)?.abort();
+    this.#run = null;
   }
 
-  #buildDelivered(nodeId: number, ringId: RingId, services: readonly number[]): void {
-    if (this.#phase !== "build") return;
-    const union = new Set([...this.#services, ...services]);
+  #buildDelivered(run: Run, nodeId: number, services: readonly number[]): void {
+    if (run.step.phase !== "build") return;
+    const union = new Set([...run.services, ...services]);
     if (union.size > MAX_SERVICES) {
       const reason = `sync service build.services: ${union.size} services, limit ${MAX_SERVICES}`;
       this.environment.malformed(nodeId, reason);
       return;
     }
-    this.#services = [...union].sort((a, b) => a - b);
-    this.#noteHeard(nodeId);
-    if (this.#hasHeardAll) this.#enterRound(ringId);
+    run.services = [...union].sort((a, b) => a - b);
+    noteHeard(run, nodeId);
+    if (hasHeardAll(run)) this.#enterRound(run, run.services[0]);
   }
 
-  #barrierDelivered(nodeId: number, ringId: RingId): void {
-    if (this.#phase !== "barrier" && this.#phase !== "process") return;
-    this.#current?.memberDone?.(nodeId);
-    this.#noteHeard(nodeId);
-    if (!this.#hasHeardAll) return;
-    this.#current?.activate();
+  #barrierDelivered(run: Run, nodeId: number): void {
+    if (run.step.phase === "build") return;
+    const { service } = run.step;
+    const callbacks = this.local.get(service);
+    callbacks?.memberDone?.(nodeId);
+    noteHeard(run, nodeId);
+    if (!hasHeardAll(run)) return;
+    callbacks?.activate();
     // This service has completed, even if the synchronization is aborted during a later service.
-    const service = this.#services[this.#round]!;
     this.#transitional.delete(service);
-    this.#round++;
-    this.#enterRound(ringId);
+    const next = run.services.find((id) => id > service);
+    this.#enterRound(run, next);
   }
 
-  #noteHeard(nodeId: number): void {
-    if (this.#members.includes(nodeId)) this.#heard.add(nodeId);
-  }
-
-  get #hasHeardAll(): boolean {
-    return this.#heard.size === this.#members.length;
-  }
-
-  #enterRound(ringId: RingId): void {
-    this.#heard.clear();
-    if (this.#round >= this.#services.length) {
-      const skipped = this.#services.find((service) => this.#transitional.has(service));
-      if (skipped !== undefined)
-        invariantViolated(`the synchronization ends, but service ${skipped} was not activated`);
-      // Cancel this node's work, which is still pending if a peer has sent a barrier in this node's name.
-      this.#workGeneration++;
-      this.#phase = "idle";
-      this.#serviceQueue = "current";
-      this.environment.completed();
+  /** Begins the round of a service, or completes the synchronization if no service is left. */
+  #enterRound(run: Run, service: number | undefined): void {
+    if (service === undefined) {
+      this.#complete(run);
       return;
     }
-    this.#phase = "process";
-    this.#work(() => {
-      if (this.#phase !== "process" && this.#phase !== "barrier")
-        invariantViolated(`round ${this.#round} of the synchronization continues in phase ${this.#phase}`);
-      if (this.#phase === "process") {
-        const hasSentState = this.#current?.process();
-        if (hasSentState === false) return false;
+    const round: Round = { phase: "process", service };
+    run.step = round;
+    run.heard.clear();
+    this.#work(round, () => {
+      if (round.phase === "process") {
+        const hasSentState = this.local.get(service)?.process() ?? true;
+        if (!hasSentState) return false;
+        round.phase = "barrier";
       }
-      this.#phase = "barrier";
-      if (this.#round === this.#services.length - 1) this.#serviceQueue = "normal";
-      return this.environment.multicast(new ByteSpan(encodeBarrier(ringId)));
+      return this.environment.multicast(new ByteSpan(encodeBarrier(run.ringId)));
     });
+  }
+
+  #complete({ services }: Run): void {
+    const skipped = services.find((service) => this.#transitional.has(service));
+    if (skipped !== undefined)
+      invariantViolated(`the synchronization ends, but service ${skipped} was not activated`);
+    this.#run = null;
+    this.environment.completed();
   }
 
   /**
-   * Runs `work` at once, and again after each token until it returns true or is replaced. C starts only after the next
-   * token, which delays its multicasts by one rotation in every round.
+   * Runs `work` at once, and again after each token until it returns true. C starts only after the next token, which
+   * delays its multicasts by one rotation in every round.
+   *
+   * The work is dropped when its step is over. That happens when the synchronization is aborted, or when a peer has sent
+   * a message in this node's name.
    */
-  #work(work: () => boolean): void {
-    const generation = ++this.#workGeneration;
+  #work(step: Build | Round, work: () => boolean): void {
     if (work()) return;
-    this.environment.afterToken(() => {
-      const isCancelled = generation !== this.#workGeneration;
-      return isCancelled || work();
-    });
+    this.environment.afterToken(() => this.#run?.step !== step || work());
   }
 }
 
-function sameRing(a: RingId, b: RingId | null): boolean {
-  return b !== null && a.representative === b.representative && a.sequence === b.sequence;
+function noteHeard({ members, heard }: Run, nodeId: number): void {
+  if (members.includes(nodeId)) heard.add(nodeId);
+}
+
+function hasHeardAll({ members, heard }: Run): boolean {
+  return heard.size === members.length;
+}
+
+function sameRing(a: RingId, b: RingId): boolean {
+  return a.representative === b.representative && a.sequence === b.sequence;
 }

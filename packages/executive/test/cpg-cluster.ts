@@ -2,6 +2,7 @@ import { CpgGroup, type CpgServiceEngine, createCpgEngine, type JoinOptions } fr
 import { type CpgBehaviour, protocol } from "@corosync/cpg/internal";
 import type { Executive } from "@corosync/executive";
 import type { ConnectionHandler, MemoryTransportOptions, TransportServer } from "@corosync/ipc";
+import { FlowControl, type FlowControlWord } from "@corosync/ipc/internal";
 import {
   encodeRequest,
   responseHeader,
@@ -9,12 +10,7 @@ import {
   type SyncCallbacks,
   soleConnection,
 } from "@corosync/service";
-import {
-  encodeBareRequest,
-  FLOW_CONTROL,
-  type FlowControlWord,
-  writeRequestHeader,
-} from "@corosync/service/internal";
+import { encodeBareRequest, writeRequestHeader } from "@corosync/service/internal";
 import { type BusNode, TestClient } from "@corosync/service/testing";
 import { BusCluster } from "./bus-cluster.ts";
 
@@ -130,7 +126,7 @@ export class LibcpgClient extends TestClient {
 
 /** A transport whose clients are objects of the test. */
 export class TestServer implements TransportServer {
-  word: FlowControlWord = FLOW_CONTROL.open;
+  word: FlowControlWord = FlowControl.open;
   readonly clients = new Set<LibcpgClient>();
 
   constructor(readonly handler: ConnectionHandler) {}

@@ -2,9 +2,9 @@ import { ByteSpan } from "@corosync/codec";
 import { createCpgEngine } from "@corosync/cpg";
 import { protocol } from "@corosync/cpg/internal";
 import { accessPolicy } from "@corosync/executive/internal";
-import { CS_OK, csErrorCode, Errno } from "@corosync/ipc/internal";
+import { ACCEPTED, CS_OK, csErrorCode, Errno, FlowControl } from "@corosync/ipc/internal";
 import type { ServiceEngine } from "@corosync/service";
-import { ACCEPTED, encodeBareRequest, FLOW_CONTROL } from "@corosync/service/internal";
+import { encodeBareRequest } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
 import { BusCluster } from "./bus-cluster.ts";
 import { CpgCluster, silentService } from "./cpg-cluster.ts";
@@ -78,14 +78,14 @@ describe("executive", () => {
     cluster.settle();
     cluster.bus.install([1, 2]);
     const { server } = cluster.node(1);
-    expect(server.word).toBe(FLOW_CONTROL.offForBulk);
+    expect(server.word).toBe(FlowControl.offForBulk);
     a.send("held");
     const late = cluster.connect("B", 1);
     late.join("g");
     late.send("of a connection made meanwhile"); // lost in C (D9)
     expect(a.waiting).toBe(1);
     cluster.settle();
-    expect(server.word).toBe(FLOW_CONTROL.open);
+    expect(server.word).toBe(FlowControl.open);
     expect(cluster.take()["A"]).toEqual([
       "confchg[g] m[A] l[] j[A/JOIN]",
       "totem 1,2",
@@ -133,9 +133,9 @@ describe("executive", () => {
       shares.add(server.share);
     }
     expect([...shares]).toEqual([1, 0.5, 0.25]);
-    expect(server.word).toBe(FLOW_CONTROL.offForBulk);
+    expect(server.word).toBe(FlowControl.offForBulk);
     cluster.settle();
-    expect(server.word).toBe(FLOW_CONTROL.open);
+    expect(server.word).toBe(FlowControl.open);
     expect(server.share).toBe(1);
   });
 

@@ -1,4 +1,4 @@
-import { FLOW_CONTROL } from "@corosync/service/internal";
+import { FlowControl } from "@corosync/ipc/internal";
 import { expect, it } from "vitest";
 import { CpgCluster } from "./cpg-cluster.ts";
 
@@ -13,7 +13,7 @@ it("a multicast that is read while a synchronization runs is delivered after it 
   cluster.take();
   cluster.bus.install([1]);
   // In C, a connection that has not been notified of the synchronization can still send (spec services-cpg-sam 1.7).
-  sender.server.word = FLOW_CONTROL.open;
+  sender.server.word = FlowControl.open;
   sender.send("hello");
   cluster.settle();
   expect(cluster.take()["sender"]).toEqual(["totem 1", "deliver[g] sender: hello"]);

@@ -5,7 +5,6 @@ export { EVENT_BYTES } from "./client/event-stream.ts";
 export { type EventOf, type EventType, Listeners } from "./client/listeners.ts";
 export { pause } from "./client/pause.ts";
 export { encodeBareRequest, requireOk } from "./client/requests.ts";
-export { ACCEPTED, FLOW_CONTROL, type FlowControlWord } from "./connection-codes.ts";
 export { createEngineOf } from "./create-engine.ts";
 export { DefinedEngine } from "./defined/defined-engine.ts";
 export { outlineOf } from "./defined/definition.ts";

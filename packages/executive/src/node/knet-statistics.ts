@@ -11,9 +11,10 @@ import {
 } from "@corosync/knet/internal";
 import { LOOPBACK_MTU_BYTES } from "./link-status.ts";
 
-/** The value of a minimum before the first sample, as in C. */
-const NEVER_U32 = 0xffff_ffff;
-const NEVER_U64 = 2n ** 64n - 1n;
+/** The largest values of the types. As in C, a minimum has this value until the first sample. */
+const U32_MAX = 0xffff_ffff;
+const U64_MAX = 2n ** 64n - 1n;
+const US_PER_MS = 1000;
 
 /** Shows the links of knet as `stats.knet.*` (spec knet 14). */
 export class KnetStatistics {
@@ -74,7 +75,7 @@ function linkToItself({ toSelf }: KnetCounters, counters: LinkCounters): Readonl
   };
 }
 
-/** These are not kept. A datagram for which the kernel has no room waits in a queue, where C would try again. */
+/** These are always 0. C retries a datagram for which the kernel has no room, whereas here it waits in a queue. */
 const NO_RETRIES: Readonly<Record<string, Statistic>> = {
   tx_pmtu_retries: count("u32", () => 0),
   tx_ping_retries: count("u32", () => 0),
@@ -91,7 +92,7 @@ function ofLink(link: Link, core: KnetCore): Readonly<Record<string, Statistic>>
     // In percent and in microseconds. C has neither key.
     ping_loss: count("u32", () => link.lossPercent),
     queue_delay: count("u32", () =>
-      link.queue.state === "slow" ? Math.min(1000 * link.queue.delayMs, NEVER_U32) : 0,
+      link.queue.state === "slow" ? Math.min(US_PER_MS * link.queue.delayMs, U32_MAX) : 0,
     ),
     ...ofCounters(link.counters),
   };
@@ -99,13 +100,14 @@ function ofLink(link: Link, core: KnetCore): Readonly<Record<string, Statistic>>
 
 function ofCounters(counters: LinkCounters): Readonly<Record<string, Statistic>> {
   return {
-    latency_min: count("u32", () => Math.min(counters.latencyMinUs, NEVER_U32)),
+    latency_min: count("u32", () => Math.min(counters.latencyMinUs, U32_MAX)),
     latency_max: count("u32", () => counters.latencyMaxUs),
     latency_ave: count("u32", () => counters.latencyMeanUs),
     // C lacks this key. The average spans many minutes, and hides a queue that has just formed.
-    latency_last: count("u32", () => Math.min(counters.latencyLastUs, NEVER_U32)),
+    latency_last: count("u32", () => Math.min(counters.latencyLastUs, U32_MAX)),
     latency_samples: count("u32", () => counters.latencySamples),
     up_count: count("u32", () => counters.ups),
+    // C counts the configuration of a link as its first time down.
     down_count: count("u32", () => counters.downs + counters.configurations),
     ...traffic("tx", counters.tx),
     ...traffic("rx", counters.rx),
@@ -157,7 +159,7 @@ function compression(
 }
 
 function times(name: string, work: WorkTimes): Readonly<Record<string, Statistic>> {
-  const least = () => (Number.isFinite(work.minNs) ? BigInt(Math.trunc(work.minNs)) : NEVER_U64);
+  const least = () => (Number.isFinite(work.minNs) ? BigInt(Math.trunc(work.minNs)) : U64_MAX);
   return {
     [`${name}_min`]: { type: "u64", read: () => bigValue("u64", least()) },
     [`${name}_max`]: count("u64", () => work.maxNs),

@@ -34,6 +34,7 @@ const NO_LINK: NodeLinkStatus = {
  * Returns the status of this node's links (spec services-quorum-cmap-cfg 6.1). With udp and udpu there is one link,
  * which is always OK. With knet, the status has one character per node, in order of node id: `n` for this node, `3` for
  * a connected one.
+ * @param self the id of this node
  */
 export function ringStatus(
   ring: TotemDriver,
@@ -46,7 +47,7 @@ export function ringStatus(
   return addressesOf(self, ring).flatMap((address, number) => {
     if (address === NO_ADDRESS) return [];
     const status = nodeIds.map((nodeId) =>
-      nodeId === self ? "n" : digit(linksTo(nodeId, ring, self)[number]),
+      nodeId === self ? "n" : statusCharacter(linksTo(nodeId, ring, self)[number]),
     );
     return { name: `${number} ${address}`, status: status.join("") };
   });
@@ -83,7 +84,7 @@ function linksTo(nodeId: number, ring: TotemDriver, self: number): readonly Node
 }
 
 /** C's character for a link: `d` if it is disabled, `1` if it is enabled, and `3` if it is also connected. */
-function digit(link: NodeLinkStatus | undefined): string {
+function statusCharacter(link: NodeLinkStatus | undefined): string {
   if (!link?.enabled) return "d";
   return link.connected ? "3" : "1";
 }
@@ -138,6 +139,7 @@ export function nodeAddresses(
   const listed = (file?.links ?? []).flatMap(({ members }) =>
     members.filter((member) => member.nodeId === nodeId),
   );
+  // The addresses of host names can change, and only the ring knows the current ones.
   const isFixed = listed.length > 0 && listed.every(({ hostName }) => hostName === null);
   const texts = isFixed ? listed.map(({ address }) => address) : addressesOf(nodeId, ring);
   const addresses = texts

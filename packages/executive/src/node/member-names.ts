@@ -26,6 +26,10 @@ export interface NamedRing extends Pick<TotemDriver, "members" | "setMemberList"
   readonly transport: Pick<TotemDriver["transport"], "port" | "links">;
 }
 
+/**
+ * What can be wrong with a name: it has no address, only addresses of the wrong `family`, `several` addresses, or only
+ * one that is in `conflict` with another member's.
+ */
 type Fault = "unresolved" | "family" | "several" | "conflict";
 
 /** The host name of another member on one link. */
@@ -56,11 +60,12 @@ export class MemberNames {
   #names: readonly HostName[] = [];
   readonly #pending = new Set<HostName>();
   #cancelCheck: (() => void) | null = null;
-  /** The last sender that was not in the member list, and whether it has sent since the last check. */
+  /** The last sender that was not in the member list. It is preferred if a name resolves to several addresses. */
   #unlistedAddress: string | null = null;
+  /** Whether such a sender was heard since the last check, which then looks up all absent members at once. */
   #heardUnlisted = false;
   /** Whether the transport could not apply the last change, so that it must be repeated. */
-  #hasFailed = false;
+  #mustReapply = false;
   #hasReportedLoopback = false;
   #isClosed = false;
   readonly #self: number;
@@ -81,7 +86,7 @@ export class MemberNames {
     this.#changed = changed;
   }
 
-  /** Begins the lookups for the ring's present member list. */
+  /** Begins the lookups for the ring's present member list. Names that were listed before keep their state. */
   start(): void {
     if (this.#platform.lookup === undefined || this.#isClosed) return;
     const others = this.#ring.members.filter(({ nodeId }) => nodeId !== this.#self);
@@ -138,7 +143,7 @@ export class MemberNames {
       if (name.awaySinceMs === null || this.#heardUnlisted) name.dueMs = Math.min(name.dueMs, loop.now());
     }
     this.#heardUnlisted = false;
-    if (this.#hasFailed) this.#apply(this.#ring.members);
+    if (this.#mustReapply) this.#apply(this.#ring.members);
     this.#startLookups();
     this.#cancelCheck = loop.setTimer(CHECK_MS, () => this.#check());
   }
@@ -169,6 +174,7 @@ export class MemberNames {
     this.#pending.add(name);
     name.answers = await this.#platform.lookup(name.text).then(
       (answers) => [...new Set(answers)],
+      // The failure is reported as a name that does not resolve.
       () => [],
     );
     this.#pending.delete(name);
@@ -180,6 +186,7 @@ export class MemberNames {
     this.#startLookups();
   }
 
+  /** Reports what is wrong with the result of a lookup, and gives the member the best of the addresses. */
   #takeAnswers(name: HostName, answers: readonly string[]): void {
     const { nodeId, link, text } = name;
     const current = this.#addressOf(nodeId, link);
@@ -189,21 +196,12 @@ export class MemberNames {
     const free = usable.filter((address) => this.#holderOf(address, name) === undefined);
     const areAllTaken = usable.length > 0 && free.length === 0;
     name.conflicts = areAllTaken ? name.conflicts + 1 : 0;
-    if (answers.length === 0) {
-      const effect =
-        current === null ? "The node is absent until it does" : `Its last address ${current} is kept`;
-      this.#report(name, "unresolved", `does not resolve. ${effect}.`);
-    } else if (own !== null && usable.length === 0) {
-      const advice = `Give it an ${familyOf(own)} address.`;
-      this.#report(
-        name,
-        "family",
-        `resolves only to ${answers.join(", ")}, but this node uses ${own}. ${advice}`,
-      );
-    } else if (usable.length > 1) {
+    const [first] = usable;
+    if (first === undefined) this.#reportUnusable(name, answers);
+    else if (usable.length > 1) {
       const advice = "Use a name that has only the address of that node.";
       this.#report(name, "several", `resolves to several addresses (${usable.join(", ")}). ${advice}`);
-    } else if (free.length === 0) this.#reportConflict(name, usable[0]!);
+    } else if (areAllTaken) this.#reportConflict(name, first);
     else name.reported.clear();
     // Of several addresses, one that packets have come from is best, and then the one in use.
     const byPreference = [this.#unlistedAddress, current, ...free];
@@ -217,6 +215,20 @@ export class MemberNames {
     );
     this.#setAddress(name, address);
     if (own !== null && isLoopback(own) && !isLoopback(address)) this.#reportLoopback(own, name);
+  }
+
+  /** Reports a name that has no address, or none of this node's family. */
+  #reportUnusable(name: HostName, answers: readonly string[]): void {
+    const current = this.#addressOf(name.nodeId, name.link);
+    const own = this.#addressOf(this.#self, name.link);
+    if (answers.length > 0 && own !== null) {
+      const problem = `resolves only to ${answers.join(", ")}, but this node uses ${own}.`;
+      this.#report(name, "family", `${problem} Give it an ${familyOf(own)} address.`);
+      return;
+    }
+    const effect =
+      current === null ? "The node is absent until it does" : `Its last address ${current} is kept`;
+    this.#report(name, "unresolved", `does not resolve. ${effect}.`);
   }
 
   /** Warns once that this node's name has a loopback address. That is common, as Debian maps it to 127.0.1.1. */
@@ -288,12 +300,12 @@ export class MemberNames {
   }
 
   #apply(members: readonly Member[]): void {
-    const isRepeat = this.#hasFailed;
-    this.#hasFailed = false;
+    const isRepeat = this.#mustReapply;
+    this.#mustReapply = false;
     this.#ring.setMemberList(members).catch(({ message }: Error) => {
       if (!isRepeat)
         this.#platform.log("TOTEM", "error", `A new address could not be applied yet: ${message}`);
-      this.#hasFailed = true;
+      this.#mustReapply = true;
     });
   }
 

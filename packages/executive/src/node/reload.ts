@@ -41,7 +41,10 @@ export class Reloader implements ReloadTarget {
   readonly #platform: ReloadPlatform;
   readonly #reload: NodeReload;
   readonly #untilRestart: UntilRestart;
-  /** Adds a text to the report of the last reload. It is null once a blocked key change has been added. */
+  /**
+   * Adds a failure to the report of the last reload. That members hold up its key change becomes known only later, and is
+   * reported once, so this is null afterwards, and also before the first reload.
+   */
   #reportBlocked: ((text: string) => void) | null = null;
 
   /** @param started the configuration that the ring and the services were started with */
@@ -96,7 +99,7 @@ export class Reloader implements ReloadTarget {
     else reloadWith(reading);
   }
 
-  /** Returns what a reload would do. Its `fixed` has all the changed keys that take effect only at the next start. */
+  /** Returns what a reload would do. `fixed` lists all changed keys that take effect only at the next start. */
   preview(files: ConfigMap, environment: ConfigEnvironment): ReloadPreview {
     const preview = this.#reload.preview(files, environment);
     const { configuration } = preview;
@@ -131,7 +134,10 @@ export class Reloader implements ReloadTarget {
     };
   }
 
-  /** Makes the map show the cipher and hash that packets are sent with, which are the file's only after a key change. */
+  /**
+   * Makes the map show the cipher and hash that packets are sent with. They differ from those of the file until all
+   * members have loaded the new ones.
+   */
   publishCrypto(): void {
     const { map, crypto } = this.#node;
     if (crypto === null) return;
@@ -143,7 +149,7 @@ export class Reloader implements ReloadTarget {
       if (value === undefined) map.delete(key);
       else if (value !== map.string(key)) map.setString(key, value);
     }
-    // With udp and udpu it stays in effect after it has left the file.
+    // With udp and udpu, secauth stays in effect when it is removed from the file, so it is put back into the map.
     const secauth = running.cmap.string("totem.secauth");
     if (secauth !== undefined) map.setString("totem.secauth", secauth);
     const isWaiting = crypto.pending !== null && crypto.pending !== crypto.fingerprint;

@@ -41,13 +41,19 @@ interface SuiteId {
   readonly isEncrypted: boolean;
 }
 
+/**
+ * The progress of a change of key, cipher or hash. In `accepting`, packets are sent with the old suite, and the new one
+ * is accepted too. In `activated` it is the other way round.
+ */
+type Change =
+  | { readonly phase: "none" }
+  | { readonly phase: "accepting" | "activated"; readonly alsoAccepted: SuiteId };
+
 /** The envelope of a ring, and the progress of a change of its key, cipher or hash. */
 export class RingCrypto {
   readonly envelope: ChangingEnvelope;
   #sending: SuiteId;
-  /** The second suite accepted for incoming packets: the new one before activation, the old one afterwards. */
-  #other: SuiteId | null = null;
-  #activated = false;
+  #change: Change = { phase: "none" };
   readonly #options: RingCryptoOptions;
   readonly #log: (text: string) => void;
 
@@ -74,13 +80,15 @@ export class RingCrypto {
 
   /** The fingerprint of the new suite during a change, or null when no change is under way. */
   get pending(): number | null {
-    if (this.#other === null) return null;
-    return this.#activated ? this.#sending.fingerprint : this.#other.fingerprint;
+    const change = this.#change;
+    if (change.phase === "none") return null;
+    return change.phase === "activated" ? this.#sending.fingerprint : change.alsoAccepted.fingerprint;
   }
 
   /** How well packets are protected. During a change, the weaker of the two accepted suites counts. */
   get protection(): "none" | "authenticated" | "encrypted" {
-    const suites = [this.#sending, this.#other ?? this.#sending];
+    const change = this.#change;
+    const suites = change.phase === "none" ? [this.#sending] : [this.#sending, change.alsoAccepted];
     if (!suites.every(({ isAuthenticated }) => isAuthenticated)) return "none";
     return suites.every(({ isEncrypted }) => isEncrypted) ? "encrypted" : "authenticated";
   }
@@ -94,34 +102,32 @@ export class RingCrypto {
     // Only knet can turn encryption off at run time.
     if (suite.key === null && this.#options.format !== "knet") return () => undefined;
     if (this.pending === id.fingerprint) return () => undefined;
-    if (this.#activated && this.#other !== null) {
+    if (this.#change.phase === "activated") {
       throw new ReloadRefusal("crypto", "the previous change of key, cipher or hash is still in progress");
     }
+    // Going back to the suite in use abandons a change that has not been activated.
     if (id.fingerprint === this.#sending.fingerprint) return () => this.cleanUp();
     const next = this.#createEnvelope(suite);
     return () => {
       this.envelope.accept(next);
-      this.#other = id;
-      this.#activated = false;
+      this.#change = { phase: "accepting", alsoAccepted: id };
     };
   }
 
   /** Starts sending with the new suite. Called once all members accept it. */
   activate(): void {
-    const next = this.#other;
-    if (next === null || this.#activated) return;
+    if (this.#change.phase !== "accepting") return;
+    const next = this.#change.alsoAccepted;
     this.envelope.activate();
-    this.#other = this.#sending;
+    this.#change = { phase: "activated", alsoAccepted: this.#sending };
     this.#sending = next;
-    this.#activated = true;
     this.#log(`crypto reconfigured: ${next.cipher}/${next.hash}`);
   }
 
   /** Wipes the key that is not used for sending. Called once all members send with the new suite. */
   cleanUp(): void {
     this.envelope.forget();
-    this.#other = null;
-    this.#activated = false;
+    this.#change = { phase: "none" };
   }
 
   #createEnvelope({ cipher, hash, key }: CryptoSuite): PacketEnvelope {

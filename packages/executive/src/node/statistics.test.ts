@@ -4,8 +4,7 @@ import { ByteSpan } from "@corosync/codec";
 import { protocol as cpg } from "@corosync/cpg/internal";
 import { numberValue, plainValue } from "@corosync/icmap/internal";
 import type { ServerConnection } from "@corosync/ipc";
-import { newConnectionCounters } from "@corosync/ipc/internal";
-import { FLOW_CONTROL } from "@corosync/service/internal";
+import { FlowControl, newConnectionCounters } from "@corosync/ipc/internal";
 import type { RingCounters } from "@corosync/totem/internal";
 import { assert, describe, expect, it } from "vitest";
 import { keysOf } from "./own-status.ts";
@@ -94,7 +93,7 @@ describe("the map of statistics", () => {
     const counted = {
       requests: 5,
       eventsWaiting: 3,
-      flowControl: FLOW_CONTROL.offForBulk,
+      flowControl: FlowControl.offForBulk,
       flowControlCount: 4,
     };
     const others = { invalidRequests: 6, deferred: 7, eventsDelivered: 8, responses: 9, events: 10 };

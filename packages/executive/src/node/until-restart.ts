@@ -24,22 +24,23 @@ const KEYS = [...VOTEQUORUM_KEYS, WATCHDOG_DEVICE];
 export class UntilRestart {
   readonly #started: Configuration;
   /** Whether any node has had more than one vote, which turns off last_man_standing for good (spec quorum 3.6). */
-  #hadMoreVotes: boolean;
+  #hadExtraVotes: boolean;
 
   constructor(started: Configuration) {
     this.#started = started;
-    this.#hadMoreVotes = givesMoreVotes(started);
+    this.#hadExtraVotes = givesExtraVotes(started);
   }
 
   /** Notes a configuration that has been applied. */
   applied(next: Configuration): void {
-    this.#hadMoreVotes ||= givesMoreVotes(next);
+    this.#hadExtraVotes ||= givesExtraVotes(next);
   }
 
   /** Returns the keys of a configuration that would wait for the next start. */
   keys(next: Configuration): readonly string[] {
     const started = this.#started;
-    // The other keys are those of the new file, because a default such as that of wait_for_all follows them.
+    // The new file is compared with a copy of itself that has the original values of these keys. A comparison with the
+    // original file would also find defaults that merely follow other keys, such as that of wait_for_all.
     const inForce = next.cmap.copy();
     for (const key of KEYS) {
       const value = started.cmap.get(key);
@@ -48,17 +49,18 @@ export class UntilRestart {
     }
     const changed = new Set(changedKeys(inForce, next.cmap));
     // Extra votes have turned last_man_standing off. Without them, a restart would turn it on again.
-    const hasLostMoreVotes = this.#hadMoreVotes && !givesMoreVotes(next);
+    const hasLostExtraVotes = this.#hadExtraVotes && !givesExtraVotes(next);
     const countsVotes = started.cmap.string("quorum.provider") === "corosync_votequorum";
-    if (countsVotes && hasLostMoreVotes && next.cmap.number(LAST_MAN_STANDING))
+    if (countsVotes && hasLostExtraVotes && next.cmap.number(LAST_MAN_STANDING))
       changed.add(LAST_MAN_STANDING);
     const keys = KEYS.filter((key) => changed.has(key));
-    if (loaded(started) !== loaded(next)) keys.push("service");
+    if (serviceSections(started) !== serviceSections(next)) keys.push("service");
     return keys;
   }
 }
 
-function givesMoreVotes({ cmap, membersListed }: Configuration): boolean {
+/** Whether any node has more than one vote. */
+function givesExtraVotes({ cmap, membersListed }: Configuration): boolean {
   const exceedsOneVote = (key: string) => (cmap.number(key, "u32") ?? 0) > 1;
   // Without a nodelist, quorum.votes gives the votes of this node.
   if (!membersListed && exceedsOneVote("quorum.votes")) return true;
@@ -66,7 +68,7 @@ function givesMoreVotes({ cmap, membersListed }: Configuration): boolean {
 }
 
 /** The `service` sections, as text that does not depend on their positions or on the order of their keys. */
-function loaded({ services }: Configuration): string {
+function serviceSections({ services }: Configuration): string {
   const sections = services.map(({ name, settings }) => ({ name, settings: [...settings].sort() }));
   return JSON.stringify(sections);
 }

@@ -5,6 +5,7 @@ import type { ExpectedVotesStore } from "@corosync/votequorum/internal";
 import type { StateDirectory } from "./state-directory.ts";
 
 const FILE_NAME = "ev_tracking";
+/** The mode that the C daemon gives the file. */
 const FILE_MODE = 0o700;
 const BYTES = 4;
 
@@ -19,6 +20,7 @@ export class ExpectedVotesFile implements ExpectedVotesStore {
   readonly #warn: (text: string) => void;
   /** The number that is to be written; null when there is nothing new. */
   #next: number | null = null;
+  /** Null while no write is in progress. */
   #writing: Promise<void> | null = null;
 
   constructor(directory: StateDirectory, warn: (text: string) => void) {
@@ -57,7 +59,7 @@ export class ExpectedVotesFile implements ExpectedVotesStore {
       const bytes = readFileSync(this.#path);
       return bytes.length < BYTES ? null : new Uint8Array(bytes.subarray(0, BYTES)).buffer;
     } catch (error) {
-      // Replacing a file that is merely unreadable would lower the barrier to 0.
+      // Replacing a file that is merely unreadable would lose the expected votes, and so lower the quorum.
       if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
       this.#warn(`Cannot read ${this.#path}`);
       throw error;

@@ -1,7 +1,11 @@
 import { readFileSync } from "node:fs";
+import type { NodeStatus } from "@corosync/cmap/internal";
 import { findLocalAddress, readInterface } from "@corosync/host-network";
 import type { HostObserver } from "../node/platform.ts";
 
+type InterfaceStatus = NodeStatus["interfaces"][number];
+
+/** The interval of a timer whose lateness reveals the pauses. */
 const TICK_MS = 200;
 /** The shortest delay of the thread that is recorded as a pause. */
 const PAUSE_MIN_MS = 300;
@@ -28,13 +32,8 @@ export function observeHost(): HostObserver {
     close: () => clearInterval(timer),
     measure: (addresses) => {
       tick();
-      // A sandbox may forbid listing the interfaces. Nothing can be said about them then.
-      const isListed = findLocalAddress("127.0.0.1") !== null;
-      const interfaces = addresses.flatMap((address, link) =>
-        !isListed || address === null || address.startsWith("127.") ? [] : { link, ...interfaceOf(address) },
-      );
       return {
-        interfaces,
+        interfaces: interfacesOf(addresses),
         pauses: pauses.map(({ endMs, lengthMs }) => ({
           agoMs: Math.round(tickedMs - endMs),
           ms: Math.round(lengthMs),
@@ -51,10 +50,18 @@ function cpuWaitMs(): number {
   return Math.round(Number(waitNs) / NS_PER_MS);
 }
 
+/** Describes the interfaces that have a node's addresses, by link. Loopback addresses are left out. */
+function interfacesOf(addresses: readonly (string | null)[]): InterfaceStatus[] {
+  // A sandbox may forbid listing the interfaces. Nothing can be said about them then.
+  const canList = findLocalAddress("127.0.0.1") !== null;
+  if (!canList) return [];
+  return addresses.flatMap((address, link) =>
+    address === null || address.startsWith("127.") ? [] : { link, ...interfaceOf(address) },
+  );
+}
+
 /** The interface of an address. Its `name` is null unless it works. */
-function interfaceOf(
-  address: string,
-): Omit<ReturnType<HostObserver["measure"]>["interfaces"][number], "link"> {
+function interfaceOf(address: string): Omit<InterfaceStatus, "link"> {
   const local = findLocalAddress(address);
   if (local === null) return { name: null, mtuBytes: 0, fault: "address-missing" };
   const device = local.interfaceName === null ? null : readInterface(local.interfaceName);

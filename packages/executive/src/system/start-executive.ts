@@ -1,6 +1,8 @@
 import { mkdir } from "node:fs/promises";
 import { Icmap, nodeKey } from "@corosync/icmap";
 import { listenStream, serviceAddress } from "@corosync/ipc";
+import { defaultSocketDirectory } from "@corosync/ipc/internal";
+import type { ServiceStorage } from "@corosync/service";
 import { memoryStorage } from "@corosync/service/internal";
 import {
   abortable,
@@ -19,7 +21,9 @@ import { type AccessPolicy, accessPolicy } from "../access-policy.ts";
 import { createExecutive, type Executive, type ExecutiveOptions, type Listen } from "../executive.ts";
 import { LEAVE_TIMEOUT_MS, serviceEnvironment, stopServices } from "../node/host-services.ts";
 import type { ExecutiveLog } from "../rare-log.ts";
-import { systemPlatform } from "./system-platform.ts";
+import { serviceFile } from "./service-file.ts";
+import { StateDirectory } from "./state-directory.ts";
+import { SYSTEM_CLOCKS } from "./system-platform.ts";
 
 /** Options of `startExecutive`. */
 export interface StartExecutiveOptions extends Pick<ExecutiveOptions, "services"> {
@@ -81,12 +85,12 @@ export async function startExecutive(options: StartExecutiveOptions): Promise<St
   const { ring, services, map, signal } = options;
   const unstarted = takeUnstartedRing(ring);
   const log = subsystemLogs(options.logger);
-  const { directory } = unstarted;
   const platform = {
-    ...systemPlatform(ring.nodeId, directory ?? "", log),
-    ...(directory === undefined && { serviceStorage: memoryStorage() }),
+    log,
+    ...SYSTEM_CLOCKS,
+    serviceStorage: storageIn(unstarted.directory, ring.nodeId, log),
   };
-  // During the start this function throws the ring's error. Later the ring does, unless the program listens for it.
+  // A ring throws its error if nobody listens for it. During the start, this function rejects with the error instead.
   const stopHandlingErrors = ring.on("error", () => undefined);
   let executive: Executive;
   try {
@@ -143,6 +147,17 @@ export async function startExecutive(options: StartExecutiveOptions): Promise<St
   };
 }
 
+/** Returns the storage of each service by its name: files in the ring's directory, or memory if it has none. */
+function storageIn(
+  path: string | undefined,
+  nodeId: number,
+  log: ExecutiveLog,
+): (service: string) => ServiceStorage {
+  if (path === undefined) return memoryStorage();
+  const directory = new StateDirectory(path, log);
+  return (service) => serviceFile(directory, service, nodeId);
+}
+
 /** Returns a map whose nodelist follows the ring's member list, because services count their votes by it. */
 function mapWithNodelist(ring: ReturnType<typeof takeUnstartedRing>): Icmap {
   const map = new Icmap();
@@ -157,7 +172,7 @@ function mapWithNodelist(ring: ReturnType<typeof takeUnstartedRing>): Icmap {
 }
 
 async function socketListener(socketDirectory: string | undefined, log: ExecutiveLog): Promise<Listen> {
-  const directory = socketDirectory ?? (process.env["COROSYNC_SOCKET_DIR"] || undefined);
+  const directory = socketDirectory ?? defaultSocketDirectory();
   if (directory !== undefined) await mkdir(directory, { recursive: true, mode: 0o700 });
   return (service, handler) =>
     listenStream({

@@ -22,16 +22,17 @@ interface Write {
 
 /**
  * The directory in which a node keeps its files. Its disk may stall, as a hung NFS mount or a frozen file system does,
- * so a running node writes to it only asynchronously and passes each write to `watch`.
+ * so a running node writes to it only asynchronously and passes each write to `write` or `watch`.
  */
 export class StateDirectory {
   readonly #log: ExecutiveLog;
-  /** Resolved in advance, because a stalled disk would not answer. */
+  /** The path without links, or null if unknown. It is resolved in advance, as a stalled disk would not answer. */
   readonly #realPath: string | null;
   /** The stalled writes, oldest first. */
   readonly #stalled = new Set<Write>();
-  /** The permissions with which the directory is made again, or null if it is not. */
-  readonly #mode: number | null;
+  /** Where and how the directory is created again after it was removed. If this is null, writes fail instead. */
+  readonly #replacement: { readonly path: string; readonly mode: number } | null;
+  /** The number of outstanding writes. */
   #pending = 0;
   #map: Icmap | null = null;
 
@@ -43,7 +44,8 @@ export class StateDirectory {
   ) {
     this.#log = log;
     this.#realPath = orNull(() => realpathSync(path));
-    this.#mode = ifRemoved === "create" ? orNull(() => statSync(path).mode & PERMISSION_BITS) : null;
+    const mode = ifRemoved === "create" ? orNull(() => statSync(path).mode & PERMISSION_BITS) : null;
+    this.#replacement = this.#realPath === null || mode === null ? null : { path: this.#realPath, mode };
   }
 
   /** Whether a write has been outstanding for more than a second. */
@@ -51,7 +53,7 @@ export class StateDirectory {
     return this.#stalled.size > 0;
   }
 
-  /** Lists the directory, or returns none if it cannot, because a node needs no permission for that. It blocks. */
+  /** Lists the directory. It blocks. The list is empty if that fails, since a node can run without read permission. */
   fileNames(): string[] {
     return orNull(() => readdirSync(this.#realPath ?? this.path)) ?? [];
   }
@@ -70,9 +72,9 @@ export class StateDirectory {
   /** Runs and watches a write. With `ifRemoved: "create"`, a failed one is repeated after creating the directory. */
   write(path: string, attempt: () => Promise<void>): Promise<void> {
     const written = attempt().catch(async (error: unknown) => {
-      if (this.#mode === null || this.#realPath === null) throw error;
+      if (this.#replacement === null) throw error;
       const warning = `The state directory ${this.path} was removed, and has been created again.`;
-      await mkdir(this.#realPath, this.#mode).then(
+      await mkdir(this.#replacement.path, this.#replacement.mode).then(
         () => this.#log("MAIN", "warning", warning),
         // A failure is ignored, because another write may have created the directory already.
         () => undefined,
@@ -90,8 +92,9 @@ export class StateDirectory {
       const seconds = (performance.now() - startMs) / 1000;
       return `${seconds.toFixed(1)} s`;
     };
+    let repeatTimer: NodeJS.Timeout | undefined;
     const warn = (): void => {
-      timer = setTimeout(warn, WARNING_INTERVAL_MS).unref();
+      repeatTimer = setTimeout(warn, WARNING_INTERVAL_MS).unref();
       const text = `The state directory is stalled: a write to ${path} has not finished after ${elapsed()}.`;
       this.#log(
         "MAIN",
@@ -101,15 +104,14 @@ export class StateDirectory {
       this.#stalled.add(write);
       this.#publish();
     };
-    let timer: NodeJS.Timeout | undefined;
-    const cancel = setRunningTimeout(warn, STALLED_AFTER_MS);
+    const cancelFirstWarning = setRunningTimeout(warn, STALLED_AFTER_MS);
     this.#pending++;
     try {
       return await result;
     } finally {
       this.#pending--;
-      cancel();
-      clearTimeout(timer);
+      cancelFirstWarning();
+      clearTimeout(repeatTimer);
       const wasStalled = this.#stalled.delete(write);
       if (wasStalled) {
         this.#log("MAIN", "notice", `The stalled write to ${path} has ended after ${elapsed()}.`);

@@ -11,9 +11,15 @@ import { machineLoad } from "./machine-load.ts";
 import { serviceFile } from "./service-file.ts";
 import { StateDirectory } from "./state-directory.ts";
 
+/** The event loop and the time of day of a real machine. */
+export const SYSTEM_CLOCKS: Pick<NodePlatform, "loop" | "time"> = {
+  loop: SYSTEM_LOOP,
+  time: () => new Date().toISOString(),
+};
+
 /**
  * The parts of a platform that all nodes on a real machine share: clock, randomness, the resolver, files and `/proc`.
- * @param directory holds the ring id and the tracked expected votes
+ * @param directory holds the ring id, the tracked expected votes and the services' files
  */
 export function systemPlatform(
   nodeId: number,
@@ -23,8 +29,7 @@ export function systemPlatform(
   const stateDirectory = typeof directory === "string" ? new StateDirectory(directory, log) : directory;
   return {
     log,
-    loop: SYSTEM_LOOP,
-    time: () => new Date().toISOString(),
+    ...SYSTEM_CLOCKS,
     crypto: { fillRandom: fillSystemRandom },
     lookup: async (name) => {
       const answers = await lookup(name, { all: true, verbatim: true });

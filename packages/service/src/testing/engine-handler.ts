@@ -1,5 +1,5 @@
 import type { ConnectionHandler } from "@corosync/ipc";
-import { ACCEPTED } from "../connection-codes.ts";
+import { ACCEPTED } from "@corosync/ipc/internal";
 import type { ServiceEngine } from "../engine.ts";
 import { requestHeader } from "../message-header.ts";
 
