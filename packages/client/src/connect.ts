@@ -1,10 +1,10 @@
 import { CfgClient } from "@corosync/cfg";
 import { connectStream, serviceAddress } from "@corosync/ipc";
-import { START_THE_DAEMON } from "@corosync/ipc/internal";
+import { defaultSocketDirectory, START_THE_DAEMON } from "@corosync/ipc/internal";
 import { Quorum } from "@corosync/quorum";
 import type { MembershipRecord } from "@corosync/quorum/internal";
-import { abortable, CsError, type ListenOptions, type ServiceClient } from "@corosync/service";
-import { type EventOf, type EventType, pause } from "@corosync/service/internal";
+import { abortable, type ListenOptions, type ServiceClient } from "@corosync/service";
+import type { EventOf, EventType } from "@corosync/service/internal";
 import {
   BOOLEAN,
   checkArgument,
@@ -22,10 +22,11 @@ import { BackOff, type ReconnectOptions } from "./back-off.ts";
 import { Cmap, Pload } from "./cmap.ts";
 import { type ClusterEvent, Connections, type OpenConnection } from "./connections.ts";
 import { Cpg } from "./cpg.ts";
+import { findExecutive, isRunning, waitForExecutive } from "./find-executive.ts";
 import { Membership, type MembershipOptions } from "./membership/membership.ts";
 import { readMembershipHistory } from "./membership/membership-history.ts";
 import { type Health, HealthMonitor, type HealthOptions, type ReadinessCheck } from "./monitoring/health.ts";
-import { isAbsent, OptionalServices } from "./monitoring/optional-services.ts";
+import { OptionalServices } from "./monitoring/optional-services.ts";
 
 /** Services that every executive has: the first answer from one of them proves that it runs. */
 const SERVICES = ["cpg", "cmap", "cfg", "quorum"] as const;
@@ -138,8 +139,8 @@ const SERVICE = expecting(
 export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
   checkOptions(options, OPTIONS);
   const { reconnect = false, waitUntilReady = true, signal } = options;
-  const socketDirectory = options.socketDirectory ?? (process.env["COROSYNC_SOCKET_DIR"] || undefined);
-  const open = options.open ?? streams(socketDirectory);
+  const socketDirectory = options.socketDirectory ?? defaultSocketDirectory();
+  const open = options.open ?? openSockets(socketDirectory);
   const serviceNames = options.services ?? SERVICES;
   const connections = new Connections({
     open,
@@ -154,6 +155,22 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
     await abortable(connections.close(), signal);
     throw error;
   }
+  const socketOptions = socketDirectory === undefined ? { reconnect } : { reconnect, socketDirectory };
+  const optional = new OptionalServices((signal) => isRunning(open, serviceNames, signal));
+  return createCluster(connections, optional, options.open ? null : socketOptions);
+}
+
+/** Creates the clients of all services, on connections to an executive that has answered. */
+function createCluster(
+  connections: Connections,
+  optional: OptionalServices,
+  connectOptions: Cluster["connectOptions"],
+): Cluster {
+  const cmap = new Cmap(connections.of("cmap"));
+  const quorum = new Quorum(connections.of("quorum"));
+  const votequorum = new Votequorum(connections.of("votequorum"));
+  const cpg = new Cpg(connections.of("cpg"));
+  const monitor = new HealthMonitor({ cpg, cmap, quorum, optional }, connections.reconnect !== null);
   const hooks = new Set<() => Promise<void>>();
   const runHooksAndClose = async () => {
     monitor.state = "closing";
@@ -166,22 +183,14 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
     closing ??= runHooksAndClose();
     return closing;
   };
-  const cmap = new Cmap(connections.of("cmap"));
-  const services = {
-    quorum: new Quorum(connections.of("quorum")),
-    votequorum: new Votequorum(connections.of("votequorum")),
-  };
-  const cpg = new Cpg(connections.of("cpg"));
-  const optional = new OptionalServices((signal) => isRunning(open, serviceNames, signal));
-  const monitor = new HealthMonitor({ cpg, cmap, quorum: services.quorum, optional }, reconnect !== false);
-  const socketOptions = socketDirectory === undefined ? { reconnect } : { reconnect, socketDirectory };
   return {
     cpg,
     cmap,
     cfg: new CfgClient(connections.of("cfg")),
-    ...services,
+    quorum,
+    votequorum,
     pload: new Pload(cmap),
-    membership: (membership = {}) => Membership.open(services, membership),
+    membership: (membership = {}) => Membership.open({ quorum, votequorum }, membership),
     membershipHistory: (signal) => readMembershipHistory(cmap.statistics, signal),
     health: (health) => monitor.check(health),
     addReadinessCheck: (check) => monitor.add(check),
@@ -189,7 +198,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
       return connections.connected;
     },
     maxReconnectDelayMs: connections.maxReconnectDelayMs,
-    connectOptions: options.open ? null : socketOptions,
+    connectOptions,
     service: (service) => {
       checkArgument("service", service, SERVICE);
       return service.createClient(connections.of(service.ipcName));
@@ -211,63 +220,7 @@ function reconnectOptions(reconnect: boolean | ReconnectOptions): ReconnectOptio
   return reconnect;
 }
 
-/** Resolves when one of the services has answered. @throws the first error when none did */
-async function findExecutive(
-  connections: Connections,
-  services: readonly string[],
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  let first: unknown = new CsError("CS_ERR_INVALID_PARAM", "connect with an empty list of services");
-  for (const [index, service] of services.entries()) {
-    try {
-      await connections.of(service).shared(signal);
-      return;
-    } catch (error) {
-      signal?.throwIfAborted();
-      if (index === 0) first = error;
-      if (!isAbsent(error)) throw error;
-    }
-  }
-  throw first;
-}
-
-/** Retries `find` while no executive runs, because a program may be started during a restart of the executive. */
-async function waitForExecutive(
-  find: () => Promise<void>,
-  backOff: BackOff,
-  signal = new AbortController().signal,
-): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await find();
-    } catch (error) {
-      if (!isAbsent(error) || signal.aborted) throw error;
-      if (attempt === 1)
-        process.emitWarning(
-          `Waiting for Corosync, because reconnect is set: ${error.message}`,
-          "ClusterWarning",
-        );
-    }
-    await pause(backOff.next(), signal);
-  }
-}
-
-/** Whether one of the services accepts a new connection. An existing one may be lost without having noticed yet. */
-async function isRunning(
-  open: OpenConnection,
-  services: readonly string[],
-  signal: AbortSignal,
-): Promise<boolean> {
-  for (const service of services) {
-    const connection = await open(service, signal).catch(() => null);
-    if (connection === null) continue;
-    void connection.close();
-    return true;
-  }
-  return false;
-}
-
-function streams(directory: string | undefined): OpenConnection {
+function openSockets(directory: string | undefined): OpenConnection {
   return (service, signal) =>
     connectStream({
       address: serviceAddress(service, directory),

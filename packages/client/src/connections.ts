@@ -27,7 +27,8 @@ export interface ConnectionsOptions {
   readonly reconnect: ReconnectOptions | null;
 }
 
-const RETRY_MS = 50;
+/** The interval between attempts to reach an executive that runs, but does not accept clients yet. */
+const NOT_READY_RETRY_MS = 50;
 
 /** The connections of one cluster object: one per service for requests, and one per session. */
 export class Connections implements SessionEnvironment {
@@ -43,16 +44,19 @@ export class Connections implements SessionEnvironment {
   readonly #reconnecting = new Set<ReconnectingSession>();
   /** Callbacks that run when the executive accepts a connection again. */
   readonly #onReachable = new Set<() => void>();
-  /** False from the loss of a connection until the next one opens, to whichever service. */
+  /**
+   * False from the loss of a connection until the next one opens, to whichever service. While it is false, a new session
+   * waits for the executive to return instead of failing.
+   */
   #reachable = true;
-  /** Whether `disconnected` has been emitted, and the loss has not ended yet. */
+  /** Whether `disconnected` has been emitted. With `reconnect`, the loss ends only when all sessions are restored. */
   #lost = false;
   /**
-   * The requests that were made since a connection was lost, or null if none is held. Connections notice the end of the
-   * executive one by one, and a request on one that has not yet would fail instead of waiting. They are held only until
-   * the first attempt to reconnect has ended, so that a service that stays away does not block the others.
+   * The requests that wait because a connection was just lost; null while requests pass. The connections notice the end
+   * of the executive one after another, and a request on one that has not noticed yet would fail. The requests wait only
+   * until the first attempt to reconnect has ended, so that a service that stays away does not block the others.
    */
-  #held: Waiters | null = null;
+  #heldRequests: Waiters | null = null;
 
   constructor(options: ConnectionsOptions) {
     this.#options = options;
@@ -80,8 +84,8 @@ export class Connections implements SessionEnvironment {
   #sharedConnection(service: string, signal: AbortSignal | undefined): Promise<ClientConnection> {
     if (this.#isClosed) return Promise.reject(closedError(service));
     let shared = this.#shared.get(service);
-    if (shared !== undefined && this.#held !== null)
-      return this.#held.wait(signal).then(() => this.#sharedConnection(service, signal));
+    if (shared !== undefined && this.#heldRequests !== null)
+      return this.#heldRequests.wait(signal).then(() => this.#sharedConnection(service, signal));
     if (shared === undefined) {
       shared = new SharedConnection(this.of(service));
       this.#shared.set(service, shared);
@@ -90,7 +94,7 @@ export class Connections implements SessionEnvironment {
   }
 
   async #openSession(service: string, handler: SessionHandler, signal?: AbortSignal): Promise<Session> {
-    this.#checkOpen(service);
+    if (this.#isClosed) throw closedError(service);
     const session = new ReconnectingSession(service, handler, this);
     this.#sessions.add(session);
     await session.start(signal);
@@ -104,11 +108,12 @@ export class Connections implements SessionEnvironment {
       try {
         const connection = await this.#options.open(service, signal);
         if (!signal.aborted) return this.#opened(connection);
+        // The next iteration throws the signal's reason.
         void connection.close();
       } catch (error) {
         const starting = error instanceof CsError && error.code === "CS_ERR_TRY_AGAIN";
         if (!starting || !this.#options.waitUntilReady) throw error;
-        await pause(RETRY_MS, signal);
+        await pause(NOT_READY_RETRY_MS, signal);
       }
     }
   }
@@ -122,8 +127,8 @@ export class Connections implements SessionEnvironment {
   }
 
   #releaseRequests(): void {
-    this.#held?.resolve();
-    this.#held = null;
+    this.#heldRequests?.resolve();
+    this.#heldRequests = null;
   }
 
   async openFirst(service: string, signal: AbortSignal): Promise<ClientConnection> {
@@ -143,6 +148,7 @@ export class Connections implements SessionEnvironment {
     const end = () => waiting.abort();
     this.#onReachable.add(end);
     const forget = whenAborted(signal, end);
+    // The pause rejects when it is ended early, which is no error.
     await pause(ms, waiting.signal).catch(() => undefined);
     this.#onReachable.delete(end);
     forget();
@@ -153,7 +159,7 @@ export class Connections implements SessionEnvironment {
     this.#reachable = false;
     if (this.reconnect !== null) {
       this.#reconnecting.add(session);
-      this.#held ??= new Waiters();
+      this.#heldRequests ??= new Waiters();
     }
     if (this.#lost) return;
     this.#lost = true;
@@ -161,6 +167,11 @@ export class Connections implements SessionEnvironment {
   }
 
   sessionRestored(session: ReconnectingSession): void {
+    this.#stopAwaiting(session);
+  }
+
+  /** Ends the loss if this was the last session that was reconnecting. */
+  #stopAwaiting(session: ReconnectingSession): void {
     const wasReconnecting = this.#reconnecting.delete(session);
     if (!wasReconnecting || this.#reconnecting.size > 0) return;
     this.#releaseRequests();
@@ -171,7 +182,7 @@ export class Connections implements SessionEnvironment {
 
   sessionEnded(session: ReconnectingSession): void {
     this.#sessions.delete(session);
-    this.sessionRestored(session);
+    this.#stopAwaiting(session);
   }
 
   async close(): Promise<void> {
@@ -188,10 +199,6 @@ export class Connections implements SessionEnvironment {
       for (const wake of this.#onReachable) wake();
     }
     return connection;
-  }
-
-  #checkOpen(service: string): void {
-    if (this.#isClosed) throw closedError(service);
   }
 }
 

@@ -47,7 +47,9 @@ export class ReconnectingSession implements Session {
   readonly #service: string;
   readonly #handler: SessionHandler;
   readonly #environment: SessionEnvironment;
+  /** Aborted by `close`. */
   readonly #abort = new AbortController();
+  /** Null while a connection is being opened, and after the end. */
   #connection: ClientConnection | null = null;
   /** Resolves when the session has ended. */
   readonly #ended = deferred();
@@ -87,6 +89,7 @@ export class ReconnectingSession implements Session {
     await this.#ended.promise;
   }
 
+  /** Opens a connection, and lets the handler set it up. @throws CsError or the signal's reason */
   async #attempt(signal: AbortSignal, kind: "first" | "reconnect"): Promise<void> {
     const isReconnect = kind === "reconnect";
     const environment = this.#environment;
@@ -105,10 +108,10 @@ export class ReconnectingSession implements Session {
       this.#handler.reconnected?.();
       this.#environment.sessionRestored(this);
     }
-    void connection.closed.then((error) => this.#closed(error));
+    void connection.closed.then((error) => this.#connectionClosed(error));
   }
 
-  #closed(error: Error | null): void {
+  #connectionClosed(error: Error | null): void {
     this.#connection = null;
     const { reconnect } = this.#environment;
     if (error === null || this.#abort.signal.aborted) {

@@ -3,15 +3,15 @@ import type { Quorum } from "@corosync/quorum";
 import type { QuorumEvent } from "@corosync/quorum/internal";
 import {
   abortable,
-  CsError,
   EventStream,
   type Events,
   type Subscription,
   type SubscriptionEvent,
 } from "@corosync/service";
-import { checkOptions, deferred, expecting, SIGNAL } from "@corosync/support";
+import { checkOptions, type Deferred, deferred, expecting, SIGNAL } from "@corosync/support";
 import type { Votequorum } from "@corosync/votequorum";
 import type { VotequorumEvent } from "@corosync/votequorum/internal";
+import { isAbsent } from "../monitoring/optional-services.ts";
 import {
   type MembershipEvent,
   positionGroupEvents,
@@ -56,8 +56,7 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
   readonly #whenClosed = deferred<Error | null>();
   #isClosed = false;
   /** Set while too many events are queued. The connections are not read meanwhile, so they pause in turn. */
-  #paused: Promise<void> | null = null;
-  #resume: () => void = () => undefined;
+  #paused: Deferred<void> | null = null;
 
   private constructor(
     inputs: readonly MergeInput[],
@@ -69,12 +68,10 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
     this.closed = this.#whenClosed.promise;
     this.#stream.flow = {
       pause: () => {
-        this.#paused = new Promise((resolve) => {
-          this.#resume = resolve;
-        });
+        this.#paused = deferred();
       },
       resume: () => {
-        this.#resume();
+        this.#paused?.resolve();
         this.#paused = null;
       },
     };
@@ -132,7 +129,7 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
       for await (const event of mergeInOrder(inputs)) {
         if (this.#isClosed) return;
         this.#stream.push(event);
-        if (this.#paused !== null) await this.#paused;
+        if (this.#paused !== null) await this.#paused.promise;
       }
       await this.#end(null);
     } catch (error) {
@@ -143,7 +140,7 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
   async #end(error: Error | null): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#resume();
+    this.#paused?.resolve();
     this.#stream.end(error);
     this.#abort.abort();
     for (const subscription of this.#subscriptions) await subscription[Symbol.asyncDispose]();
@@ -172,9 +169,7 @@ async function voteEvents(
   try {
     return await votequorum.track(tracking);
   } catch (error) {
-    const absent =
-      error instanceof CsError && (error.code === "CS_ERR_LIBRARY" || error.code === "CS_ERR_NOT_EXIST");
-    if (!absent) throw error;
+    if (!isAbsent(error)) throw error;
     return null;
   }
 }

@@ -8,13 +8,14 @@ import {
 /** Events of one connection, in its own order. */
 export interface MergeInput {
   readonly events: AsyncIterator<PositionedEvent>;
-  /** The steps that this connection reports in every change, in ascending order. */
+  /** The steps that this connection reports in every change, in ascending order. There is at least one. */
   readonly steps: readonly number[];
 }
 
 /** `reconnected` means that the connection is restored while others are still disconnected. */
 type State = "connected" | "disconnected" | "reconnected" | "ended";
 
+/** One connection of a merge. It reads one event ahead. */
 class Input {
   readonly #input: MergeInput;
   readonly #arrived: () => void;
@@ -24,7 +25,8 @@ class Input {
   /** The position of the last event that was passed on. */
   #last: Position | null = null;
   #isReading = false;
-  error: unknown = null;
+  /** Set if the input has ended because reading failed. */
+  failure: { readonly error: unknown } | null = null;
 
   /** @param arrived called when an event has been read, or the input has ended */
   constructor(input: MergeInput, arrived: () => void) {
@@ -67,7 +69,7 @@ class Input {
       else this.head = value;
     } catch (error) {
       this.state = "ended";
-      this.error = error;
+      this.failure = { error };
     } finally {
       this.#isReading = false;
       this.#arrived();
@@ -117,6 +119,7 @@ class Merge {
   next(): MembershipEvent | null {
     for (const input of this.#inputs) {
       const { head } = input;
+      // Only the events about a connection have no position. They wait for nothing.
       if (head === null || head.position !== null) continue;
       const event = this.#connectionChanged(input, input.take(head));
       if (event !== null) return event;
@@ -147,13 +150,13 @@ class Merge {
       this.#wake = resolve;
     });
     const pending = this.#inputs.filter((input) => input.pull());
-    const failed = this.#inputs.find(({ error }) => error !== null);
+    const failure = this.#inputs.find((input) => input.failure !== null)?.failure;
     if (pending.length === 0) {
-      if (failed !== undefined) throw failed.error;
+      if (failure) throw failure.error;
       return false;
     }
     // After a failure, the other inputs get one turn of the event loop to deliver their earlier events.
-    if (failed !== undefined) setImmediate(this.#wake, "timedOut");
+    if (failure) setImmediate(this.#wake, "timedOut");
     if ((await arrival) === "timedOut") {
       for (const input of this.#inputs) {
         if (input.head === null) input.state = "ended";

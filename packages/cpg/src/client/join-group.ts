@@ -1,5 +1,5 @@
 import { connectStream, serviceAddress } from "@corosync/ipc";
-import { START_THE_DAEMON } from "@corosync/ipc/internal";
+import { defaultSocketDirectory, START_THE_DAEMON } from "@corosync/ipc/internal";
 import { abortable, soleConnection } from "@corosync/service";
 import { checkOptions, STRING } from "@corosync/support";
 import { CpgGroup, JOIN_OPTIONS } from "./cpg-group.ts";
@@ -20,9 +20,7 @@ export async function joinGroup(
 ): Promise<CpgGroup> {
   // Otherwise a misspelled socketDirectory would look like a missing daemon.
   checkOptions(options, { socketDirectory: STRING, ...JOIN_OPTIONS });
-  // An empty variable counts as unset.
-  const defaultDirectory = process.env["COROSYNC_SOCKET_DIR"] || undefined;
-  const { socketDirectory = defaultDirectory, ...joinOptions } = options;
+  const { socketDirectory = defaultSocketDirectory(), ...joinOptions } = options;
   const { signal } = options;
   const connection = await connectStream({
     address: serviceAddress("cpg", socketDirectory),
