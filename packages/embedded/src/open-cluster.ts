@@ -76,9 +76,14 @@ const INITIAL_RING_SEQUENCE = 0;
 const LEASE_MIN_MS = 100;
 const LEASE_MAX_MS = 9_999_999;
 
-type CommonOptions = Pick<OpenClusterOptions, keyof typeof OF_ANY_NODE> & {
-  readonly stateDirectory?: string;
-};
+/** The options of a cluster of one. */
+type AloneOptions = Pick<OpenClusterOptions, keyof typeof OF_ANY_NODE> & { readonly stateDirectory?: string };
+
+/** The kinds of node that `openCluster` describes, each with its options. */
+type NodeKind =
+  | { readonly kind: "peer"; readonly options: PeerOptions }
+  | { readonly kind: "alone"; readonly options: AloneOptions }
+  | { readonly kind: "inThisThread"; readonly options: OpenClusterOptions };
 
 const OF_ANY_NODE = {
   services: CHECKED_LATER,
@@ -100,6 +105,8 @@ const WITH_PEERS: OptionSchemas<PeerOptions> = {
   waitForPortMs: CHECKED_LATER,
   ...OF_ANY_NODE,
 };
+
+const ALONE: OptionSchemas<AloneOptions> = { stateDirectory: STRING, ...OF_ANY_NODE };
 
 const WITH_MEMBERS: OptionSchemas<OpenClusterOptions> = {
   nodeId: v.number("a number"),
@@ -132,13 +139,36 @@ export async function openCluster(
     | (Pick<OpenClusterOptions, "services" | "settings" | "logger" | "socketDirectory" | "signal"> &
         Partial<Pick<PeerOptions, "stateDirectory">>) = {},
 ): Promise<EmbeddedCluster> {
-  checkOptions(options, "members" in Object(options) ? WITH_MEMBERS : WITH_PEERS);
-  if ("members" in options) return await openInThisThread(options);
-  // An option that is present but undefined counts, so that an unset variable never starts a separate cluster of one.
-  const hasPeerOption = Object.keys(WITH_PEERS).some(
-    (name) => name in options && !(name in OF_ANY_NODE) && name !== "stateDirectory",
-  );
-  return hasPeerOption ? await openPeer(options as PeerOptions) : await openAlone(options as CommonOptions);
+  const node = classify(options);
+  switch (node.kind) {
+    case "peer":
+      return await openPeer(node.options);
+    case "alone":
+      return await openAlone(node.options);
+    case "inThisThread":
+      return await openInThisThread(node.options);
+  }
+}
+
+/** Decides which kind of node the options describe. @throws TypeError for an option that this kind does not have */
+function classify(options: NodeKind["options"]): NodeKind {
+  if (hasMembers(options)) {
+    checkOptions(options, WITH_MEMBERS);
+    return { kind: "inThisThread", options };
+  }
+  // These include the options of a cluster of one, so the error for a misspelled option lists those of both kinds.
+  checkOptions(options, WITH_PEERS);
+  return hasPeerOption(options) ? { kind: "peer", options } : { kind: "alone", options };
+}
+
+/** The argument has not been checked yet, so it may not even be an object. */
+function hasMembers(options: NodeKind["options"]): options is OpenClusterOptions {
+  return "members" in Object(options);
+}
+
+/** An option that is present but undefined counts, so that an unset variable never starts a separate cluster of one. */
+function hasPeerOption(options: PeerOptions | AloneOptions): options is PeerOptions {
+  return Object.keys(WITH_PEERS).some((name) => name in options && !(name in ALONE));
 }
 
 async function openPeer(options: PeerOptions): Promise<EmbeddedCluster> {
@@ -183,7 +213,7 @@ function checkLease(leaseMs: number): void {
   );
 }
 
-async function openAlone(common: CommonOptions): Promise<EmbeddedCluster> {
+async function openAlone(common: AloneOptions): Promise<EmbeddedCluster> {
   const { createMemoryNetwork } = await import("@corosync/totem");
   const { service: lockService } = await import("@corosync/lock");
   const options = {
