@@ -198,7 +198,7 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
   [
     "settings-mismatch",
     "many rings, and another token timeout",
-    { reports: { ...CHURN, 3: { settings: { ...SHARED, "totem.token": "1650" } } } },
+    { reports: { ...CHURN, 3: { effectiveSettings: { ...SHARED, "totem.token": "1650" } } } },
   ],
   [
     "nodelist-mismatch",
@@ -519,7 +519,7 @@ describe("a diagnosis", () => {
   it("speaks of no daemon, service or file if the nodes run inside a program", () => {
     const paused = {
       1: { pauses: [{ agoMs: 1000, ms: 5000 }] },
-      2: { settings: { ...SHARED, "totem.token": "1" } },
+      2: { effectiveSettings: { ...SHARED, "totem.token": "1" } },
     };
     const seen = { ...evidence({ ...silent({ isPortClosed: true }), reports: paused }), file: null };
     const text = reportText(diagnose(seen), seen, { all: true });

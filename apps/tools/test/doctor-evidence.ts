@@ -92,9 +92,10 @@ export function ring(agoSeconds: number, change: Partial<RingChange> = {}): Ring
 
 function report(nodeId: number, difference: Difference): NodeReport {
   const { missing = [], links, reports, votes, versions, nodes, shared } = difference;
+  const settings = { ...SHARED, ...shared };
   const isUp = (other: number) => missing.includes(other) === missing.includes(nodeId);
   return {
-    ...status({ nodeId, clusterName: "example", settings: { ...SHARED, ...shared }, tokenMs: 3650 }),
+    ...status({ nodeId, clusterName: "example", settings, effectiveSettings: settings, tokenMs: 3650 }),
     ...{ uptimeMs: 86_400_000, rings: [], cpuWaitShare: 0, packets: { multicasts: 130, retransmissions: 0 } },
     nodes: [1, 2, 3].map((id) =>
       node(id, {

@@ -1,4 +1,4 @@
-import { catalogueKey, filePath, shownValue, timerConflicts } from "@corosync/config/internal";
+import { shownValue, timerConflicts } from "@corosync/config/internal";
 import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { advice, type Cause, editFile, problem } from "./cause.ts";
 import type { DaemonAnswers, Evidence, NodeReport } from "./evidence.ts";
@@ -16,9 +16,6 @@ const ESSENTIAL = [
 ];
 /** The keys of corosync-qdevice, which the catalogue lacks. The commands of its heuristics may differ between hosts. */
 const OF_QDEVICE = /^quorum\.device\.(?!heuristics\.exec_)[^.]+\./;
-/** The keys that an earlier version reports whenever they are written with a value other than their default. */
-const REPORTED_IF_WRITTEN =
-  /^quorum\.|^totem\.(failure_timeout|quarantine_time|link_mode|cluster_name)$|link_priority$/;
 const LINES_MAX = 6;
 
 /** A setting in which the nodes differ. */
@@ -141,17 +138,7 @@ function settingDifference(reports: readonly NodeReport[], key: string): readonl
       return found && shownValue(key, found);
     });
   if (OF_QDEVICE.test(key)) return compare(({ settings }) => settings[key] ?? "not set");
-  const entry = catalogueKey(filePath(key));
-  const effective = compare(({ effectiveSettings }) => effectiveSettings?.[key]);
-  if (effective.length > 0 || entry === undefined) return effective;
-  // An earlier version reports a written value even if it has no effect, so it is compared with written values first.
-  const earlier = reports.filter(({ effectiveSettings }) => effectiveSettings === undefined);
-  if (earlier.length > 0 && earlier.every(({ settings }) => key in settings))
-    return compare(({ settings, effectiveSettings }) => settings[key] ?? effectiveSettings?.[key]);
-  const mayBeImplied =
-    key === "quorum.wait_for_all" && earlier.some(({ settings }) => "quorum.two_node" in settings);
-  if (earlier.length === 0 || mayBeImplied) return [];
-  return compare(({ settings }) => settings[key] ?? (REPORTED_IF_WRITTEN.test(key) ? "not set" : undefined));
+  return compare(({ effectiveSettings }) => effectiveSettings?.[key]);
 }
 
 /** This is only advice, since knet adapts to the path. Large packets that are lost are measured. */

@@ -147,7 +147,7 @@ const schema = v.object({
   quarantines: v.optional(v.array(QUARANTINE_REPORT)),
 
   // The maps do not have the rest. It is null or empty, unless our daemon has made the status itself.
-  /** The effective values of all settings that should be the same on all nodes, by key. Earlier versions lack it. */
+  /** The effective values of all settings that should be the same on all nodes, by key. */
   effectiveSettings: v.optional(v.record(text, text)),
   uptimeMs: v.nullable(number),
   /** How long the node has waited for a CPU. */

@@ -48,10 +48,7 @@ export const STATUS_KEYS = {
 
 const CS_OK = 1;
 
-/**
- * The keys of `settings`, with the values that are left out. Do not add to this list: the doctor of an earlier version
- * takes a key that only some nodes report for a difference. New keys reach `effectiveSettings` through the catalogue.
- */
+/** The keys of `settings`, with the values that are left out. */
 const SETTINGS_KEYS: readonly (readonly [RegExp, ...string[]])[] = [
   [/^runtime\.config\.totem\./, ""],
   [/^quorum\.(?!cancel_wait_for_all$|votes$)/, "0"],
