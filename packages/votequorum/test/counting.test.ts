@@ -7,16 +7,6 @@ import { configuration } from "./vote-node.ts";
 const FOUR = [1, 2, 3, 4];
 
 describe("members of one ring", () => {
-  it("count a node of an earlier build, which appends its history to its nodeinfo", () => {
-    const cluster = new VoteCluster(3);
-    cluster.boot(1);
-    const info = { nodeId: 2, votes: 1, expectedVotes: 3, flags: 0 };
-    cluster.nodes
-      .get(1)!
-      .receive(2, protocol.RING_FN.nodeInfo, protocol.nodeInfo.encode(info, 28).fill(1, 32));
-    expect(cluster.says(1)).toEqual([true]);
-  });
-
   it.each([[[1, 2, 3]], [[2, 3, 1]], [[3, 1, 2]], [[3, 2, 1]]])(
     "have the expected votes of C after two restarts, whichever node sends first: %s",
     (order) => {

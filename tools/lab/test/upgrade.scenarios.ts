@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { createLab, type Host, type LabProcess } from "../src/index.ts";
 
 /** The oldest commit from which a rolling upgrade is promised; see docs/administrators/upgrades.md. */
-const PINNED_COMMIT = "9d3f141c3903ea8882b5b7b64f8d73a51c28dfde";
+const PINNED_COMMIT = "9a2183d37bb4da9ce843d66758f6a8c5ff811d31";
 const PRESENT = join(import.meta.dirname, "../../..");
 const MEMBER = join(import.meta.dirname, "upgrade-member.mjs");
 
