@@ -7,7 +7,8 @@ import { type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { service as lockService } from "@corosync/lock";
 import { requestHeader, type ServiceEngine } from "@corosync/service";
 import { encodeBareRequest } from "@corosync/service/internal";
-import { createMemoryNetwork, type EventLoop, openTotem, totemConfig } from "@corosync/totem";
+import { createMemoryNetwork } from "@corosync/totem";
+import { type EventLoop, openTotem, totemConfig } from "@corosync/totem/internal";
 import { describe, expect, it, onTestFinished } from "vitest";
 
 /** The only requests that may wait, by service and id. Each of them multicasts. */

@@ -1,7 +1,8 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { openTotem, RingIdFile, totemConfig, udpu } from "@corosync/totem";
+import { udpu } from "@corosync/totem";
+import { openTotem, RingIdFile, totemConfig } from "@corosync/totem/internal";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { DaemonProcess, READY, runDaemon, Sandbox } from "./daemon-process.ts";
 

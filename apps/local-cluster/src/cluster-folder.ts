@@ -2,8 +2,8 @@ import { createSocket } from "node:dgram";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fillSystemRandom, generateAuthkey } from "@corosync/crypto";
-import { DEFAULT_AUTHKEY_BYTES } from "@corosync/crypto/internal";
+import { generateAuthkey } from "@corosync/crypto";
+import { DEFAULT_AUTHKEY_BYTES, fillSystemRandom } from "@corosync/crypto/internal";
 import { FOLDER_PREFIX, OWNER_FILE, removeAbandonedFolders } from "./abandoned-folders.ts";
 import {
   type ClusterSettings,

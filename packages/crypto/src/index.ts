@@ -6,4 +6,3 @@ export { createEnvelope } from "./envelope/openssl-envelope.ts";
 export type { Envelope, PacketEnvelope, PacketLabel } from "./envelope/packet-envelope.ts";
 export { DecryptionError, OpenFailure } from "./envelope/packet-envelope.ts";
 export { createPortableEnvelope } from "./envelope/portable-envelope.ts";
-export { fillSystemRandom } from "./system-random.ts";

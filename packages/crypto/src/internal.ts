@@ -21,3 +21,4 @@ export { MESSAGE_LANE, NONCE_BYTES, RECEIPT_BYTES } from "./replay/guarded-peer.
 export { ReceivedLabel } from "./replay/received-label.ts";
 export { ALL_RECEIVERS, ReplayGuard, type Verdict } from "./replay/replay-guard.ts";
 export { checkSecrets, secretEnvelope } from "./secret.ts";
+export { fillSystemRandom } from "./system-random.ts";

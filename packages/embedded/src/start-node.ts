@@ -18,15 +18,9 @@ import {
   type TaskScheduler,
 } from "@corosync/ipc";
 import type { ServiceEngine } from "@corosync/service";
+import type { Logger, Member, OpenTransport, TotemConfig, TotemSettings } from "@corosync/totem";
 import {
-  type Logger,
-  type Member,
-  type OpenTransport,
   openTotem,
-  type TotemConfig,
-  type TotemSettings,
-} from "@corosync/totem";
-import {
   ringConfig,
   subsystemLogs,
   USUAL_FAILURE_TIMEOUT_MS,

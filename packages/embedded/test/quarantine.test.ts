@@ -1,4 +1,5 @@
-import { createRing, type OpenTransport, RingIdFile, type Transport } from "@corosync/totem";
+import { createRing, type OpenTransport, type Transport } from "@corosync/totem";
+import { RingIdFile } from "@corosync/totem/internal";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { connectNode } from "../src/embedded-cluster.ts";
 import { startNode } from "../src/start-node.ts";

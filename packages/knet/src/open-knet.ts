@@ -1,7 +1,7 @@
 import { isIPv4, SocketAddress } from "node:net";
 import type { ByteSpan } from "@corosync/codec";
-import { fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
-import { BARE_ENVELOPE } from "@corosync/crypto/internal";
+import type { PacketEnvelope } from "@corosync/crypto";
+import { BARE_ENVELOPE, fillSystemRandom } from "@corosync/crypto/internal";
 import type { LogLevel } from "@corosync/support";
 import { checkArgument, expecting, FUNCTION_OR_NULL, OBJECT } from "@corosync/support";
 import {

@@ -3,10 +3,9 @@ import {
   createEnvelope,
   createPortableEnvelope,
   type EnvelopeOptions,
-  fillSystemRandom,
   type PacketEnvelope,
 } from "@corosync/crypto";
-import { CIPHER_NAMES, HASH_NAMES } from "@corosync/crypto/internal";
+import { CIPHER_NAMES, fillSystemRandom, HASH_NAMES } from "@corosync/crypto/internal";
 import { loadNative } from "@corosync/native";
 import { describe, expect, it } from "vitest";
 

@@ -1,7 +1,8 @@
 // @module-tag slow
 import { createSocket } from "node:dgram";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createEnvelope, fillSystemRandom, generateAuthkey } from "@corosync/crypto";
+import { createEnvelope, generateAuthkey } from "@corosync/crypto";
+import { fillSystemRandom } from "@corosync/crypto/internal";
 import { skipWithoutIpv6, waitFor } from "@corosync/lab-process";
 import { loadNative } from "@corosync/native";
 import { afterEach, describe, expect, it } from "vitest";

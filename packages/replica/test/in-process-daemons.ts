@@ -8,7 +8,8 @@ import { createExecutive } from "@corosync/executive";
 import { Icmap } from "@corosync/icmap";
 import { connectStream, listenStream, serviceAddress } from "@corosync/ipc";
 import { createQuorumEngine } from "@corosync/quorum";
-import { createMemoryNetwork, type Member, openTotem, totemConfig } from "@corosync/totem";
+import { createMemoryNetwork, type Member } from "@corosync/totem";
+import { openTotem, totemConfig } from "@corosync/totem/internal";
 
 /** A running node: the ring and the engines of the daemon, in this process. */
 export interface MemoryNode {

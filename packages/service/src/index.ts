@@ -13,7 +13,7 @@ export type {
   ClientMethod,
   DefinedClient,
 } from "./client/defined-client.ts";
-export { EventStream, type Events, type IterationOptions } from "./client/event-stream.ts";
+export type { Events, IterationOptions } from "./client/event-stream.ts";
 export type { ListenOptions } from "./client/listeners.ts";
 export { ask, decodeResponse, encodeRequest } from "./client/requests.ts";
 export {

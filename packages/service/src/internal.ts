@@ -1,7 +1,7 @@
 // For the other packages of this project. Any release may change these.
 
 export { createDefinedClient } from "./client/defined-client.ts";
-export { EVENT_BYTES } from "./client/event-stream.ts";
+export { EVENT_BYTES, EventStream } from "./client/event-stream.ts";
 export { type EventOf, type EventType, Listeners } from "./client/listeners.ts";
 export { pause } from "./client/pause.ts";
 export { encodeBareRequest, requireOk } from "./client/requests.ts";

@@ -1,18 +1,4 @@
-export { compareWithC } from "./differential/compare.ts";
-export { KNOWN_CASES } from "./differential/known-cases.ts";
-export { randomCase } from "./differential/random-case.ts";
-export { checkScenario, FAILURE_SCENARIOS } from "./faults/failure-scenarios.ts";
 export type { Fault } from "./faults/fault.ts";
-export { randomCuts } from "./faults/random-cuts.ts";
-export { FAULT_MS, runScenario, type Scenario } from "./faults/scenario.ts";
-export {
-  checkUnstableCase,
-  type Instability,
-  unstableCase,
-  unstableFaults,
-} from "./faults/unstable-nodes.ts";
-export { PROFILES } from "./profile.ts";
 export type { SeededRandom } from "./runtime/seeded-random.ts";
 export { simulateService } from "./simulate-service.ts";
-export { runSimulation, type SimulationOptions } from "./simulation.ts";
 export type { ServiceSimulation } from "./workloads/service-workload.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { Violation } from "../src/checkers/violation.ts";
-import { PROFILES, runSimulation } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/internal.ts";
 import { expectPasses } from "./run-cluster.ts";
 
 const SEEDS = [1, 2, 3, 4, 5, 6];

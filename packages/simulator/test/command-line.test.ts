@@ -2,7 +2,7 @@ import { Command } from "@commander-js/extra-typings";
 import { describe, expect, it } from "vitest";
 import { readCommand as read, replayCommand } from "../src/cli/command-line.ts";
 import { formatSchedule, parseSchedule } from "../src/faults/schedule-file.ts";
-import { PROFILES } from "../src/index.ts";
+import { PROFILES } from "../src/internal.ts";
 import { PROFILE_OPTIONS } from "../src/profile.ts";
 
 const quietParser = () => new Command().exitOverride().configureOutput({ writeErr: () => undefined });

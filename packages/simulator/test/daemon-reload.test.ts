@@ -4,7 +4,7 @@ import { soleConnection } from "@corosync/service";
 import { assert, expect, it, vi } from "vitest";
 import { formed } from "../src/checkers/liveness-checker.ts";
 import type { Cluster } from "../src/cluster.ts";
-import { PROFILES, runSimulation } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/internal.ts";
 import { type ClusterSettings, configurationText } from "../src/node/configuration-text.ts";
 import { NodeKnet } from "../src/node/node-knet.ts";
 import type { TraceEvent } from "../src/runtime/trace.ts";

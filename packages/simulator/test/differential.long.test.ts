@@ -1,6 +1,13 @@
 import { describe, expect, it } from "vitest";
 import { describeComparison, ReferenceViolation } from "../src/differential/compare.ts";
-import { compareWithC, FAULT_MS, KNOWN_CASES, randomCase, runScenario, type Scenario } from "../src/index.ts";
+import {
+  compareWithC,
+  FAULT_MS,
+  KNOWN_CASES,
+  randomCase,
+  runScenario,
+  type Scenario,
+} from "../src/internal.ts";
 
 async function expectNotWorse(scenario: Scenario): Promise<void> {
   const comparison = await compareWithC(scenario);

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { Violation } from "../src/checkers/violation.ts";
 import { readCommand } from "../src/cli/command-line.ts";
 import { shrinkFailure, shrinkFaults } from "../src/faults/shrink.ts";
-import { runSimulation, type SimulationOptions } from "../src/index.ts";
+import { runSimulation, type SimulationOptions } from "../src/internal.ts";
 import type { TraceEvent } from "../src/runtime/trace.ts";
 import { BUSY } from "./run-cluster.ts";
 

@@ -6,7 +6,7 @@ import {
   PROFILES,
   runScenario,
   runSimulation,
-} from "../src/index.ts";
+} from "../src/internal.ts";
 
 describe("failures (spec totem 19)", () => {
   it.each(FAILURE_SCENARIOS.map((scenario) => [scenario.title, scenario] as const))(

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type Fault, runSimulation } from "../src/index.ts";
+import type { Fault } from "../src/index.ts";
+import { runSimulation } from "../src/internal.ts";
 import type { Profile } from "../src/profile.ts";
 import type { Counts } from "../src/runtime/counts.ts";
 import type { TraceEvent } from "../src/runtime/trace.ts";

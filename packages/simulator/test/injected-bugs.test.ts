@@ -2,7 +2,7 @@ import { KnetCore } from "@corosync/knet";
 import { afterEach, expect, it, vi } from "vitest";
 import { settle } from "../src/checkers/convergence.ts";
 import type { Cluster } from "../src/cluster.ts";
-import { PROFILES, runSimulation } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/internal.ts";
 
 afterEach(() => vi.restoreAllMocks());
 

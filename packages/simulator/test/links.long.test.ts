@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { FAULT_MS, runScenario } from "../src/faults/scenario.ts";
-import { type Fault, PROFILES } from "../src/index.ts";
+import type { Fault } from "../src/index.ts";
+import { PROFILES } from "../src/internal.ts";
 import type { TraceEvent } from "../src/runtime/trace.ts";
 import { expectPasses, expectSeedPasses } from "./run-cluster.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { PROFILES, runSimulation } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/internal.ts";
 import { PLAIN_QUORUM, type QuorumSettings } from "../src/node/quorum-settings.ts";
 import type { Profile } from "../src/profile.ts";
 import { LockWorkload } from "../src/workloads/lock-workload.ts";

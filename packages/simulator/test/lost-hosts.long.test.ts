@@ -6,7 +6,7 @@ import { compareRings } from "../src/differential/fault-sweep.ts";
 import type { Fault } from "../src/faults/fault.ts";
 import type { ScenarioOutcome } from "../src/faults/scenario.ts";
 import { healthyNodes, WATCHDOG_SAFE_MS } from "../src/faults/unstable-nodes.ts";
-import { checkUnstableCase, FAULT_MS, runScenario, unstableCase } from "../src/index.ts";
+import { checkUnstableCase, FAULT_MS, runScenario, unstableCase } from "../src/internal.ts";
 import { PLAIN_QUORUM } from "../src/node/quorum-settings.ts";
 
 /** The nightly suite `sweep unstable` raises it. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { FAULT_MS, randomCuts, runScenario } from "../src/index.ts";
+import { FAULT_MS, randomCuts, runScenario } from "../src/internal.ts";
 
 /** The nightly suite `sweep merge` raises it. */
 const SEED_COUNT = Number(process.env["MERGE_SEEDS"] ?? 2);

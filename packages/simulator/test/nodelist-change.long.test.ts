@@ -2,7 +2,7 @@ import { CfgClient } from "@corosync/cfg";
 import { soleConnection } from "@corosync/service";
 import { expect, it } from "vitest";
 import type { Cluster } from "../src/cluster.ts";
-import { PROFILES, runSimulation } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/internal.ts";
 import { configurationText } from "../src/node/configuration-text.ts";
 
 const SAMPLE_MS = 5;

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { FAULT_MS, runScenario } from "../src/faults/scenario.ts";
-import { PROFILES, runSimulation } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/internal.ts";
 
 /** These runs use whole clusters, which must form one ring again once all nodes hear each other. */
 it.each(["one-way", "partial-partition"] as const)(

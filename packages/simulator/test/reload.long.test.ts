@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { PROFILES, runSimulation } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/internal.ts";
 import type { TraceEvent } from "../src/runtime/trace.ts";
 import { expectSeedPasses } from "./run-cluster.ts";
 

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
-import { PROFILES, runSimulation } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/internal.ts";
 import type { ProfileName } from "../src/profile.ts";
 import type { TraceReader } from "../src/runtime/trace.ts";
 

@@ -1,7 +1,8 @@
 import { CounterWindow, ReplayGuard } from "@corosync/crypto/internal";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { Cluster } from "../src/cluster.ts";
-import { type Fault, PROFILES, runSimulation } from "../src/index.ts";
+import type { Fault } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/internal.ts";
 import type { Packet } from "../src/network/packet.ts";
 import { NodeDriver } from "../src/node/node-driver.ts";
 import { SeededRandom } from "../src/runtime/seeded-random.ts";

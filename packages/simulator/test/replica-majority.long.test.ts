@@ -2,7 +2,8 @@ import { soleConnection } from "@corosync/service";
 import { QuorumDevice } from "@corosync/votequorum/internal";
 import { expect, it } from "vitest";
 import type { Cluster } from "../src/cluster.ts";
-import { type Fault, PROFILES, runSimulation } from "../src/index.ts";
+import type { Fault } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/internal.ts";
 import { PLAIN_QUORUM, type QuorumSettings, type QuorumSwitch } from "../src/node/quorum-settings.ts";
 import { ReplicaWorkload } from "../src/workloads/replica-workload.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { PROFILES, runSimulation } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/internal.ts";
 import type { ProfileName } from "../src/profile.ts";
 import { ReplicaWorkload } from "../src/workloads/replica-workload.ts";
 

@@ -4,7 +4,7 @@ import type { RolloutPlatform } from "@corosync/executive/internal";
 import { CsError, soleConnection } from "@corosync/service";
 import { expect, it } from "vitest";
 import type { Cluster } from "../src/cluster.ts";
-import { PROFILES, runSimulation } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/internal.ts";
 import { configurationText } from "../src/node/configuration-text.ts";
 import { startConfiguration } from "../src/node/node-configuration.ts";
 import type { SimulatedNode } from "../src/node/simulated-node.ts";

@@ -1,5 +1,6 @@
 import { expect } from "vitest";
-import { type Fault, PROFILES, runSimulation, type SimulationOptions } from "../src/index.ts";
+import type { Fault } from "../src/index.ts";
+import { PROFILES, runSimulation, type SimulationOptions } from "../src/internal.ts";
 import type { Profile, ProfileName } from "../src/profile.ts";
 import type { SimulationResult } from "../src/simulation.ts";
 

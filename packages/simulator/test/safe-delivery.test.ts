@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { TOKEN } from "../src/checkers/wire-format.ts";
 import type { Cluster } from "../src/cluster.ts";
-import { runSimulation } from "../src/index.ts";
+import { runSimulation } from "../src/internal.ts";
 import { BUSY } from "./run-cluster.ts";
 
 /** Makes node 3 trust the aru of the token that it forwards, instead of waiting for its return. */

@@ -2,7 +2,7 @@ import { CmapClient } from "@corosync/cmap";
 import { startLoad } from "@corosync/pload/internal";
 import { soleConnection } from "@corosync/service";
 import { expect, it } from "vitest";
-import { PROFILES, runSimulation, type SimulationOptions } from "../src/index.ts";
+import { PROFILES, runSimulation, type SimulationOptions } from "../src/internal.ts";
 
 type Workload = NonNullable<SimulationOptions["workload"]>;
 

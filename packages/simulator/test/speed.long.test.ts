@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { PROFILES, runSimulation } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/internal.ts";
 import { expectSeedPasses } from "./run-cluster.ts";
 
 /** Returns the CPU time in seconds of a purely CPU-bound loop, which is about half a second. */

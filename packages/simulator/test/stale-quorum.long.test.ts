@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { FAULT_MS, type Fault, runScenario } from "../src/index.ts";
+import type { Fault } from "../src/index.ts";
+import { FAULT_MS, runScenario } from "../src/internal.ts";
 
 describe("two of five nodes are cut off, and lose 90 % between them (spec services-quorum-cmap-cfg 3.14)", () => {
   const [majority, minority] = [

@@ -1,14 +1,14 @@
 import { describe, expect, it } from "vitest";
+import type { Fault } from "../src/index.ts";
 import {
   checkUnstableCase,
   FAULT_MS,
-  type Fault,
   type Instability,
   runScenario,
   type Scenario,
   unstableCase,
   unstableFaults,
-} from "../src/index.ts";
+} from "../src/internal.ts";
 import { PLAIN_QUORUM } from "../src/node/quorum-settings.ts";
 
 const SECONDS = 60;

@@ -7,15 +7,11 @@ export type { RingEvent, RingEvents, RingMembership, RingMessage } from "./creat
 export { JoinedRing } from "./create-ring/joined-ring.ts";
 export { RingError, type RingErrorCode } from "./create-ring/ring-error.ts";
 export type { SettingChanges } from "./create-ring/ring-settings.ts";
-export type { EventLoop } from "./driver/event-loop.ts";
-export type { RingIdStore } from "./driver/ring-id-pause.ts";
-export { type OpenTotemOptions, openTotem, TotemDriver, type TotemDriverOptions } from "./driver.ts";
+export type { TotemDriver } from "./driver.ts";
 export type { Logger } from "./logger.ts";
 export type { PacketBatch } from "./ring/environment.ts";
-export { type TotemConfig, type TotemSettings, totemConfig } from "./ring/totem-config.ts";
-export { RingIdFile } from "./ring-id-file.ts";
+export type { TotemConfig, TotemSettings } from "./ring/totem-config.ts";
 export { RingIdFileError } from "./ring-id-file-error.ts";
-export { Totem } from "./totem.ts";
 export { type KnetLinks, type KnetSettings, knet } from "./transport/knet.ts";
 export { createMemoryNetwork, type MemoryNetwork } from "./transport/memory-network.ts";
 export type {

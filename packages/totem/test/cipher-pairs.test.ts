@@ -1,7 +1,7 @@
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
-import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
-import { CIPHER_NAMES, HASH_NAMES } from "@corosync/crypto/internal";
+import { Authkey, createEnvelope, type PacketEnvelope } from "@corosync/crypto";
+import { CIPHER_NAMES, fillSystemRandom, HASH_NAMES } from "@corosync/crypto/internal";
 import { waitFor } from "@corosync/lab-process";
 import { assert, expect, it, onTestFinished } from "vitest";
 import { LONG_TIMEOUTS, type Node, openNodes } from "./socket-ring.ts";

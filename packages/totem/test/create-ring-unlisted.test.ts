@@ -9,9 +9,9 @@ import {
   type OpenTransport,
   type TotemSettings,
   type TransportInput,
-  totemConfig,
   udpu,
 } from "../src/index.ts";
+import { totemConfig } from "../src/internal.ts";
 import { freePort, loopbackNetwork, openTransport, SHORT_TIMEOUTS } from "./socket-ring.ts";
 
 const SECRET = { secret: "s".repeat(32) };

@@ -1,7 +1,8 @@
 import { ByteSpan } from "@corosync/codec";
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
-import { type TotemSettings, totemConfig } from "../src/index.ts";
+import type { TotemSettings } from "../src/index.ts";
+import { totemConfig } from "../src/internal.ts";
 import { type SentPacket, VirtualNetwork } from "../src/testing/virtual-network.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { decodeHoldCancel } from "../src/wire/hold-cancel.ts";

@@ -1,11 +1,12 @@
 // @module-tag slow
 import { ByteSpan } from "@corosync/codec";
-import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
-import { ChangingEnvelope } from "@corosync/crypto/internal";
+import { Authkey, createEnvelope, type PacketEnvelope } from "@corosync/crypto";
+import { ChangingEnvelope, fillSystemRandom } from "@corosync/crypto/internal";
 import { waitFor } from "@corosync/lab-process";
 import { loadNative } from "@corosync/native";
 import { assert, describe, expect, it, onTestFinished, vi } from "vitest";
-import { knet, openTotem, TotemDriver, totemConfig } from "../src/index.ts";
+import { knet } from "../src/index.ts";
+import { openTotem, TotemDriver, totemConfig } from "../src/internal.ts";
 import type { KnetTransport } from "../src/transport/knet.ts";
 import { HEADER_BYTES, NO_NODE, PacketType, TARGET_NODE_ID_AT, TYPE_AT } from "../src/wire/header.ts";
 import { freePort } from "./socket-ring.ts";

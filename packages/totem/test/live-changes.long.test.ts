@@ -1,6 +1,6 @@
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
-import { totemConfig } from "../src/index.ts";
+import { totemConfig } from "../src/internal.ts";
 import { LONG_TIMEOUTS, type Node, openNodes, TRANSPORTS } from "./socket-ring.ts";
 
 const BARE = () => null;

@@ -1,6 +1,7 @@
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { knet, type Member, type OpenTransport, totemConfig, udp, udpu } from "../src/index.ts";
+import { knet, type Member, type OpenTransport, udp, udpu } from "../src/index.ts";
+import { totemConfig } from "../src/internal.ts";
 import { HEADER_BYTES, NODE_ID_AT } from "../src/wire/header.ts";
 import { freePort, MULTICAST_GROUP, openDatagramSocket, SOCKET_KINDS } from "./socket-ring.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { totemConfig } from "../src/index.ts";
+import { totemConfig } from "../src/internal.ts";
 import { VirtualNetwork } from "../src/testing/virtual-network.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 

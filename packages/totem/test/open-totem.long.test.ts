@@ -5,7 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { skipWithoutIpv6, waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { openTotem, RingIdFile, totemConfig, udpu } from "../src/index.ts";
+import { udpu } from "../src/index.ts";
+import { openTotem, RingIdFile, totemConfig } from "../src/internal.ts";
 import { envelope, freePort, MULTICAST_GROUP, openNodes, openTransport, TRANSPORTS } from "./socket-ring.ts";
 
 describe("openTotem", () => {

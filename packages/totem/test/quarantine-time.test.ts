@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { totemConfig } from "../src/index.ts";
+import { totemConfig } from "../src/internal.ts";
 import { NO_QUARANTINE } from "../src/ring/totem-config.ts";
 import { VirtualNetwork } from "../src/testing/virtual-network.ts";
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type TotemSettings, totemConfig } from "../src/index.ts";
+import type { TotemSettings } from "../src/index.ts";
+import { totemConfig } from "../src/internal.ts";
 import type { VirtualNetwork } from "../src/testing/virtual-network.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { ring } from "./node-states.ts";

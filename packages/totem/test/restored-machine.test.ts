@@ -1,4 +1,5 @@
-import { Authkey, createEnvelope, fillSystemRandom } from "@corosync/crypto";
+import { Authkey, createEnvelope } from "@corosync/crypto";
+import { fillSystemRandom } from "@corosync/crypto/internal";
 import { waitFor } from "@corosync/lab-process";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createRing, knet, udpu } from "../src/index.ts";

@@ -6,23 +6,20 @@ import { isIPv6 } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ByteSpan } from "@corosync/codec";
-import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
+import { Authkey, createEnvelope, type PacketEnvelope } from "@corosync/crypto";
+import { fillSystemRandom } from "@corosync/crypto/internal";
 import { loadNative } from "@corosync/native";
 import { assert, onTestFinished } from "vitest";
 import {
   type Member,
   type OpenTransport,
-  openTotem,
-  RingIdFile,
   type SocketSettings,
-  type Totem,
-  type TotemDriver,
   type TotemSettings,
-  totemConfig,
   type UdpuSettings,
   udp,
   udpu,
 } from "../src/index.ts";
+import { openTotem, RingIdFile, type Totem, type TotemDriver, totemConfig } from "../src/internal.ts";
 
 /** For tests that need a token to be lost. On a busy machine they can also expire unintentionally. */
 export const SHORT_TIMEOUTS: TotemSettings = {

@@ -8,7 +8,8 @@
 import { randomInt } from "node:crypto";
 import { createInterface } from "node:readline";
 import { createExecutive } from "@corosync/executive";
-import { type Member, openTotem, RingIdFile, totemConfig, udp, udpu } from "@corosync/totem";
+import { type Member, udp, udpu } from "@corosync/totem";
+import { openTotem, RingIdFile, totemConfig } from "@corosync/totem/internal";
 
 const PORT = 5405;
 const TOKEN_TIMEOUT_MS = 1000;

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { Scenario } from "@corosync/simulator";
+import type { Scenario } from "@corosync/simulator/internal";
 import type { Lab } from "./lab.ts";
 import { labDirectory } from "./lab-state.ts";
 

@@ -2,7 +2,7 @@ import { type Cluster as Client, connect } from "@corosync/client";
 import { readMaps, withServices } from "@corosync/client/internal";
 import { parseNodeStatus } from "@corosync/cmap/internal";
 import { checkFile, loadConfig, setValue } from "@corosync/config";
-import { PROFILES, runSimulation, type SimulationOptions } from "@corosync/simulator";
+import { PROFILES, runSimulation, type SimulationOptions } from "@corosync/simulator/internal";
 import { compareFile, diagnose, measured, runningSettings } from "@corosync/tools/internal";
 import { expect } from "vitest";
 

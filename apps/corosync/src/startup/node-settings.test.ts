@@ -3,7 +3,8 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadConfig } from "@corosync/config";
 import { knetLinks } from "@corosync/config/internal";
-import { createEnvelope, fillSystemRandom } from "@corosync/crypto";
+import { createEnvelope } from "@corosync/crypto";
+import { fillSystemRandom } from "@corosync/crypto/internal";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { nodeSettings } from "./node-settings.ts";
 

@@ -15,17 +15,13 @@ import { CompressionError } from "@corosync/knet";
 import type { Native } from "@corosync/native";
 import type { ServiceEngine } from "@corosync/service";
 import { strerrorWithNumber } from "@corosync/support";
+import { knet, type OpenTransport, RingIdFileError, udp, udpu } from "@corosync/totem";
 import {
-  knet,
   type OpenTotemOptions,
-  type OpenTransport,
   openTotem,
-  RingIdFileError,
   type TotemDriver,
   type TotemDriverOptions,
-  udp,
-  udpu,
-} from "@corosync/totem";
+} from "@corosync/totem/internal";
 import { clientAccess } from "../clients/client-access.ts";
 import { clientListener, refuseServedNames } from "../clients/serve-clients.ts";
 import { settingWarnings, startError } from "../config-check/start-faults.ts";

@@ -11,8 +11,8 @@ import {
 } from "@corosync/cfg/internal";
 import { type Cluster, CsError } from "@corosync/client";
 import { configVersion, disklessWatchdogS, isSbdInUse, withConfigVersion } from "@corosync/config/internal";
-import { fillSystemRandom, generateAuthkey } from "@corosync/crypto";
-import { DEFAULT_AUTHKEY_BYTES, encryptAuthkey } from "@corosync/crypto/internal";
+import { generateAuthkey } from "@corosync/crypto";
+import { DEFAULT_AUTHKEY_BYTES, encryptAuthkey, fillSystemRandom } from "@corosync/crypto/internal";
 import { readVoteSituation } from "../exporter/vote-situation.ts";
 import { isProxmoxHost } from "../proxmox.ts";
 import { ChangeError } from "./change-error.ts";

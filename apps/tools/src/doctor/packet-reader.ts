@@ -2,11 +2,10 @@ import {
   type Authkey,
   type CipherName,
   createEnvelope,
-  fillSystemRandom,
   type HashName,
   type PacketEnvelope,
 } from "@corosync/crypto";
-import { CIPHER_NAMES, HASH_NAMES, isCorosync2Message } from "@corosync/crypto/internal";
+import { CIPHER_NAMES, fillSystemRandom, HASH_NAMES, isCorosync2Message } from "@corosync/crypto/internal";
 import type { PacketKind } from "./evidence.ts";
 
 /** The facts that one cluster packet reveals about its sender. */

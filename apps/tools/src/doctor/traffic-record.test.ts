@@ -1,4 +1,5 @@
-import { authkeyFromBytes, createEnvelope, fillSystemRandom } from "@corosync/crypto";
+import { authkeyFromBytes, createEnvelope } from "@corosync/crypto";
+import { fillSystemRandom } from "@corosync/crypto/internal";
 import { expect, it } from "vitest";
 import { PacketReader } from "./packet-reader.ts";
 import { TrafficRecord } from "./traffic-record.ts";

@@ -4,11 +4,11 @@ import type { QuorumEvent } from "@corosync/quorum/internal";
 import {
   abortable,
   CsError,
-  EventStream,
   type Events,
   type Subscription,
   type SubscriptionEvent,
 } from "@corosync/service";
+import { EventStream } from "@corosync/service/internal";
 import { checkOptions, deferred, expecting, SIGNAL } from "@corosync/support";
 import type { Votequorum } from "@corosync/votequorum";
 import type { VotequorumEvent } from "@corosync/votequorum/internal";

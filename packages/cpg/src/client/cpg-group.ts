@@ -4,7 +4,6 @@ import {
   abortable,
   ask,
   CsError,
-  EventStream,
   type Events,
   encodeRequest,
   type IterationOptions,
@@ -12,7 +11,13 @@ import {
   type ServiceConnector,
   type Session,
 } from "@corosync/service";
-import { EVENT_BYTES, type EventOf, type EventType, encodeBareRequest } from "@corosync/service/internal";
+import {
+  EVENT_BYTES,
+  type EventOf,
+  EventStream,
+  type EventType,
+  encodeBareRequest,
+} from "@corosync/service/internal";
 import {
   BOOLEAN,
   checkOptions,

@@ -1,4 +1,4 @@
-import type { EventStream } from "@corosync/service";
+import type { EventStream } from "@corosync/service/internal";
 import type { CpgEvent, CpgMissed } from "./cpg-event.ts";
 import type { GroupObserver } from "./event-reader.ts";
 import type { CpgReceiver } from "./group-options.ts";

@@ -16,7 +16,8 @@ import { createMonEngine, createWdEngine, type WdEnvironment } from "@corosync/r
 import type { ServiceEngine } from "@corosync/service";
 import { invariantViolated } from "@corosync/support";
 import { SYSTEM_DEFAULTS } from "@corosync/support/defaults";
-import type { Member, TotemConfig, TotemDriver } from "@corosync/totem";
+import type { Member, TotemConfig } from "@corosync/totem";
+import type { TotemDriver } from "@corosync/totem/internal";
 import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import type { VotequorumServiceEngine } from "@corosync/votequorum/internal";

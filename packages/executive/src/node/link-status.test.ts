@@ -1,4 +1,4 @@
-import type { TotemDriver } from "@corosync/totem";
+import type { TotemDriver } from "@corosync/totem/internal";
 import { expect, it } from "vitest";
 import { ringStatus, workingLinks } from "./link-status.ts";
 

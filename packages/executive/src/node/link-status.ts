@@ -2,8 +2,8 @@ import type { CfgNodeStatus, NodeAddresses, NodeLinkStatus, RingStatusEntry } fr
 import type { Configuration } from "@corosync/config";
 import { parseIpAddress } from "@corosync/config/internal";
 import type { CsErrorName } from "@corosync/service";
-import type { TotemDriver, Transport } from "@corosync/totem";
-import type { KnetTransport } from "@corosync/totem/internal";
+import type { Transport } from "@corosync/totem";
+import type { KnetTransport, TotemDriver } from "@corosync/totem/internal";
 
 /** What a node needs of a knet transport. The simulator has one of its own. */
 export interface KnetControl extends Pick<KnetTransport, "setLinks" | "changed"> {

@@ -1,4 +1,4 @@
-import type { TotemDriver } from "@corosync/totem";
+import type { TotemDriver } from "@corosync/totem/internal";
 import type { MembershipObservation } from "@corosync/virtual-synchrony";
 import { isKnet } from "./link-status.ts";
 import type { HostObserver } from "./platform.ts";

@@ -1,5 +1,6 @@
 import { isLoopback } from "@corosync/config/internal";
-import type { Member, TotemDriver } from "@corosync/totem";
+import type { Member } from "@corosync/totem";
+import type { TotemDriver } from "@corosync/totem/internal";
 import type { NodePlatform } from "./platform.ts";
 
 /** The interval at which the members are checked, and so the shortest time between two lookups of a name. */

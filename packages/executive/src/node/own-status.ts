@@ -2,7 +2,7 @@ import { type NodeStatus, STATUS_KEYS, type StatisticsMap, statusFromMaps } from
 import type { Configuration } from "@corosync/config";
 import type { Icmap } from "@corosync/icmap";
 import { plainValue } from "@corosync/icmap/internal";
-import type { TotemDriver } from "@corosync/totem";
+import type { TotemDriver } from "@corosync/totem/internal";
 import type { MembershipReason } from "@corosync/virtual-synchrony";
 import { isKnet } from "./link-status.ts";
 

@@ -6,8 +6,13 @@ import type { EnvelopeOptions, PacketEnvelope } from "@corosync/crypto";
 import type { PeerCredentials } from "@corosync/ipc";
 import type { MonEnvironment, WdEnvironment } from "@corosync/resources";
 import type { ServiceEngine, ServiceStorage } from "@corosync/service";
-import type { EventLoop, RingIdStore, TotemDriver, TotemDriverOptions } from "@corosync/totem";
-import type { ProcessGroups } from "@corosync/totem/internal";
+import type {
+  EventLoop,
+  ProcessGroups,
+  RingIdStore,
+  TotemDriver,
+  TotemDriverOptions,
+} from "@corosync/totem/internal";
 import type { ExpectedVotesStore } from "@corosync/votequorum/internal";
 import type { AccessPolicy } from "../access-policy.ts";
 import type { Listen } from "../executive.ts";

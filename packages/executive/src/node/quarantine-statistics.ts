@@ -1,6 +1,7 @@
 import { QUARANTINES_KEY, type StatisticsMap } from "@corosync/cmap/internal";
 import { stringValue } from "@corosync/icmap/internal";
-import type { TotemConfig, TotemDriver } from "@corosync/totem";
+import type { TotemConfig } from "@corosync/totem";
+import type { TotemDriver } from "@corosync/totem/internal";
 import { quarantineReports } from "@corosync/virtual-synchrony/internal";
 
 /** Shows a node's current quarantines in the stats map, unless they are shown already. */

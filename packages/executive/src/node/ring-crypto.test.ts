@@ -1,4 +1,5 @@
-import { fillSystemRandom as fillRandom, generateAuthkey } from "@corosync/crypto";
+import { generateAuthkey } from "@corosync/crypto";
+import { fillSystemRandom as fillRandom } from "@corosync/crypto/internal";
 import { expect, it } from "vitest";
 import { RingCrypto } from "./ring-crypto.ts";
 

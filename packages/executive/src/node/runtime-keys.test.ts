@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
 import { Icmap } from "@corosync/icmap";
 import { numberValue, stringValue } from "@corosync/icmap/internal";
-import { type TotemConfig, totemConfig } from "@corosync/totem";
+import type { TotemConfig } from "@corosync/totem";
+import { totemConfig } from "@corosync/totem/internal";
 import { assert, describe, expect, it, vi } from "vitest";
 import { type ChangingRing, followTotemKeys, watchTriggers } from "./runtime-keys.ts";
 

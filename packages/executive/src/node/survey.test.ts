@@ -1,5 +1,4 @@
-import type { EventLoop } from "@corosync/totem";
-import { SYSTEM_LOOP } from "@corosync/totem/internal";
+import { type EventLoop, SYSTEM_LOOP } from "@corosync/totem/internal";
 import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import { afterEach, assert, beforeEach, expect, it, vi } from "vitest";
 import { REPORT_BYTES_MAX, type SurveyedNode, Surveyor } from "./survey.ts";

@@ -1,4 +1,4 @@
-import type { EventLoop } from "@corosync/totem";
+import type { EventLoop } from "@corosync/totem/internal";
 import { type BlobFetch, blobBytesMax, type OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 
 /** The size limit of a report, which is low enough for a report to be published as one value of the map. */

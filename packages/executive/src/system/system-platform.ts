@@ -1,8 +1,7 @@
 import { lookup } from "node:dns/promises";
-import { fillSystemRandom } from "@corosync/crypto";
+import { fillSystemRandom } from "@corosync/crypto/internal";
 import { processName } from "@corosync/support/system";
-import { RingIdFile } from "@corosync/totem";
-import { SYSTEM_LOOP } from "@corosync/totem/internal";
+import { RingIdFile, SYSTEM_LOOP } from "@corosync/totem/internal";
 import type { NodePlatform } from "../node/platform.ts";
 import type { ExecutiveLog } from "../rare-log.ts";
 import { ExpectedVotesFile } from "./expected-votes-file.ts";

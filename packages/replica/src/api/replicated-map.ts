@@ -1,6 +1,6 @@
 import type { Cluster } from "@corosync/client";
-import { type CsError, EventStream } from "@corosync/service";
-import { CLUSTER, VALUES } from "@corosync/service/internal";
+import type { CsError } from "@corosync/service";
+import { CLUSTER, EventStream, VALUES } from "@corosync/service/internal";
 import { BOOLEAN, checkArgument, checkOptions, type OptionSchemas, SIGNAL, STRING } from "@corosync/support";
 import * as v from "valibot";
 import { decodeKey, dumpLines, type Entry, encodeKey, hasExpired } from "../store/entry.ts";

@@ -1,4 +1,4 @@
-import { totemConfig } from "@corosync/totem";
+import { totemConfig } from "@corosync/totem/internal";
 import { Violation } from "../checkers/violation.ts";
 import { SeededRandom } from "../runtime/seeded-random.ts";
 import type { Fault } from "./fault.ts";

@@ -1,5 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
-import { type PacketBatch, TotemDriver, type TotemDriverOptions, type Transport } from "@corosync/totem";
+import type { PacketBatch, Transport } from "@corosync/totem";
+import { TotemDriver, type TotemDriverOptions } from "@corosync/totem/internal";
 import type { RingLog } from "../checkers/ring-log.ts";
 
 /** The daemon's driver, extended to give the checkers the events that are not visible on the network. */

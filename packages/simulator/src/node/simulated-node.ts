@@ -12,8 +12,13 @@ import {
 } from "@corosync/executive/internal";
 import { type ClientConnection, type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import type { CsError, LogLevel, QuorumState, ServiceEngine, ServiceStorage } from "@corosync/service";
-import type { EventLoop, Totem, TotemDriverOptions } from "@corosync/totem";
-import { C_TOTEM_BEHAVIOUR, type TotemObservation } from "@corosync/totem/internal";
+import {
+  C_TOTEM_BEHAVIOUR,
+  type EventLoop,
+  type Totem,
+  type TotemDriverOptions,
+  type TotemObservation,
+} from "@corosync/totem/internal";
 import { C_VOTEQUORUM_BEHAVIOUR } from "@corosync/votequorum/internal";
 import type { RingState } from "../checkers/incarnation.ts";
 import type { RingChecks } from "../checkers/ring-checks.ts";

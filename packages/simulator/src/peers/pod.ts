@@ -2,7 +2,7 @@ import type * as embedded from "@corosync/embedded/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { SimulatedDisk } from "@corosync/replica/internal/engine";
 import type { MemberState } from "@corosync/replica/internal/link";
-import { type EventLoop, openTotem } from "@corosync/totem";
+import { type EventLoop, openTotem } from "@corosync/totem/internal";
 import type { Network } from "../network/network.ts";
 import type { Scheduler } from "../runtime/scheduler.ts";
 import type { SeededRandom } from "../runtime/seeded-random.ts";

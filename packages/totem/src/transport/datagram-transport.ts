@@ -1,4 +1,4 @@
-import { fillSystemRandom } from "@corosync/crypto";
+import { fillSystemRandom } from "@corosync/crypto/internal";
 import type { AddressBinding } from "@corosync/knet/internal";
 import { PacketReceiver, PendingDiscard } from "./packet-receiver.ts";
 import { ReplayFilter } from "./replay-filter.ts";

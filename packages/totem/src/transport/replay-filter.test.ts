@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
-import { Authkey, createEnvelope, fillSystemRandom } from "@corosync/crypto";
-import { ALL_RECEIVERS, ReceivedLabel } from "@corosync/crypto/internal";
+import { Authkey, createEnvelope } from "@corosync/crypto";
+import { ALL_RECEIVERS, fillSystemRandom, ReceivedLabel } from "@corosync/crypto/internal";
 import { describe, expect, it } from "vitest";
 import { HEADER_BYTES, PacketType, writeHeader } from "../wire/header.ts";
 import { encodeOutOfBand } from "../wire/out-of-band.ts";

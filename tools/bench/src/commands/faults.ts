@@ -11,7 +11,7 @@ import {
   stallOf,
   watchStall,
 } from "@corosync/lab";
-import { compareWithC, FAULT_MS, KNOWN_CASES, runScenario } from "@corosync/simulator";
+import { compareWithC, FAULT_MS, KNOWN_CASES, runScenario } from "@corosync/simulator/internal";
 import { benchCommand } from "../bench-command.ts";
 import { runBesideBusyPrograms, simulateBadDay } from "../faults/endurance.ts";
 import { FAULT_CASES, type FaultCase, type Figure } from "../faults/fault-cases.ts";

@@ -1,7 +1,7 @@
 import { availableParallelism, setPriority } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
 import { type ConfigOptions, createLab, LabProcess, watchStall } from "@corosync/lab";
-import { FAULT_MS, runScenario } from "@corosync/simulator";
+import { FAULT_MS, runScenario } from "@corosync/simulator/internal";
 import { USUAL_FAILURE_TIMEOUT_MS } from "@corosync/totem/internal";
 
 const BUSY_MINUTES = 10;

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ByteSpan } from "@corosync/codec";
-import { RingIdFile } from "@corosync/totem";
+import { RingIdFile } from "@corosync/totem/internal";
 import { cpgRing, FrameReader, sync } from "../internals.ts";
 import { check, onlyCodecErrors, type Target } from "../target.ts";
 import { workFolder } from "./work-folder.ts";

@@ -1,4 +1,5 @@
-import { FAULT_MS, type Fault, randomCase, type Scenario } from "@corosync/simulator";
+import type { Fault } from "@corosync/simulator";
+import { FAULT_MS, randomCase, type Scenario } from "@corosync/simulator/internal";
 import { SeededRandom } from "@corosync/simulator/seeded-random";
 import type { Sites } from "../sites.ts";
 

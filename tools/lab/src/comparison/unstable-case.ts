@@ -1,4 +1,4 @@
-import { FAULT_MS, type Instability, unstableCase, unstableFaults } from "@corosync/simulator";
+import { FAULT_MS, type Instability, unstableCase, unstableFaults } from "@corosync/simulator/internal";
 import { type LabCase, type LabFault, labFault } from "./lab-case.ts";
 
 /** Three labs run at a time for each case, and more daemons would starve each other. */

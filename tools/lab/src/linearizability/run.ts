@@ -2,7 +2,7 @@ import { rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { LabProcess } from "@corosync/lab-process";
-import { SeededRandom } from "@corosync/simulator/internal";
+import { SeededRandom } from "@corosync/simulator/seeded-random";
 import type { DaemonKind } from "../daemon-node.ts";
 import { createLab } from "../lab.ts";
 import { checkRegister, type Operation } from "./register-checker.ts";
