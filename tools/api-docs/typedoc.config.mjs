@@ -3,9 +3,9 @@ import { Converter } from "typedoc";
 
 const packages = new URL("../../packages/", import.meta.url);
 
-const manifests = readdirSync(packages).map((folder) =>
-  JSON.parse(readFileSync(new URL(`${folder}/package.json`, packages), "utf8")),
-);
+const manifests = readdirSync(packages, { withFileTypes: true })
+  .filter((entry) => entry.isDirectory())
+  .map(({ name }) => JSON.parse(readFileSync(new URL(`${name}/package.json`, packages), "utf8")));
 
 /** Names each module as a program imports it. TypeDoc would name it after its file, such as `totem/src`. */
 function nameModules(app) {

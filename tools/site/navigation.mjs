@@ -54,7 +54,13 @@ const SECTIONS = [
   },
   {
     text: "Contributors",
-    entries: ["CONTRIBUTING.md", "docs/architecture.md", /^docs\/contributors\//, "docs/dependencies.md"],
+    entries: [
+      "CONTRIBUTING.md",
+      "docs/architecture.md",
+      "packages/README.md",
+      /^docs\/contributors\//,
+      "docs/dependencies.md",
+    ],
   },
   {
     text: "Protocols",

@@ -40,7 +40,7 @@ function tree(folder: string): string[] {
 }
 
 const paths = tree("");
-const documents = paths.filter((path) => /^([^/]+|docs\/.+|\w+\/[^/]+\/README)\.md$/.test(path));
+const documents = paths.filter((path) => /^([^/]+|docs\/.+|\w+\/([^/]+\/)?README)\.md$/.test(path));
 
 /** Returns the anchors of a document's headings, as GitHub derives them. */
 function anchors(document: string): string[] {
