@@ -23,7 +23,7 @@ beforeAll(() => {
   });
   execFileSync("tar", ["-x"], { cwd: pinned, input });
   execFileSync("npm", ["ci", "--prefix", pinned]);
-  execFileSync("npm", ["run", "compile", "--prefix", pinned]);
+  execFileSync("npm", ["run", "build", "--prefix", pinned]);
 }, 600_000);
 afterAll(() => rmSync(folder, { recursive: true }), 60_000);
 
