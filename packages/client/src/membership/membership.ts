@@ -1,13 +1,8 @@
 import type { CpgGroup } from "@corosync/cpg";
 import type { Quorum } from "@corosync/quorum";
 import type { QuorumEvent } from "@corosync/quorum/internal";
-import {
-  abortable,
-  EventStream,
-  type Events,
-  type Subscription,
-  type SubscriptionEvent,
-} from "@corosync/service";
+import { abortable, type Events, type Subscription, type SubscriptionEvent } from "@corosync/service";
+import { EventStream } from "@corosync/service/internal";
 import { checkOptions, type Deferred, deferred, expecting, SIGNAL } from "@corosync/support";
 import type { Votequorum } from "@corosync/votequorum";
 import type { VotequorumEvent } from "@corosync/votequorum/internal";

@@ -1,4 +1,4 @@
-import type { EventStream } from "@corosync/service";
+import type { EventStream } from "@corosync/service/internal";
 import { groupText } from "../protocol/cpg-name.ts";
 import type { CpgEvent, CpgMissed } from "./cpg-event.ts";
 import type { GroupObserver } from "./event-reader.ts";

@@ -2,7 +2,8 @@ import { count, linesFrom, MembershipHistory, type StatisticsMap } from "@corosy
 import type { Configuration } from "@corosync/config";
 import { nodelistOf } from "@corosync/config/internal";
 import { invariantViolated, onceItLasts } from "@corosync/support";
-import type { TotemConfig, TotemDriver } from "@corosync/totem";
+import type { TotemConfig } from "@corosync/totem";
+import type { TotemDriver } from "@corosync/totem/internal";
 import type {
   ConfigurationChange,
   MembershipObservation,

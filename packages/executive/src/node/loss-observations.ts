@@ -1,5 +1,5 @@
 import type { Link } from "@corosync/knet/internal";
-import type { TotemDriver } from "@corosync/totem";
+import type { TotemDriver } from "@corosync/totem/internal";
 import type { MembershipObservation } from "@corosync/virtual-synchrony";
 import { isKnet } from "./link-status.ts";
 import type { HostObserver } from "./platform.ts";

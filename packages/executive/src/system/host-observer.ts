@@ -67,9 +67,7 @@ function interfacesOf(addresses: readonly (string | null)[]): InterfaceStatus[] 
   // A sandbox may forbid listing the interfaces. Nothing can be said about them then.
   const canList = findLocalAddress("127.0.0.1") !== null;
   if (!canList) return [];
-  return addresses.flatMap((address, link) =>
-    address === null || address.startsWith("127.") ? [] : { link, ...interfaceOf(address) },
-  );
+  return addresses.flatMap((address, link) => (isOnDevice(address) ? { link, ...interfaceOf(address) } : []));
 }
 
 /** The interface of an address. Its `name` is null unless it works. */
