@@ -262,8 +262,10 @@ export const PAST_FAULTS: readonly PastFault[] = [
     title: "The quorum server fails while a node is stopped",
     run: async (cluster) => {
       const { lab } = cluster;
+      for (const host of lab.hosts) await host.node.stop();
       cluster.writeConfig({ quorumDevice: { model: "net", votes: 1 } });
-      await restartEach(cluster);
+      for (const host of lab.hosts) host.start("ts");
+      await cluster.waitUntilHealthy();
       const devices = await Promise.all([1, 3].map((number) => CDevice.start(lab.host(number), "Qdevice")));
       await lab.node(2).stop();
       await cluster.waitForRing([1, 3]);
