@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { mkdir, realpath } from "node:fs/promises";
 import { constants, tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { CsError } from "@corosync/service";
 import {
   type FileIdentity,
@@ -256,8 +256,8 @@ export class StoreDirectory implements Directory {
   }
 
   async replace(name: string, text: (identity: FileIdentity) => string): Promise<void> {
-    const content = () => text(this.identity(`${name}.new`)!);
-    await replaceFile(join(this.path, name), (file) => file.writeFile(content()), 0o600);
+    const content = (temporary: string) => text(this.identity(basename(temporary))!);
+    await replaceFile(join(this.path, name), (file, path) => file.writeFile(content(path)), 0o600);
   }
 
   async close(): Promise<void> {

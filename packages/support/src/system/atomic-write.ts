@@ -10,7 +10,10 @@ import { dirname } from "node:path";
 /** The content of a file, or a function that writes it. That gets the open file and its present, temporary name. */
 type Content = string | Uint8Array | ((file: FileHandle, path: string) => Promise<void>);
 
-/** Replaces a file atomically. Resolves when the new one is on the disk. A failure leaves no temporary file. */
+/**
+ * Replaces a file atomically. Resolves when the new one is on the disk. A failure leaves no temporary file. Calls for
+ * one path must not overlap.
+ */
 export async function replaceFile(path: string, content: Content, mode: number): Promise<void> {
   const temporary = `${path}.new`;
   try {
@@ -43,7 +46,10 @@ export async function syncDirectory(path: string): Promise<void> {
   await directory.sync().finally(() => directory.close());
 }
 
-/** The blocking form of `replaceFile`. `beforeRename` is called when the temporary file is complete. */
+/**
+ * The blocking form of `replaceFile`, except that a failure leaves the temporary file. `beforeRename` is called when
+ * that file is complete.
+ */
 export function replaceFileSync(
   path: string,
   content: string | Uint8Array,
