@@ -58,7 +58,8 @@ const RULES = {
     return ms > 0 && `the daemon on ${who}, or its whole host, was paused for ${seconds(ms)}`;
   },
   "machine-paused": ({ missingMs }, { who }) =>
-    missingMs > 0 && `the machine of ${who} was probably paused for ${seconds(missingMs)}, with its clocks`,
+    missingMs > 0 &&
+    `the machine of ${who} was probably paused for ${seconds(missingMs)}; its clocks stopped too`,
   disk: ({ observations }, { who }) =>
     has(observations, "diskStalled") && `the disk of the state directory on ${who} did not answer`,
   interface: ({ observations }, { who, linkCount }) => {
@@ -120,7 +121,7 @@ const RULES = {
     keptRunning &&
     lost.every(isMeasuredSilence) &&
     lostByOthers.some(isMeasuredSilence) &&
-    `the network between ${sides} failed; both sides kept running, and heard nothing`,
+    `the network between ${sides} failed, or a firewall dropped all packets; both sides kept running`,
   "no-quorum": ({ observations, account }, { who, isWitnessed }) => {
     if (isWitnessed || !account?.restart) return false;
     const sinceMs = account.restart.time.getTime() - REBOOT_MS;
