@@ -23,6 +23,7 @@ afterEach(() => void vi.useRealTimers());
 function network(reportBytes: number, isLost: (datagramNumber: number) => boolean = () => false) {
   const sent: { readonly to: number; readonly datagram: Uint8Array }[] = [];
   let reports = 0;
+  let reportDelayMs: number | null = null;
   const channels = new Map<number, OutOfBandChannel>();
   const startNode = (nodeId: number) => {
     const peers = NODE_IDS.filter((id) => id !== nodeId);
@@ -47,7 +48,9 @@ function network(reportBytes: number, isLost: (datagramNumber: number) => boolea
       history: (bytesMax) => new Uint8Array(bytesMax).fill(nodeId),
       report: (done) => {
         reports++;
-        done(new Uint8Array(reportBytes).fill(reports));
+        const report = new Uint8Array(reportBytes).fill(reports);
+        if (reportDelayMs === null) done(report);
+        else setTimeout(done, reportDelayMs, report);
       },
     });
     return { channel, surveyor };
@@ -64,7 +67,10 @@ function network(reportBytes: number, isLost: (datagramNumber: number) => boolea
     assert(node);
     return node;
   };
-  return { asking, answering, sent, survey, reports: () => reports };
+  const delayReports = (ms: number) => {
+    reportDelayMs = ms;
+  };
+  return { asking, answering, sent, survey, reports: () => reports, delayReports };
 }
 
 /** Cycles through the kinds up to a report, through requests and chunks, and through lengths up to a whole header. */
@@ -134,4 +140,15 @@ it("leaves no timer behind when it is closed during a survey", () => {
   vi.advanceTimersByTime(500);
   asking.surveyor.close();
   expect(vi.getTimerCount()).toBe(0);
+});
+
+it("gives no results when it is closed while it makes its own last report", () => {
+  const { asking, reports, delayReports } = network(100, () => true);
+  const done = vi.fn();
+  delayReports(100);
+  asking.surveyor.start(done);
+  while (reports() < 2) vi.advanceTimersToNextTimer();
+  asking.surveyor.close();
+  vi.runAllTimers();
+  expect(done).not.toHaveBeenCalled();
 });

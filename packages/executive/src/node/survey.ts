@@ -101,6 +101,7 @@ export class Surveyor {
     const collectLastReports = (first: Uint8Array) => {
       this.#fetchReports(peers, "last");
       host.report((last) => {
+        if (this.#closed) return;
         const endMs = host.loop.now() + LAST_REPORTS_MS;
         this.#awaitReports(peers, endMs, () => finish(first, last));
       });
