@@ -10,6 +10,7 @@ const ECHO_COUNT = 150;
 const ECHO_INTERVAL_MS = 12;
 /** The wait for late replies after the last echo. */
 const LATE_REPLIES_MS = 1000;
+/** The longest wait for the last reports and the histories of the nodes that have answered. */
 const LAST_REPORTS_MS = 1500;
 
 /** What a survey uses of its node. */
@@ -44,12 +45,21 @@ type Round = "first" | "last";
 interface Peer {
   /** The first and the last report and the history, as far as they have arrived. */
   readonly reports: Record<Round, Uint8Array | null> & { history?: Uint8Array };
+  /** The requests for these, the oldest first. Only the last can be under way. */
   readonly fetches: BlobFetch[];
   /** The times of the unanswered echoes, by their number. */
   readonly sentMs: Map<number, number>;
   echoes: number;
   readonly roundTripsMs: number[];
 }
+
+interface RunningSurvey {
+  readonly name: "running";
+  readonly peers: ReadonlyMap<number, Peer>;
+  readonly done: (nodes: ReadonlyMap<number, SurveyedNode>) => void;
+}
+
+type State = { readonly name: "idle" | "closed" } | RunningSurvey;
 
 /**
  * Runs this node's surveys, and answers those of the others. A survey collects the reports of all configured nodes,
@@ -58,16 +68,14 @@ interface Peer {
  */
 export class Surveyor {
   readonly #host: SurveyHost;
-  /** The other nodes, while a survey is running. */
-  #peers: ReadonlyMap<number, Peer> | null = null;
+  #state: State = { name: "idle" };
   #cancelTimer: () => void = () => undefined;
-  #closed = false;
 
   constructor(host: SurveyHost) {
     this.#host = host;
     const { channel } = host;
     channel.serve("report", (done) => {
-      if (!this.#closed) host.report(done);
+      if (this.#state.name !== "closed") host.report(done);
     });
     channel.serve("history", (done) => done(host.history(blobBytesMax("history"))));
     channel.on("echo", (nodeId, echo) => {
@@ -78,7 +86,7 @@ export class Surveyor {
 
   /** Starts a survey, unless one is running. After 3 to 5 s, `done` gets the results by node id, this node included. */
   start(done: (nodes: ReadonlyMap<number, SurveyedNode>) => void): void {
-    if (this.#peers !== null) return;
+    if (this.#state.name !== "idle") return;
     const host = this.#host;
     const peers = new Map<number, Peer>();
     for (const nodeId of host.peers())
@@ -89,34 +97,42 @@ export class Surveyor {
         echoes: 0,
         roundTripsMs: [],
       });
-    this.#peers = peers;
-    const finish = (first: Uint8Array, last: Uint8Array) => {
-      this.#end();
-      const nodes = new Map<number, SurveyedNode>();
-      nodes.set(host.nodeId, { first, last, echoes: 0, roundTripsMs: [] });
-      for (const [nodeId, { reports, echoes, roundTripsMs }] of peers)
-        nodes.set(nodeId, { ...reports, echoes, roundTripsMs });
-      done(nodes);
-    };
-    const collectLastReports = (first: Uint8Array) => {
-      this.#fetchReports(peers, "last");
-      host.report((last) => {
-        if (this.#closed) return;
-        const endMs = host.loop.now() + LAST_REPORTS_MS;
-        this.#awaitReports(peers, endMs, () => finish(first, last));
-      });
-    };
+    const survey: RunningSurvey = { name: "running", peers, done };
+    this.#state = survey;
     const firstEcho = host.loop.random(2 ** 32 - ECHO_COUNT);
     this.#fetchReports(peers, "first");
-    host.report((first) => {
-      this.#echo(peers, firstEcho, ECHO_COUNT, () => collectLastReports(first));
+    this.#ownReport((first) => {
+      this.#echo(peers, firstEcho, ECHO_COUNT, () => this.#collectLastReports(survey, first));
     });
   }
 
   /** Abandons a running survey, and stops making reports. */
   close(): void {
-    this.#closed = true;
-    this.#end();
+    this.#end("closed");
+  }
+
+  #collectLastReports(survey: RunningSurvey, first: Uint8Array): void {
+    this.#fetchReports(survey.peers, "last");
+    this.#ownReport((last) => {
+      const endMs = this.#host.loop.now() + LAST_REPORTS_MS;
+      this.#awaitReports(survey.peers, endMs, () => this.#finish(survey, first, last));
+    });
+  }
+
+  #finish({ peers, done }: RunningSurvey, first: Uint8Array, last: Uint8Array): void {
+    this.#end("idle");
+    const nodes = new Map<number, SurveyedNode>();
+    nodes.set(this.#host.nodeId, { first, last, echoes: 0, roundTripsMs: [] });
+    for (const [nodeId, { reports, echoes, roundTripsMs }] of peers)
+      nodes.set(nodeId, { ...reports, echoes, roundTripsMs });
+    done(nodes);
+  }
+
+  /** Unlike a timer or a fetch, a report cannot be cancelled, so it may arrive after `close`. */
+  #ownReport(next: (report: Uint8Array) => void): void {
+    this.#host.report((report) => {
+      if (this.#state.name === "running") next(report);
+    });
   }
 
   #fetchReports(peers: ReadonlyMap<number, Peer>, round: Round): void {
@@ -140,7 +156,6 @@ export class Surveyor {
   }
 
   #echo(peers: ReadonlyMap<number, Peer>, number: number, left: number, done: () => void): void {
-    if (this.#closed) return;
     const echo = new Uint8Array(ECHO_BYTES);
     new DataView(echo.buffer).setUint32(0, number, true);
     for (const [nodeId, peer] of peers) {
@@ -155,7 +170,8 @@ export class Surveyor {
   }
 
   #replied(nodeId: number, echo: Uint8Array): void {
-    const peer = this.#peers?.get(nodeId);
+    if (this.#state.name !== "running") return;
+    const peer = this.#state.peers.get(nodeId);
     if (peer === undefined || echo.length !== ECHO_BYTES) return;
     const number = new DataView(echo.buffer, echo.byteOffset).getUint32(0, true);
     const sentMs = peer.sentMs.get(number);
@@ -172,13 +188,14 @@ export class Surveyor {
   }
 
   #after(delayMs: number, task: () => void): void {
-    if (!this.#closed) this.#cancelTimer = this.#host.loop.setTimer(delayMs, task);
+    this.#cancelTimer = this.#host.loop.setTimer(delayMs, task);
   }
 
-  #end(): void {
+  #end(next: "idle" | "closed"): void {
     this.#cancelTimer();
-    for (const { fetches } of this.#peers?.values() ?? []) fetches.at(-1)?.cancel();
-    this.#peers = null;
+    if (this.#state.name === "running")
+      for (const { fetches } of this.#state.peers.values()) fetches.at(-1)?.cancel();
+    this.#state = { name: next };
   }
 }
 
