@@ -103,6 +103,14 @@ export class StatisticsMap implements ClientMap {
     return this.delete(key);
   }
 
+  /** Returns the keys that `nextKey` finds with this prefix. */
+  keys(prefix: string): string[] {
+    const keys: string[] = [];
+    for (let key = this.nextKey(prefix, null); key !== undefined; key = this.nextKey(prefix, key))
+      keys.push(key);
+    return keys;
+  }
+
   /** Returns the first key with this prefix that follows `after`. It skips a branch of `LONG_BRANCHES` that is not named. */
   nextKey(prefix: string, after: string | null): string | undefined {
     const key = this.#statistics.next(prefix, after);

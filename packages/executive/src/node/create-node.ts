@@ -36,13 +36,13 @@ import {
 } from "./link-status.ts";
 import { MemberNames } from "./member-names.ts";
 import type { NodeConfiguration } from "./node-configuration.ts";
-import { serveReports } from "./node-report.ts";
 import type { HostObserver, NodePlatform } from "./platform.ts";
 import { showQuarantines } from "./quarantine-statistics.ts";
 import { Reloader } from "./reload.ts";
 import { RingCrypto } from "./ring-crypto.ts";
 import { addReplayStatistics, addRingStatistics } from "./ring-statistics.ts";
 import { DUMP_FLIGHT_DATA, followTotemKeys, watchTriggers } from "./runtime-keys.ts";
+import { serveSurveys } from "./serve-surveys.ts";
 
 /** A running node: its ring and, on it, the services. `createNode` returns it. */
 export interface ClusterNode {
@@ -116,7 +116,7 @@ class RunningNode implements ClusterNode {
   readonly #platform: NodePlatform;
   readonly #reloader: Reloader | null;
   #names: MemberNames | null = null;
-  #stopReports: () => void = () => undefined;
+  #stopSurveys: () => void = () => undefined;
 
   constructor(configuration: NodeConfiguration, platform: NodePlatform) {
     const { map, totem, crypto, file, behaviour } = configuration;
@@ -203,7 +203,7 @@ class RunningNode implements ClusterNode {
     await this.executive.serve(platform.listen);
     this.#watchKeys();
     this.host = platform.observeHost?.(this.history) ?? null;
-    this.#stopReports = serveReports(nodeId, this, this.#statistics, platform, this.#reloader);
+    this.#stopSurveys = serveSurveys(nodeId, this, this.#statistics, platform, this.#reloader);
     this.ring.start();
     this.#names.start();
   }
@@ -236,7 +236,7 @@ class RunningNode implements ClusterNode {
 
   #stopWatching(): void {
     this.#names?.close();
-    this.#stopReports();
+    this.#stopSurveys();
     this.history.close();
     this.host?.close();
   }

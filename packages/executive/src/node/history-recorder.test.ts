@@ -6,6 +6,7 @@ import type { LeftKind } from "@corosync/virtual-synchrony";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { HistoryRecorder, type RecordedNode } from "./history-recorder.ts";
 import type { HistoryStore, HostObserver } from "./platform.ts";
+import { encodeHistory } from "./survey-encoding.ts";
 
 const DAY_MS = 86_400_000;
 const NO_CARRIER = { link: 0, name: null, mtuBytes: 0, fault: "no-carrier", device: "eth0" };
@@ -48,7 +49,7 @@ function setUp(measured: Partial<ReturnType<HostObserver["measure"]>> = {}, hist
   const recorder = new HistoryRecorder(1, node as unknown as RecordedNode, statistics, platform);
   const records = (bytesMax = 60_000) =>
     new TextDecoder()
-      .decode(recorder.encodeRecent(bytesMax))
+      .decode(encodeHistory(recorder.lines, new Date().toISOString(), bytesMax))
       .trim()
       .split("\n")
       .map((line) => JSON.parse(line));
@@ -263,7 +264,9 @@ it("gives a survey the nodelist of its first record, within its limit", () => {
   const { recorder, form, records } = setUp({}, STORE);
   for (let ring = 0; ring < 10; ring++) form();
   for (let bytesMax = 400; bytesMax < 1000; bytesMax += 50) {
-    expect(recorder.encodeRecent(bytesMax).length).toBeLessThanOrEqual(bytesMax);
+    expect(encodeHistory(recorder.lines, new Date().toISOString(), bytesMax).length).toBeLessThanOrEqual(
+      bytesMax,
+    );
     expect(records(bytesMax)[0].nodelist.clusterName).toBe("demo");
   }
 });

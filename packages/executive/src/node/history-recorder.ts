@@ -1,4 +1,4 @@
-import { count, linesFrom, MembershipHistory, type StatisticsMap } from "@corosync/cmap/internal";
+import { count, MembershipHistory, type StatisticsMap } from "@corosync/cmap/internal";
 import type { Configuration } from "@corosync/config";
 import { nodelistOf } from "@corosync/config/internal";
 import { invariantViolated, onceItLasts } from "@corosync/support";
@@ -17,17 +17,18 @@ import {
   isNotable,
   packetLossObservations,
 } from "./loss-observations.ts";
-import { asciiJson, type FormedRing, parseTime } from "./own-status.ts";
+import type { FormedRing } from "./own-status.ts";
 import type { HistoryStore, HostListener, HostObserver, NodePlatform } from "./platform.ts";
 
 /** How old the evidence for a loss may be, in multiples of token + consensus. */
 const EVIDENCE_FAILOVERS = 2;
 const DELAY_CHECK_MS = 1000;
-/** A day more than the week that the doctor lists, because the hosts' clocks can differ. */
-const SURVEYED_MS = 8 * 24 * 60 * 60 * 1000;
 /** The number of rings in the node's status. */
 const LATEST_RINGS_MAX = 24;
-/** A node with another key pings at least once in `gapMs`, unless the token timeout is very long. A stray packet does not last. */
+/**
+ * Packets that cannot be decrypted are recorded only if they keep coming for `lastsMs`, so that a stray one is not. A node
+ * with another key pings at least once in `gapMs`, unless the token timeout is very long.
+ */
 const WRONG_KEY = {
   lastsMs: 2000,
   gapMs: 10_000,
@@ -96,6 +97,11 @@ export class HistoryRecorder implements HostListener {
     return this.#latestRings;
   }
 
+  /** All records in JSON, the oldest first, including those of earlier runs. */
+  get lines(): readonly string[] {
+    return this.#history.lines;
+  }
+
   /** Records a newly formed ring. */
   add(change: ConfigurationChange): void {
     const reason = change.reason ?? invariantViolated("a ring was formed without a reason");
@@ -161,24 +167,6 @@ export class HistoryRecorder implements HostListener {
     }
   }
 
-  /** Returns the records for a survey as lines of ASCII: those of the last week and the one before, as far as they fit. */
-  encodeRecent(bytesMax: number): Uint8Array {
-    const oldest = parseTime(this.#platform.time()) - SURVEYED_MS;
-    const { lines } = this.#history;
-    let first = lines.length;
-    for (let bytes = 0; first > 0 && bytes < bytesMax; ) bytes += asciiJson(lines[--first]!).length + 1;
-    // Only the beginning is cut. A later record with an old time comes from a start with a wrong clock.
-    const isOld = (line: string | undefined) =>
-      line !== undefined && parseTime(JSON.parse(line).time) < oldest;
-    while (isOld(lines[first]) && isOld(lines[first + 1])) first++;
-    // The first record grows by its nodelist, so a few more may have to go.
-    for (; first < lines.length; first++) {
-      const text = `${linesFrom(lines, first).map(asciiJson).join("\n")}\n`;
-      if (text.length <= bytesMax) return new TextEncoder().encode(text);
-    }
-    return new Uint8Array();
-  }
-
   close(): void {
     this.#cancelDelayCheck();
   }
@@ -187,14 +175,8 @@ export class HistoryRecorder implements HostListener {
   #addRecord(change: ConfigurationChange, seen: readonly MembershipObservation[]): void {
     const { file } = this.#node;
     const before = this.#nodelist;
-    if (this.#platform.history && file !== null) {
-      const listed = nodelistOf(file.cmap);
-      // A node that a reload has removed leaves the ring afterwards.
-      const removed = (change.reason?.left ?? [])
-        .flatMap(({ nodeIds }) => nodeIds)
-        .flatMap((id) => (hostOf(listed, id) ? [] : (hostOf(before, id) ?? [])));
-      this.#nodelist = { ...listed, nodes: [...listed.nodes, ...removed] };
-    }
+    if (this.#platform.history && file !== null)
+      this.#nodelist = withRemovedHosts(nodelistOf(file.cmap), before, change);
     const isNew = JSON.stringify(this.#nodelist) !== JSON.stringify(before);
     this.#history.add(change, seen, isNew ? this.#nodelist : undefined);
   }
@@ -267,4 +249,19 @@ export class HistoryRecorder implements HostListener {
   #save(): void {
     this.#store?.save(() => this.#history.lines);
   }
+}
+
+/**
+ * A node that a reload has removed from the nodelist leaves the ring only afterwards. The record of that change must
+ * still name its host, which is taken from the nodelist that was recorded before.
+ */
+function withRemovedHosts(
+  listed: RecordedNodelist,
+  before: RecordedNodelist | undefined,
+  { reason }: ConfigurationChange,
+): RecordedNodelist {
+  const leftIds = (reason?.left ?? []).flatMap(({ nodeIds }) => nodeIds);
+  const removedIds = leftIds.filter((nodeId) => hostOf(listed, nodeId) === undefined);
+  const removed = removedIds.flatMap((nodeId) => hostOf(before, nodeId) ?? []);
+  return { ...listed, nodes: [...listed.nodes, ...removed] };
 }

@@ -1,6 +1,6 @@
 /** How services are started and stopped on a platform, by `createNode` and by `startExecutive`. */
 import type { Executive, ExecutiveOptions } from "../executive.ts";
-import { parseTime } from "./own-status.ts";
+import { parseTime } from "./parse-time.ts";
 import type { NodePlatform } from "./platform.ts";
 
 /** The longest wait for the last messages of a leaving node to reach the others. */

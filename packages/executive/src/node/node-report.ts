@@ -1,113 +1,58 @@
 import type { NodeStatus, StatisticsMap } from "@corosync/cmap/internal";
 import { sharedSettings } from "@corosync/config/internal";
-import type { IcmapValue } from "@corosync/icmap";
-import { numberValue, stringValue } from "@corosync/icmap/internal";
+import { deferred } from "@corosync/support";
 import type { TotemConfig } from "@corosync/totem";
 import type { HistoryRecorder } from "./history-recorder.ts";
-import { encodeStatus, keysOf, ownStatus, type StatusSources } from "./own-status.ts";
+import { ownStatus, type StatusSources } from "./own-status.ts";
 import type { HostObserver, NodePlatform } from "./platform.ts";
 import type { Reloader } from "./reload.ts";
 import { KEYLESS_FINGERPRINT, type RingCrypto } from "./ring-crypto.ts";
-import { REPORT_BYTES_MAX, type SurveyedNode, Surveyor } from "./survey.ts";
+import { REPORT_BYTES_MAX, type SurveyHost } from "./survey.ts";
+import { encodeStatus } from "./survey-encoding.ts";
 
-/** A client starts a survey by writing any value to this key. */
-const SURVEY_TRIGGER = "runtime.survey";
-const RESULTS = "stats.survey.";
-/** The results are removed after this time, so that the map has the keys of a C node again. */
-const RESULTS_KEPT_MS = 30_000;
-/** The longest wait for facts from the machine's disks. */
-const HOST_TIMEOUT_MS = 500;
-
-/** A report from another node, with `?` for each character that is neither printable ASCII nor a newline. */
-function printableValue(report: Uint8Array): IcmapValue {
-  const text = new TextDecoder().decode(report);
-  return stringValue(text.replace(/[^ -~\n]/g, "?"));
-}
+/** The longest wait for facts from the machine's disks. After it, the report is made without them. */
+const FILES_TIMEOUT_MS = 500;
 
 /** The parts of a node that its report describes. */
-interface ReportedNode extends StatusSources {
+export interface ReportedNode extends StatusSources {
   readonly ringConfig: TotemConfig;
   readonly crypto: RingCrypto | null;
   readonly host: HostObserver | null;
   readonly history: HistoryRecorder;
 }
 
-/**
- * Lets clients survey the cluster, and answers the surveys of other nodes. A report is a `NodeStatus` in JSON.
- * docs/administrators/doctor.md describes the results.
- * @returns a function that stops it
- */
-export function serveReports(
+/** Returns a function that makes this node's report for a survey. A report is a `NodeStatus` in JSON. */
+export function reportMaker(
   nodeId: number,
   node: ReportedNode,
   statistics: StatisticsMap,
   platform: NodePlatform,
   reloader: Reloader | null,
-): () => void {
+): SurveyHost["report"] {
   const { loop } = platform;
   const { ring, map, host } = node;
   const startedMs = loop.now();
-  let cancelRemoval = (): void => undefined;
-  let surveys = 0;
 
-  const report = (done: (report: Uint8Array) => void) => {
-    let isDone = false;
-    const finish = (ofHost: Partial<NodeStatus>) => {
-      if (isDone) return;
-      isDone = true;
-      cancelTimeout();
-      const nowMs = loop.now();
-      const status = ownStatus(nodeId, node, statistics, { nowMs, time: platform.time() });
-      const pending = reloader ? { started: reloader.started.cmap, keys: reloader.restartKeys } : undefined;
-      status.effectiveSettings = sharedSettings({ map, totem: node.ringConfig, file: node.file, pending });
-      done(encodeStatus({ ...status, ...ofHost, uptimeMs: Math.round(nowMs - startedMs) }, REPORT_BYTES_MAX));
-    };
+  const encode = (ofHost: Partial<NodeStatus>) => {
+    const nowMs = loop.now();
+    const status = ownStatus(nodeId, node, statistics, { nowMs, time: platform.time() });
+    const pending = reloader ? { started: reloader.started.cmap, keys: reloader.restartKeys } : undefined;
+    status.effectiveSettings = sharedSettings({ map, totem: node.ringConfig, file: node.file, pending });
+    return encodeStatus({ ...status, ...ofHost, uptimeMs: Math.round(nowMs - startedMs) }, REPORT_BYTES_MAX);
+  };
+  return (done) => {
     const addresses = ring.members.find((member) => member.nodeId === nodeId)?.addresses ?? [];
     const measured = host?.measure(addresses) ?? {};
-    const cancelTimeout = loop.setTimer(HOST_TIMEOUT_MS, () => finish(measured));
-    if (reloader === null || platform.describeFiles === undefined) finish(measured);
-    else
-      void platform
-        .describeFiles(reloader, node.crypto?.fingerprint ?? KEYLESS_FINGERPRINT)
-        .then((files) => finish({ ...measured, ...files }));
-  };
-  const surveyor = new Surveyor({
-    nodeId,
-    loop,
-    report,
-    history: (bytesMax) => node.history.encodeRecent(bytesMax),
-    peers: () => ring.members.map((member) => member.nodeId).filter((id) => id !== nodeId),
-    channel: ring.channel,
-    pingLinks: (to) => ring.checkLinks(to),
-  });
-
-  const removeResults = () => {
-    cancelRemoval();
-    for (const key of keysOf(statistics, RESULTS)) statistics.remove(key);
-  };
-  const publish = (nodes: ReadonlyMap<number, SurveyedNode>) => {
-    removeResults();
-    const add = (name: string, value: IcmapValue) =>
-      statistics.add(RESULTS + name, { type: value.type, read: () => value });
-    for (const [id, { first, last, history, echoes, roundTripsMs }] of nodes) {
-      if (first !== null) add(`node${id}.first`, printableValue(first));
-      if (last !== null) add(`node${id}.last`, printableValue(last));
-      if (history) add(`node${id}.history`, printableValue(history));
-      add(`node${id}.echoes`, numberValue("u32", echoes));
-      const roundTrips = roundTripsMs.map((ms) => ms.toFixed(1)).join(" ");
-      add(`node${id}.round_trips`, stringValue(roundTrips));
+    if (reloader === null || platform.describeFiles === undefined) {
+      done(encode(measured));
+      return;
     }
-    surveys++;
-    add("number", numberValue("u32", surveys));
-    cancelRemoval = loop.setTimer(RESULTS_KEPT_MS, removeResults);
-  };
-  const untrack = map.track(SURVEY_TRIGGER, { add: true, modify: true }, () => {
-    loop.schedule(() => map.delete(SURVEY_TRIGGER));
-    surveyor.start(publish);
-  });
-  return () => {
-    untrack();
-    surveyor.close();
-    cancelRemoval();
+    const timeout = deferred<null>();
+    const cancelTimeout = loop.setTimer(FILES_TIMEOUT_MS, () => timeout.resolve(null));
+    const described = platform.describeFiles(reloader, node.crypto?.fingerprint ?? KEYLESS_FINGERPRINT);
+    void Promise.race([described, timeout.promise]).then((files) => {
+      cancelTimeout();
+      done(encode({ ...measured, ...files }));
+    });
   };
 }

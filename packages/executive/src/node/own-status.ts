@@ -5,12 +5,7 @@ import { plainValue } from "@corosync/icmap/internal";
 import type { TotemDriver } from "@corosync/totem/internal";
 import type { MembershipReason } from "@corosync/virtual-synchrony";
 import { isKnet } from "./link-status.ts";
-
-const NOT_PRINTABLE_ASCII = /[^ -~]/g;
-/** The lists of a status that are cut when it is too long. */
-const SHORTENED_LISTS = ["rings", "links", "clients", "refusals"] as const;
-// biome-ignore lint/style/noRestrictedGlobals: parsing reads no clock
-export const parseTime = Date.parse;
+import { parseTime } from "./parse-time.ts";
 
 /** The parts of a node that its status describes. */
 export interface StatusSources {
@@ -79,7 +74,7 @@ export function ownStatus(
 function statusValues(map: Icmap, statistics: StatisticsMap): Map<string, string | number> {
   const values = new Map<string, string | number>();
   const prefixes = [...STATUS_KEYS.nodePrefixes, ...STATUS_KEYS.otherPrefixes, "stats.knet.node"];
-  const listed = prefixes.flatMap((prefix) => [...map.keys(prefix), ...keysOf(statistics, prefix)]);
+  const listed = prefixes.flatMap((prefix) => [...map.keys(prefix), ...statistics.keys(prefix)]);
   for (const key of [...STATUS_KEYS.single, ...listed]) {
     const found = map.get(key) ?? statistics.get(key);
     if (found === undefined) continue;
@@ -97,34 +92,4 @@ function ringChange({ reason }: FormedRing, agoMs: number) {
     left: reason.left.flatMap(({ nodeIds, kind, text }) => nodeIds.map((nodeId) => ({ nodeId, kind, text }))),
     joined: reason.joined.flatMap(({ nodeIds }) => nodeIds),
   };
-}
-
-/** Encodes a status as JSON in ASCII. One that is too long loses events and links, and as a last resort everything. */
-export function encodeStatus(status: NodeStatus, bytesMax: number): Uint8Array {
-  const json = asciiJson(JSON.stringify(status));
-  if (json.length <= bytesMax) return new TextEncoder().encode(json);
-  const bytesOf = (name: keyof NodeStatus) => JSON.stringify(status[name] ?? []).length;
-  const longest = SHORTENED_LISTS.reduce((most, name) => (bytesOf(name) > bytesOf(most) ? name : most));
-  const list = status[longest] ?? [];
-  if (list.length === 0) return new TextEncoder().encode("null");
-  const secondHalf = list.slice(Math.ceil(list.length / 2));
-  return encodeStatus({ ...status, [longest]: secondHalf }, bytesMax);
-}
-
-/** Escapes the characters of a line of JSON that are not printable ASCII. */
-export function asciiJson(json: string): string {
-  return json.replace(NOT_PRINTABLE_ASCII, unicodeEscape);
-}
-
-function unicodeEscape(character: string): string {
-  const hex = character.charCodeAt(0).toString(16);
-  return `\\u${hex.padStart(4, "0")}`;
-}
-
-/** Returns the keys of the stats map that have a prefix. */
-export function keysOf(statistics: StatisticsMap, prefix: string): string[] {
-  const keys: string[] = [];
-  for (let key = statistics.nextKey(prefix, null); key !== undefined; key = statistics.nextKey(prefix, key))
-    keys.push(key);
-  return keys;
 }

@@ -7,7 +7,6 @@ import type { ServerConnection } from "@corosync/ipc";
 import { FlowControl, newConnectionCounters } from "@corosync/ipc/internal";
 import type { RingCounters } from "@corosync/totem/internal";
 import { assert, describe, expect, it } from "vitest";
-import { keysOf } from "./own-status.ts";
 import { addRingStatistics } from "./ring-statistics.ts";
 
 const vector = readFileSync(new URL("../../test/vectors/cmap-stats-udpu.txt", import.meta.url), "utf8");
@@ -15,7 +14,7 @@ const vector = readFileSync(new URL("../../test/vectors/cmap-stats-udpu.txt", im
 const RECORDED_CONNECTION_ID = 0x555dcf76f8c0;
 const RECORDED_PID = 22876;
 
-const keys = (statistics: StatisticsMap) => keysOf(statistics, "");
+const keys = (statistics: StatisticsMap) => statistics.keys("");
 
 function read(statistics: StatisticsMap, key: string): string | number {
   const found = statistics.get(key);

@@ -1,6 +1,6 @@
 import { parseNodeStatus, statusFromMaps } from "@corosync/cmap/internal";
 import { expect, it } from "vitest";
-import { encodeStatus } from "./own-status.ts";
+import { encodeStatus } from "./survey-encoding.ts";
 
 const rings = Array.from({ length: 24 }, (_, index) => {
   return { agoMs: 24 - index, cause: "tokenLost", text: "", left: [], joined: [] };
