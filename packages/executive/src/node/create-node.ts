@@ -1,9 +1,4 @@
-import { type CfgEnvironment, createCfgEngine } from "@corosync/cfg";
-import {
-  type CfgServiceEngine,
-  createRolloutEngine,
-  type RolloutServiceEngine,
-} from "@corosync/cfg/internal";
+import { createCfgEngine } from "@corosync/cfg";
 import { createCmapEngine } from "@corosync/cmap";
 import { ClientStatistics, ScheduleMisses, StatisticsMap } from "@corosync/cmap/internal";
 import type { Configuration } from "@corosync/config";
@@ -23,17 +18,12 @@ import { createVotequorumEngine } from "@corosync/votequorum";
 import type { VotequorumServiceEngine } from "@corosync/votequorum/internal";
 import { createExecutive, type Executive } from "../executive.ts";
 import { ServiceLoadError } from "../service-load-error.ts";
+import { cfgEnvironment } from "./cfg-environment.ts";
+import { createRollout } from "./create-rollout.ts";
 import { HistoryRecorder } from "./history-recorder.ts";
 import { serviceEnvironment, stopServices } from "./host-services.ts";
 import { KnetStatistics } from "./knet-statistics.ts";
-import {
-  interfacesText,
-  isKnet,
-  nodeAddresses,
-  nodeStatus,
-  ringStatus,
-  workingLinks,
-} from "./link-status.ts";
+import { interfacesText, isKnet } from "./link-status.ts";
 import { MemberNames } from "./member-names.ts";
 import type { NodeConfiguration } from "./node-configuration.ts";
 import type { HostObserver, NodePlatform } from "./platform.ts";
@@ -41,8 +31,9 @@ import { showQuarantines } from "./quarantine-statistics.ts";
 import { Reloader } from "./reload.ts";
 import { RingCrypto } from "./ring-crypto.ts";
 import { addReplayStatistics, addRingStatistics } from "./ring-statistics.ts";
-import { DUMP_FLIGHT_DATA, followTotemKeys, watchTriggers } from "./runtime-keys.ts";
+import { followTotemKeys } from "./runtime-keys.ts";
 import { serveSurveys } from "./serve-surveys.ts";
+import { DUMP_FLIGHT_DATA, watchTriggers } from "./trigger-keys.ts";
 
 /** A running node: its ring and, on it, the services. `createNode` returns it. */
 export interface ClusterNode {
@@ -98,7 +89,10 @@ export async function createNode(
 }
 
 class RunningNode implements ClusterNode {
-  /** Both are null until `start` has created them, and may stay so if it fails. */
+  /**
+   * The ring's options depend on the services, which in turn use the ring and the executive. So these two are null until
+   * `start` has created them, and may stay so if it fails. `createNode` returns only a node that has both.
+   */
   #ring: TotemDriver | null = null;
   #executive: Executive | null = null;
   ringConfig: TotemConfig;
@@ -114,7 +108,7 @@ class RunningNode implements ClusterNode {
   readonly scheduleMisses = new ScheduleMisses(this.#statistics);
   readonly #configuration: NodeConfiguration;
   readonly #platform: NodePlatform;
-  readonly #reloader: Reloader | null;
+  readonly reloader: Reloader | null;
   #names: MemberNames | null = null;
   #stopSurveys: () => void = () => undefined;
 
@@ -135,7 +129,7 @@ class RunningNode implements ClusterNode {
         crypto.key?.wipe();
       }
     }
-    this.#reloader = file && platform.reload ? new Reloader(this, file, platform.reload, platform.log) : null;
+    this.reloader = file && platform.reload ? new Reloader(this, file, platform.reload, platform.log) : null;
     this.cpg = createCpgEngine({
       removeBuffer: (path, client) => platform.removeZeroCopyFile?.(path, client),
       ...(behaviour && { behaviour: behaviour.cpg }),
@@ -157,7 +151,7 @@ class RunningNode implements ClusterNode {
   }
 
   get file(): Configuration | null {
-    return this.#reloader?.running ?? this.#configuration.file ?? null;
+    return this.reloader?.running ?? this.#configuration.file ?? null;
   }
 
   async start(): Promise<void> {
@@ -203,7 +197,7 @@ class RunningNode implements ClusterNode {
     await this.executive.serve(platform.listen);
     this.#watchKeys();
     this.host = platform.observeHost?.(this.history) ?? null;
-    this.#stopSurveys = serveSurveys(nodeId, this, this.#statistics, platform, this.#reloader);
+    this.#stopSurveys = serveSurveys(nodeId, this, this.#statistics, platform, this.reloader);
     this.ring.start();
     this.#names.start();
   }
@@ -254,8 +248,9 @@ class RunningNode implements ClusterNode {
   /** Corosync's services, in the order in which C starts them. The quorum service starts the configured provider. */
   #builtInServices(watchdog: ServiceEngine): readonly ServiceEngine[] {
     const platform = this.#platform;
-    const cfg = createCfgEngine(this.#cfgEnvironment());
-    const rollout = this.#createRollout(cfg);
+    const { nodeId } = this.#configuration;
+    const cfg = createCfgEngine(cfgEnvironment(nodeId, this, platform));
+    const rollout = createRollout(nodeId, this, platform, cfg);
     return [
       createCmapEngine({
         statistics: this.#statistics,
@@ -287,65 +282,6 @@ class RunningNode implements ClusterNode {
     ];
   }
 
-  /** On a ring that is not authenticated the service would refuse everything, so it is not even started. */
-  #createRollout(cfg: CfgServiceEngine): RolloutServiceEngine | null {
-    const { crypto } = this;
-    const platform = this.#platform;
-    const reloader = this.#reloader;
-    if (!platform.rollout || !reloader || !crypto || crypto.protection === "none") return null;
-    const { nodeId: self } = this.#configuration;
-    const store = platform.rollout.openStore({
-      running: () => reloader.running,
-      fingerprint: () => crypto.fingerprint,
-      preview: (files, environment) => reloader.preview(files, environment),
-      reload: (done) =>
-        cfg.reloadLocally(({ error }) => {
-          if (error === null) done(null);
-          else done(this.map.string("config.reload_error_message") ?? error);
-        }),
-      dependents: () =>
-        cfg.shutdownTrackers.map(({ credentials }) => {
-          const name = credentials && platform.processName(credentials.pid);
-          return name || "a program";
-        }),
-      workingLinks: () => workingLinks(this.ring, self),
-    });
-    return createRolloutEngine(
-      {
-        store,
-        protection: () => crypto.protection,
-        isKeyChanging: () => crypto.pending !== null,
-        peers: () => this.ring.members.map(({ nodeId }) => nodeId).filter((nodeId) => nodeId !== self),
-        channel: () => this.ring.channel,
-        stop: () => platform.stop("shutdown"),
-      },
-      platform.rollout.daemonUid,
-    );
-  }
-
-  #cfgEnvironment(): CfgEnvironment {
-    const platform = this.#platform;
-    const { nodeId: self } = this.#configuration;
-    return {
-      ringStatus: () => ringStatus(this.ring, self, platform.bindAddress),
-      nodeStatus: (nodeId) => nodeStatus(nodeId, this.ring, self),
-      nodeAddresses: (nodeId) => nodeAddresses(nodeId, this.file, this.ring),
-      reopenLogFiles: () => platform.reopenLogFiles?.(),
-      reload: (done) => {
-        if (this.#reloader !== null) this.#reloader.reload(done);
-        else done({ error: "CS_ERR_NOT_SUPPORTED", pendingSuite: null });
-      },
-      cryptoBlocked: (nodeIds) => this.#reloader?.cryptoBlocked(nodeIds),
-      activateCrypto: () => {
-        this.crypto?.activate();
-        this.#reloader?.publishCrypto();
-      },
-      cleanUpCrypto: () => this.crypto?.cleanUp(),
-      shutDown: () => platform.stop("shutdown"),
-      die: () => this.#die(),
-    };
-  }
-
   #withoutWatchdog(): WdEnvironment {
     return {
       openWatchdog: () => "missing",
@@ -355,13 +291,13 @@ class RunningNode implements ClusterNode {
           "error",
           `This node cannot trigger a ${how} of the machine, and stops instead`,
         );
-        this.#die();
+        this.die();
       },
       monotonicNs: () => this.#platform.machine.monotonicNs(),
     };
   }
 
-  #die(): void {
+  die(): void {
     // A killed node must not send anything more, not even before the platform has stopped it.
     void this.ring.close();
     this.#platform.stop("killed");
@@ -408,7 +344,7 @@ class RunningNode implements ClusterNode {
       forceGather: () => this.ring.totem.forceGather(),
       log: (level, text) => platform.log("MAIN", level, text),
     });
-    const reloader = this.#reloader;
+    const { reloader } = this;
     followTotemKeys(this.map, {
       memberCount: this.#configuration.members.length,
       knet: isKnet(this.ring.transport),

@@ -4,7 +4,8 @@ import { numberValue, stringValue } from "@corosync/icmap/internal";
 import type { TotemConfig } from "@corosync/totem";
 import { totemConfig } from "@corosync/totem/internal";
 import { assert, describe, expect, it, vi } from "vitest";
-import { type ChangingRing, followTotemKeys, watchTriggers } from "./runtime-keys.ts";
+import { type ChangingRing, followTotemKeys } from "./runtime-keys.ts";
+import { watchTriggers } from "./trigger-keys.ts";
 
 interface Recorded {
   situation: string;
