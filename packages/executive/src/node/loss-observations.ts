@@ -1,4 +1,5 @@
 import type { Link } from "@corosync/knet/internal";
+import { invariantViolated } from "@corosync/support";
 import type { TotemDriver } from "@corosync/totem/internal";
 import type { MembershipObservation } from "@corosync/virtual-synchrony";
 import { isKnet } from "./link-status.ts";
@@ -8,11 +9,6 @@ import type { HostObserver } from "./platform.ts";
 const NOTABLE_PART = 1 / 5;
 /** The loss of pings that is noted. It counts both directions, and a ring survives less than this. */
 const NOTABLE_LOSS_PERCENT = 20;
-
-const INTERFACE_FAULTS = new Map<string | undefined, "noCarrier" | "addressMissing">([
-  ["no-carrier", "noCarrier"],
-  ["address-missing", "addressMissing"],
-]);
 
 /** The latest loss of carrier on the device that has an address. */
 export interface CarrierLoss {
@@ -28,11 +24,17 @@ export function interfaceObservations(
   carrierLosses: readonly CarrierLoss[],
 ): MembershipObservation[] {
   return host.measure(addresses).interfaces.flatMap(({ link, name, fault, device = null }) => {
-    const address = addresses[link]!;
-    if (name === null) return { kind: INTERFACE_FAULTS.get(fault) ?? "interfaceDown", link, address, device };
+    const address =
+      addresses[link] ?? invariantViolated("an interface was measured for a link without an address");
+    if (name === null) return { kind: kindOfFault(fault), link, address, device };
     const loss = carrierLosses.find((one) => one.address === address && one.device === name);
     return loss === undefined ? [] : { kind: "carrierLost", link, device: name, ms: loss.agoMs };
   });
+}
+
+function kindOfFault(fault: string | undefined): "noCarrier" | "addressMissing" | "interfaceDown" {
+  if (fault === "no-carrier") return "noCarrier";
+  return fault === "address-missing" ? "addressMissing" : "interfaceDown";
 }
 
 /** Returns for each knet link the nodes among `lost` whose answers were delayed after `sinceMs`, and the least delay. */

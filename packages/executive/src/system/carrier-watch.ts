@@ -5,6 +5,7 @@ const POLL_MS = 2000;
 /** The device that has an address, and the losses of carrier that it had counted when it was last read. */
 interface Watched {
   readonly device: string;
+  /** Null until the first read, which only sets the count to compare with. */
   downs: number | null;
 }
 
@@ -57,7 +58,7 @@ export class CarrierWatch {
       const downs = await this.#system.downCount(watched.device);
       // The device is gone. The next call of `watch` looks for the address again.
       if (downs === null) this.#watched.delete(address);
-      else if (downs > (watched.downs ?? downs)) this.#onLoss(address, watched.device);
+      else if (watched.downs !== null && downs > watched.downs) this.#onLoss(address, watched.device);
       watched.downs = downs;
     }
     this.#isReading = false;

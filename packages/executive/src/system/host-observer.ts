@@ -22,12 +22,12 @@ export function observeHost(listener: HostListener): HostObserver {
   const tick = () => {
     const nowMs = performance.now();
     // The start of a pause is unknown, so it is assumed to lie halfway between two ticks.
-    const lateMs = nowMs - tickedMs - TICK_MS / 2;
+    const lengthMs = nowMs - tickedMs - TICK_MS / 2;
     tickedMs = nowMs;
-    if (lateMs < PAUSE_MIN_MS) return;
-    pauses.push({ endMs: nowMs, lengthMs: lateMs });
+    if (lengthMs < PAUSE_MIN_MS) return;
+    pauses.push({ endMs: nowMs, lengthMs });
     if (pauses.length > PAUSES_MAX) pauses.shift();
-    listener.paused(Math.round(lateMs));
+    listener.paused(Math.round(lengthMs));
   };
   const timer = setInterval(tick, TICK_MS).unref();
   const carriers = new CarrierWatch((address, device) => listener.carrierLost(address, device));
@@ -38,6 +38,7 @@ export function observeHost(listener: HostListener): HostObserver {
     },
     watchCarriers: (addresses) => carriers.watch(addresses.filter(isOnDevice)),
     measure: (addresses) => {
+      // A pause may have ended just now, before the timer has had its turn.
       tick();
       return {
         interfaces: interfacesOf(addresses),
