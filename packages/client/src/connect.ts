@@ -25,7 +25,13 @@ import { Cpg } from "./cpg.ts";
 import { findExecutive, isRunning, waitForExecutive } from "./find-executive.ts";
 import { Membership, type MembershipOptions } from "./membership/membership.ts";
 import { readMembershipHistory } from "./membership/membership-history.ts";
-import { type Health, HealthMonitor, type HealthOptions, type ReadinessCheck } from "./monitoring/health.ts";
+import {
+  type ClusterState,
+  type Health,
+  HealthMonitor,
+  type HealthOptions,
+  type ReadinessCheck,
+} from "./monitoring/health.ts";
 import { OptionalServices } from "./monitoring/optional-services.ts";
 
 /** Services that every executive has: the first answer from one of them proves that it runs. */
@@ -170,13 +176,17 @@ function createCluster(
   const quorum = new Quorum(connections.of("quorum"));
   const votequorum = new Votequorum(connections.of("votequorum"));
   const cpg = new Cpg(connections.of("cpg"));
-  const monitor = new HealthMonitor({ cpg, cmap, quorum, optional }, connections.reconnect !== null);
+  let state: ClusterState = "open";
+  const monitor = new HealthMonitor(
+    { cpg, cmap, quorum, optional },
+    { reconnects: connections.reconnect !== null, state: () => state },
+  );
   const hooks = new Set<() => Promise<void>>();
   const runHooksAndClose = async () => {
-    monitor.state = "closing";
+    state = "closing";
     if (hooks.size > 0) await Promise.allSettled([...hooks].map(async (hook) => await hook()));
     await connections.close();
-    monitor.state = "closed";
+    state = "closed";
   };
   let closing: Promise<void> | undefined;
   const close = () => {

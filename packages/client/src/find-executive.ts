@@ -2,7 +2,11 @@ import { CsError } from "@corosync/service";
 import { pause } from "@corosync/service/internal";
 import type { BackOff } from "./back-off.ts";
 import type { Connections, OpenConnection } from "./connections.ts";
-import { isAbsent } from "./monitoring/optional-services.ts";
+
+/** Whether an error can mean that nothing listens on the socket of a service. */
+export function isAbsent(error: unknown): error is CsError {
+  return error instanceof CsError && (error.code === "CS_ERR_LIBRARY" || error.code === "CS_ERR_NOT_EXIST");
+}
 
 /** Resolves when one of the services has answered. @throws the first error when none did */
 export async function findExecutive(

@@ -6,6 +6,7 @@ export { deviceStateText, voteFlagNames } from "@corosync/votequorum/internal";
 export type { OpenConnection } from "./connections.ts";
 export { CLUSTER_METRICS } from "./monitoring/metrics.ts";
 export {
+  completeStatus,
   nameOrAddress,
   presentQuorum,
   readMaps,
@@ -13,5 +14,4 @@ export {
   readNodeStatus,
   readNodes,
   readQuarantines,
-  withServices,
 } from "./monitoring/read-status.ts";

@@ -1,5 +1,5 @@
 import { type Cluster as Client, connect } from "@corosync/client";
-import { readMaps, withServices } from "@corosync/client/internal";
+import { completeStatus, readMaps } from "@corosync/client/internal";
 import { parseNodeStatus } from "@corosync/cmap/internal";
 import { checkFile, loadConfig, setValue } from "@corosync/config";
 import { PROFILES, runSimulation, type SimulationOptions } from "@corosync/simulator/internal";
@@ -131,7 +131,7 @@ export class AdvisedCluster {
     const [own, ...others] = this.ids.flatMap(
       (id) => parseNodeStatus(`${keys.get(`stats.survey.node${id}.last`)}`) ?? [],
     );
-    const status = await this.call(1, (client) => withServices(own!, client, signal));
+    const status = await this.call(1, (client) => completeStatus(own!, client, signal));
     const { configuration } = await loadConfig(PATH, { content: this.disk(1).configuration, anyHost: true });
     const { notLoaded, unencrypted } = await compareFile(configuration!, keys, false);
     const restartKeys = keys.get("config.reload_restart_keys")?.toString().split(" ") ?? [];

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Cluster, CsError, connect } from "@corosync/client";
-import { parseMembershipRecord, readMaps, withServices } from "@corosync/client/internal";
+import { completeStatus, parseMembershipRecord, readMaps } from "@corosync/client/internal";
 import { type NodeStatus, parseNodeStatus, STATUS_KEYS, statusFromMaps } from "@corosync/cmap/internal";
 import { nodeKey } from "@corosync/icmap";
 import type { DaemonProcess } from "./daemon-process.ts";
@@ -66,7 +66,7 @@ export async function askDaemon(process: DaemonProcess | null, sinceMs: number):
     const own = surveyed.find((one) => one.nodeId === nodeId);
     const last = own?.last ?? statusFromMaps(nodeId, keys, Date.now());
     const votesSignal = AbortSignal.timeout(VOTES_TIMEOUT_MS);
-    const status = await withServices(last, cluster, votesSignal).catch((error: unknown) => {
+    const status = await completeStatus(last, cluster, votesSignal).catch((error: unknown) => {
       if (votesSignal.aborted || error instanceof CsError) return last;
       throw error;
     });

@@ -3,7 +3,11 @@ import { type MembershipRecord, parseMembershipRecord } from "@corosync/quorum/i
 
 const PREFIX = "stats.membership.";
 
-/** The latest rings, the oldest first; null when the daemon keeps none. @throws CsError */
+/**
+ * Reads the records of the latest rings, the oldest first. Returns null if the daemon keeps none. A record that cannot be
+ * parsed is left out, so that it does not hide the others.
+ * @throws CsError; the signal's reason when it aborts
+ */
 export async function readMembershipHistory(
   statistics: CmapClient,
   signal?: AbortSignal,

@@ -59,21 +59,28 @@ const PID_COUNT = 2 ** 30;
 /** All services synchronize in each new ring. A rollout that adds or removes one must continue while it is inactive. */
 const READY_STATES: readonly ServiceStatus["state"][] = ["serving", "synchronizing", "inactive"];
 
+/** How far `close` of a cluster has got. */
+export type ClusterState = "open" | "closing" | "closed";
+
+interface MonitoredCluster {
+  /** Whether the program outlives the loss of its node. */
+  readonly reconnects: boolean;
+  state(): ClusterState;
+}
+
 /** Decides whether a program is live and ready. It does nothing between checks. */
 export class HealthMonitor {
-  state: "open" | "closing" | "closed" = "open";
   readonly #services: Services;
-  readonly #reconnects: boolean;
+  readonly #cluster: MonitoredCluster;
   readonly #checks = new Set<ReadinessCheck>();
   /** The checks in progress, by their timeout. */
   readonly #running = new Map<number, Promise<Health>>();
   /** When the node first failed to answer a check, unless it has answered since. */
   #silentSinceMs: number | null = null;
 
-  /** @param reconnects whether the program outlives the loss of its node */
-  constructor(services: Services, reconnects: boolean) {
+  constructor(services: Services, cluster: MonitoredCluster) {
     this.#services = services;
-    this.#reconnects = reconnects;
+    this.#cluster = cluster;
   }
 
   add(check: ReadinessCheck): () => void {
@@ -91,50 +98,61 @@ export class HealthMonitor {
   }
 
   async #run(timeoutMs: number): Promise<Health> {
-    const health = this.state === "open" ? await this.#probe(timeoutMs) : null;
+    const health = this.#cluster.state() === "open" ? await this.#probe(timeoutMs) : null;
     // `close` may have been called during the probe.
-    if (health !== null && this.state === "open") return health;
-    return notReady(this.state === "closing", `the cluster is ${this.state}`);
+    const state = this.#cluster.state();
+    if (health !== null && state === "open") return health;
+    return notReady(`the cluster is ${state}`, { live: state === "closing" });
   }
 
+  /** Asks the node for its quorum, which shows whether it answers at all, and only then runs the checks. */
   async #probe(timeoutMs: number): Promise<Health> {
+    const { reconnects } = this.#cluster;
     const signal = AbortSignal.timeout(timeoutMs);
     let quorate: boolean;
     try {
       quorate = await abortable(isQuorate(this.#services, signal), signal);
       this.#silentSinceMs = null;
     } catch (error) {
-      if (!signal.aborted) return notReady(this.#reconnects, `this node has stopped: ${messageOf(error)}`);
+      if (!signal.aborted)
+        return notReady(`this node has stopped: ${messageOf(error)}`, { live: reconnects });
       this.#silentSinceMs ??= performance.now();
-      const live = this.#reconnects || performance.now() - this.#silentSinceMs < SILENCE_MS;
-      return notReady(live, `this node did not answer within ${timeoutMs} ms`);
+      const live = reconnects || performance.now() - this.#silentSinceMs < SILENCE_MS;
+      return notReady(`this node did not answer within ${timeoutMs} ms`, { live });
     }
     const node: ReadinessCheck = () =>
       quorate ? ringReason(this.#services, signal, timeoutMs) : noQuorumReason(this.#services, signal);
     const quarantine: ReadinessCheck = () => quarantineNotice(this.#services, quorate, signal);
     const checking = [node, quarantine, ...this.#checks].map((check) => runCheck(check, signal));
-    const { cmap, optional } = this.#services;
-    const reading = optional.ask("cmap", readDefinedServices(cmap, signal), signal);
-    const defined = await abortable(reading, signal).then(
-      (services) => ({ services: services ?? [], error: null }),
-      (error) => ({ services: [], error: messageOf(error) }),
-    );
-    const { live, reasons, warnings } = summarize(await Promise.all(checking));
-    for (const service of defined.services) {
-      if (!READY_STATES.includes(service.state)) reasons.push(describeService(service));
-      else if (service.state === "inactive") warnings.push(describeService(service));
-    }
-    // This error is reported only on its own, because a node that is too slow for the other checks also causes it.
-    if (defined.error !== null && reasons.length === 0)
-      reasons.push(`the status of the services could not be read: ${defined.error}`);
-    return {
-      live,
-      ready: reasons.length === 0,
-      reasons,
-      services: defined.services,
-      ...(warnings.length > 0 && { warnings }),
-    };
+    const defined = await definedServices(this.#services, signal);
+    return healthOf(await Promise.all(checking), defined);
   }
+}
+
+/** The services that were made with `defineService`. If they could not be read, there are none, and `error` says why. */
+interface DefinedServices {
+  readonly services: ServiceStatus[];
+  readonly error: string | null;
+}
+
+function definedServices({ cmap, optional }: Services, signal: AbortSignal): Promise<DefinedServices> {
+  const reading = optional.ask("cmap", readDefinedServices(cmap, signal), signal);
+  return abortable(reading, signal).then(
+    (services) => ({ services: services ?? [], error: null }),
+    (error) => ({ services: [], error: messageOf(error) }),
+  );
+}
+
+function healthOf(outcomes: readonly (Unready | null)[], { services, error }: DefinedServices): Health {
+  const { live, reasons, warnings } = summarize(outcomes);
+  for (const service of services) {
+    if (!READY_STATES.includes(service.state)) reasons.push(describeService(service));
+    else if (service.state === "inactive") warnings.push(describeService(service));
+  }
+  // This error is reported only on its own, because a node that is too slow for the other checks also causes it.
+  if (error !== null && reasons.length === 0)
+    reasons.push(`the status of the services could not be read: ${error}`);
+  return { live, ready: reasons.length === 0, reasons, services, ...(warnings.length > 0 && { warnings }) };
 }
 
 /** A node without the quorum service counts as quorate, as a daemon without a quorum provider does. */
@@ -241,7 +259,7 @@ async function quarantineNotice(
   return quorate ? { warning: text } : text;
 }
 
-function notReady(live: boolean, reason: string): Health {
+function notReady(reason: string, { live }: Pick<Health, "live">): Health {
   return { live, ready: false, reasons: [reason], services: [] };
 }
 

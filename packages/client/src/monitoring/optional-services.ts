@@ -1,9 +1,4 @@
-import { CsError } from "@corosync/service";
-
-/** Whether an error can mean that nothing listens on the socket of a service. */
-export function isAbsent(error: unknown): error is CsError {
-  return error instanceof CsError && (error.code === "CS_ERR_LIBRARY" || error.code === "CS_ERR_NOT_EXIST");
-}
+import { isAbsent } from "../find-executive.ts";
 
 /** Distinguishes a service that the executive was started without from an executive that has stopped. */
 export class OptionalServices {

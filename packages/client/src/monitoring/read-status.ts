@@ -26,24 +26,31 @@ export interface StatusServices {
   readonly votequorum: Votequorum;
 }
 
+/** Values of the configuration map and of the stats map, by key. */
+type MapValues = Map<string, string | number>;
+
 /**
  * Reads the status of the node, which may run this daemon or the C daemon. The result omits clients, problems,
  * most settings, and all pauses but the latest.
- * @param known the current quorum, if the caller tracks it; otherwise an extra connection is opened to read it
+ * @param knownQuorum the current quorum, if the caller tracks it; otherwise an extra connection is opened to read it
  * @throws CsError when the daemon does not answer; the signal's reason when it aborts
  */
 export async function readNodeStatus(
   cluster: StatusServices,
   signal: AbortSignal,
-  known?: QuorumChange,
+  knownQuorum?: QuorumChange,
 ): Promise<NodeStatus> {
   const nodeId = await cluster.cfg.localNodeId(signal);
   const values = await readMaps(cluster.cmap, [...STATUS_KEYS.nodePrefixes, SERVICE_STATUS_PREFIX], signal);
-  return withServices(statusFromMaps(nodeId, values, Date.now()), cluster, signal, known);
+  return completeStatus(statusFromMaps(nodeId, values, Date.now()), cluster, signal, knownQuorum);
 }
 
 /** Reads the keys of `STATUS_KEYS` that are known by name, and those that have the prefixes. @throws CsError */
-export async function readMaps(cmap: Cmap, prefixes: readonly string[], signal: AbortSignal) {
+export async function readMaps(
+  cmap: Cmap,
+  prefixes: readonly string[],
+  signal: AbortSignal,
+): Promise<MapValues> {
   const prefixedKeys = await listKeys(cmap, prefixes, signal);
   const listed = await readValues(cmap, [...STATUS_KEYS.single, ...prefixedKeys], signal);
   const linkKeys = nodesFromMap(listed).flatMap(({ nodeId, addresses }) =>
@@ -87,11 +94,11 @@ export async function readDefinedServices(cmap: Cmap, signal: AbortSignal): Prom
  * Adds what the maps do not have: quorum, votes and the addresses in use. C answers none of it while it synchronizes.
  * @throws CsError when the connection is lost; the signal's reason when it aborts
  */
-export async function withServices(
+export async function completeStatus(
   status: NodeStatus,
   { cfg, quorum, votequorum }: StatusServices,
   signal: AbortSignal,
-  known?: QuorumChange,
+  knownQuorum?: QuorumChange,
 ): Promise<NodeStatus> {
   const hasVotes = status.settings["quorum.provider"] === "corosync_votequorum";
   const asked = status.nodes.map(async (node) => {
@@ -101,7 +108,8 @@ export async function withServices(
     const [votes, used] = await Promise.all([askedVotes, askedAddresses]);
     return { ...node, votes, addresses: withUsedAddresses(node.addresses, used ?? []) };
   });
-  const askedQuorum = known ?? quorum.track({ signal }).then((tracking) => presentQuorum(tracking, signal));
+  const askedQuorum =
+    knownQuorum ?? quorum.track({ signal }).then((tracking) => presentQuorum(tracking, signal));
   const [current, nodes] = await Promise.all([askedQuorum, Promise.all(asked)]);
   return { ...status, quorate: current.quorate, ringId: current.ringId, nodes };
 }
@@ -153,9 +161,9 @@ async function listKeys(cmap: Cmap, prefixes: readonly string[], signal?: AbortS
 }
 
 /** Sends the requests in parallel, and omits the keys that the daemon does not have. */
-async function readValues(cmap: Cmap, keys: readonly string[], signal?: AbortSignal) {
+async function readValues(cmap: Cmap, keys: readonly string[], signal?: AbortSignal): Promise<MapValues> {
   const found = await Promise.all(keys.map((key) => mapOf(cmap, key).find(key, signal)));
-  const values = new Map<string, string | number>();
+  const values: MapValues = new Map();
   for (const [index, key] of keys.entries()) {
     const value = found[index]?.value;
     if (value !== undefined) values.set(key, typeof value === "number" ? value : String(value));

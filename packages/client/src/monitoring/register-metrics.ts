@@ -9,7 +9,7 @@ const TIMEOUT_MS = 2000;
 
 /** The methods of prom-client's `Registry` that are used, so that this package need not depend on prom-client. */
 export interface MetricsRegistry {
-  /** Adds a metric. It throws if the name is taken. */
+  /** Adds a metric. It throws if the name is taken. With `never`, a registry fits whatever type of metric it takes. */
   registerMetric(metric: never): void;
   /** Removes a metric. */
   removeSingleMetric(name: string): void;
@@ -49,6 +49,7 @@ export function registerMetrics(
         return { type, name: this.name, help, aggregator: this.aggregator, values: samples(await read()) };
       },
     };
+    // prom-client's types ask for one of its own classes, but its registry uses only these members.
     registry.registerMetric(metric as never);
   }
   return () => {
