@@ -24,8 +24,8 @@ interface Metric extends Omit<MetricDefinition, "samples"> {
   read(state: NodeStatus): MetricSample[];
 }
 
-const SECONDS_PER_MS = 1e-3;
 const MS_PER_SECOND = 1000;
+const PERCENT_PER_WHOLE = 100;
 const QUORUM_DEVICE_NODE_ID = 0;
 
 /**
@@ -177,7 +177,7 @@ const METRICS: readonly Metric[] = [
     type: "gauge",
     name: "corosync_link_loss_ratio",
     help: "Fraction of the last 64 pings on a link that were lost (knet; not on a C daemon)",
-    read: (state) => linkSamples(state, "lossPercent", 100),
+    read: (state) => linkSamples(state, "lossPercent", PERCENT_PER_WHOLE),
   },
   {
     type: "gauge",
@@ -214,13 +214,13 @@ const METRICS: readonly Metric[] = [
     type: "gauge",
     name: "corosync_token_rotation_seconds",
     help: "Mean token rotation time",
-    read: statistic("srp.mtt_rx_token", SECONDS_PER_MS),
+    read: statistic("srp.mtt_rx_token", MS_PER_SECOND),
   },
   {
     type: "gauge",
     name: "corosync_token_work_seconds",
     help: "Mean time that the token is held",
-    read: statistic("srp.avg_token_workload", SECONDS_PER_MS),
+    read: statistic("srp.avg_token_workload", MS_PER_SECOND),
   },
   {
     type: "gauge",
@@ -322,7 +322,7 @@ const METRICS: readonly Metric[] = [
     type: "gauge",
     name: "corosync_unclean_restart_age_seconds",
     help: "Time since this daemon started, if the previous one was not shut down; otherwise absent (not on a C daemon)",
-    read: statistic("unclean_restart_age", SECONDS_PER_MS),
+    read: statistic("unclean_restart_age", MS_PER_SECOND),
   },
   {
     type: "gauge",
@@ -374,10 +374,10 @@ function sample(value: number, labels: Labels = {}): MetricSample {
 }
 
 /** Reads a metric from a statistics key. It has no sample if the daemon lacks the key. */
-function statistic(key: keyof NodeStatus["statistics"], factor = 1): Metric["read"] {
+function statistic(key: keyof NodeStatus["statistics"], divisor = 1): Metric["read"] {
   return ({ statistics }) => {
     const value = statistics[key];
-    return value === undefined ? [] : [sample(value * factor)];
+    return value === undefined ? [] : [sample(value / divisor)];
   };
 }
 
