@@ -1,25 +1,5 @@
-import { createHash } from "node:crypto";
-import { realpathSync } from "node:fs";
-import { chmod, link, readFile, rename, rm } from "node:fs/promises";
-import { dirname } from "node:path";
-import {
-  type ConfigurationStore,
-  type EncryptedKeys,
-  type FileCheck,
-  hasInlineKey,
-  type StagedFile,
-  type StampedFile,
-} from "@corosync/cfg/internal";
-import {
-  type AuthkeyFile,
-  ConfigError,
-  type ConfigMap,
-  type Configuration,
-  checkFile,
-  type Finding,
-  type LoadConfigOptions,
-  type ReadonlyConfigMap,
-} from "@corosync/config";
+import type { ConfigurationStore } from "@corosync/cfg/internal";
+import type { AuthkeyFile, ConfigMap, Configuration, LoadConfigOptions } from "@corosync/config";
 import {
   type ConfigurationFiles,
   type ConfigurationReading,
@@ -27,40 +7,15 @@ import {
   readConfiguration,
   readConfigurationFiles,
 } from "@corosync/config/internal";
-import { Authkey } from "@corosync/crypto";
 import type { StoreHost } from "@corosync/executive/internal";
-import { nodeKey } from "@corosync/icmap";
-import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
-import { strerror } from "@corosync/support";
-import { replaceFile, syncDirectory, writeNewFile } from "@corosync/support/system";
-import { startFaults } from "../config-check/start-faults.ts";
-import { KeyFile } from "./key-file.ts";
-import { checkReplaceable, STAGED, targetOf, unless, writeStaged } from "./staged-file.ts";
+import { FileStore } from "./file-store.ts";
 
-/** The endings of the files beside corosync.conf. docs/administrators/daemon.md describes them. */
-const REPLACES = ".replaces";
-const PREVIOUS = ".previous";
-const SAVED = ".saved.";
-const RECORD = ".committed";
-
-const IDENTITY_KEYS = ["nodeid", "name", "ring0_addr"];
-
-/**
- * The corosync.conf of a running daemon. Reloads read it, and the rollout service replaces it. The ring never waits for
- * a write: writes are asynchronous, and run one after the other.
- */
-export class ConfigurationFile implements ConfigurationStore {
-  #host: StoreHost | null = null;
-  #running!: StampedFile;
-  #key!: KeyFile;
-  #staged: StagedFile | null = null;
-  /** The text that reloads use instead of the file, while it is being tried, restored or installed. */
-  #loaded: string | null = null;
+/** The corosync.conf of a running daemon, as reloads see it: the file on the disk, unless a rollout has loaded another text. */
+export class ConfigurationFile {
+  /** Null on a node that does not run the rollout service. */
+  #store: FileStore | null = null;
   /** The text that the reload under way has read from the disk. */
   #read: string | null = null;
-  /** Why the reload under way could not open a log file. */
-  #logError: string | null = null;
-  #writes: Promise<unknown> = Promise.resolve();
   readonly #options: LoadConfigOptions;
 
   /** @param path absolute, because the daemon changes into its state directory */
@@ -71,20 +26,15 @@ export class ConfigurationFile implements ConfigurationStore {
     this.#options = options;
   }
 
-  /** Begins to serve as the store of a node, which has just started with the file. */
-  open(host: StoreHost): this {
-    this.#host = host;
-    this.#key = new KeyFile(host);
-    this.#running = this.#stamped(readOrEmpty(this.path), host.running());
-    const replaces = readOrEmpty(this.path + REPLACES).trim();
-    const staged = replaces === "" ? "" : readOrEmpty(realpathSync(this.path) + STAGED);
-    if (staged !== "") this.#staged = { digest: this.digest(staged), replaces };
-    return this;
+  /** Opens the store for the rollout service of a node, which has just started with the file. */
+  openStore(host: StoreHost): ConfigurationStore {
+    this.#store = new FileStore(this.path, this.#options, host);
+    return this.#store;
   }
 
   /** Reads the configuration for a reload. @throws ConfigError */
   read(): ConfigurationReading | Promise<ConfigurationReading> {
-    const loaded = this.#loaded;
+    const loaded = this.#store?.loaded ?? null;
     const content = loaded === null ? readConfigurationFiles(this.path).main.content : Buffer.from(loaded);
     this.#read = loaded === null ? Buffer.from(content).toString() : null;
     return readConfiguration(this.path, { ...this.#options, content });
@@ -92,198 +42,24 @@ export class ConfigurationFile implements ConfigurationStore {
 
   /** Reads the keys that a reload would, but resolves no names. @throws ConfigError */
   readKeys(): ConfigMap {
-    const content = this.#loaded === null ? undefined : Buffer.from(this.#loaded);
+    const loaded = this.#store?.loaded ?? null;
+    const content = loaded === null ? undefined : Buffer.from(loaded);
     return parseWithoutLookups(readConfigurationFiles(this.path, content).main);
   }
 
   /** Returns the key that a reload must use in place of the key file, or null. The caller wipes it. */
   loadedKey(): AuthkeyFile | null {
-    const key = this.#loaded === null ? null : this.#key.keyOf(this.#loaded);
-    return key && { key: key.withBytes((bytes) => new Authkey(bytes)), warning: null };
+    return this.#store?.loadedKey() ?? null;
   }
 
   /** Called after each reload, with null if it failed. */
   reloaded(configuration: Configuration | null): void {
-    if (this.#host === null || configuration === null || this.#read === null) return;
-    this.#running = this.#stamped(this.#read, configuration);
+    if (configuration !== null && this.#read !== null) this.#store?.reloaded(this.#read, configuration);
   }
 
-  /** Fails the trial of a text. Its check creates no log file, and the daemon would not start without that. */
+  /** Called when the reload under way cannot open a log file. */
   loggingFailed(reason: string): void {
-    this.#logError = reason;
-  }
-
-  get running(): StampedFile {
-    return this.#running;
-  }
-
-  get staged(): StagedFile | null {
-    return this.#staged;
-  }
-
-  digest(text: string): string {
-    return digestOf(text);
-  }
-
-  check(text: string, done: (check: FileCheck) => void, hasKey = false): void {
-    void this.#check(text, hasKey).then(done);
-  }
-
-  stage(text: string, replaces: string, done: (error: string | null) => void, keys?: EncryptedKeys): void {
-    this.#staged = { digest: this.digest(text), replaces };
-    this.#write(done, async () => {
-      const path = await targetOf(this.path);
-      // In this order, a crash leaves no staged file beside the digest that belongs to another.
-      await this.#removeStaged();
-      if (keys !== undefined) await this.#key.stage(text, keys);
-      await writeStaged(path, text, hasInlineKey(text) ? 0o600 : 0o666);
-      await writeNewFile(this.path + REPLACES, `${replaces}\n`, 0o600);
-      await syncDirectory(dirname(path));
-    });
-  }
-
-  discard(): void {
-    this.#staged = null;
-    this.#write(ignore, () => this.#removeStaged());
-  }
-
-  load(text: string, done: (error: string | null) => void): void {
-    this.#loaded = text;
-    this.#logError = null;
-    this.#host!.reload((error) => {
-      const isTrial = text !== this.#running.text;
-      if (!isTrial) this.#useDisk(text);
-      done(error ?? (isTrial ? this.#logError : null));
-    });
-  }
-
-  install(file: StampedFile, replaced: string | null, done: (error: string | null) => void): void {
-    const old = this.#running.stamp;
-    // The disk holds nothing but what the cluster has, or what the administrator saw when making the change.
-    const known = old.sequence > 0 || old.digest === replaced ? old.digest : null;
-    const replaces = this.#staged?.replaces;
-    this.#staged = null;
-    this.#running = file;
-    this.#loaded = file.text;
-    this.#write(done, async () => {
-      const path = await targetOf(this.path);
-      // A node that has the key can get the file from the others, but not the other way round.
-      await this.#key.install(file.text);
-      // The record comes before the file, so that an installed file is always known as committed and is passed on.
-      await this.#record(file);
-      const present = await this.#diskDigest();
-      if (present !== replaces)
-        throw new Error("something else has written the file meanwhile, and it is kept");
-      await this.#keep(path, present === known ? null : present);
-      await rename(path + STAGED, path);
-      await syncDirectory(dirname(path));
-      await this.#removeStaged();
-    });
-    this.#useDisk(file.text);
-  }
-
-  markCommitted(sequence: number): void {
-    const file = { ...this.#running, stamp: { ...this.#running.stamp, sequence } };
-    this.#running = file;
-    // If this fails, the next offer after a restart marks the file again.
-    this.#write(ignore, () => this.#record(file));
-  }
-
-  /** Lets reloads read the disk again, once the writes that were begun are complete. */
-  #useDisk(text: string): void {
-    this.#write(ignore, async () => {
-      if (this.#loaded === text) this.#loaded = null;
-    });
-  }
-
-  #stamped(text: string, { configVersion }: Configuration): StampedFile {
-    const digest = this.digest(text);
-    const sequence = recordedSequence(readOrEmpty(this.path + RECORD), digest);
-    return { text, stamp: { version: String(configVersion), digest, sequence } };
-  }
-
-  async #diskDigest(): Promise<string> {
-    return this.digest(await readFile(this.path, "utf8").catch(() => ""));
-  }
-
-  async #removeStaged(): Promise<void> {
-    await rm(this.path + REPLACES, { force: true });
-    await this.#key.discard();
-    await rm((await targetOf(this.path)) + STAGED, { force: true });
-  }
-
-  async #record({ stamp }: StampedFile): Promise<void> {
-    await replaceFile(this.path + RECORD, `${stamp.digest} ${stamp.sequence}\n`, 0o600);
-  }
-
-  /** Keeps the present file until the next change, and for good under its digest if that is given. */
-  async #keep(path: string, digest: string | null): Promise<void> {
-    const text = await readFile(path, "utf8").catch(unless("ENOENT"));
-    if (text === undefined) return;
-    // The links share the file's permissions. A daemon that is not root can change only those of its own file.
-    if (hasInlineKey(text)) await chmod(path, 0o600).catch(unless("EPERM"));
-    if (digest !== null) await link(path, path + SAVED + digest.slice(0, 8)).catch(unless("EEXIST"));
-    await rm(path + PREVIOUS, { force: true });
-    await link(path, path + PREVIOUS);
-  }
-
-  #write(done: (error: string | null) => void, work: () => Promise<unknown>): void {
-    const failure = (error: unknown) =>
-      `${(error as NodeJS.ErrnoException).path ?? this.path}: ${strerror(error)}`;
-    this.#writes = this.#writes
-      .then(work)
-      .then(() => null, failure)
-      .then(done);
-  }
-
-  async #check(text: string, hasKey: boolean): Promise<FileCheck> {
-    const host = this.#host!;
-    const connectedLinks = host.workingLinks();
-    const check: FileCheck = {
-      error: await this.#writeFault(hasKey),
-      warnings: [],
-      restartKeys: [],
-      version: "0",
-      nodeIds: null,
-      diskDigest: await this.#diskDigest(),
-      dependents: host.dependents(),
-      ...(connectedLinks !== null && { connectedLinks }),
-      ...(this.#key.publicKey !== undefined && { publicKey: this.#key.publicKey }),
-    };
-    // A mistyped name must not reach all nodes, although a daemon would start with it.
-    const options = { ...this.#options, allowUnresolved: false, content: Buffer.from(text) };
-    let reading: ConfigurationReading;
-    try {
-      reading = await readConfiguration(this.path, options);
-    } catch (error) {
-      if (!(error instanceof ConfigError)) throw error;
-      const [finding] = (await checkFile(this.path, options)).filter(isError);
-      return { ...check, error: finding === undefined ? error.message : findingText(finding) };
-    }
-    const version = String(reading.files.u64("totem.config_version") ?? 0n);
-    if (isRemovedBy(reading.files, host.running())) return { ...check, version };
-    const findings = await checkFile(this.path, { ...options, startFaults });
-    const preview = host.preview(reading.files, reading.environment);
-    const [fault] = findings.filter(isError).map(findingText);
-    if (preview.configuration === null) return { ...check, version, error: fault ?? preview.error };
-    return {
-      ...check,
-      version,
-      error: fault ?? check.error,
-      warnings: findings.filter(({ severity }) => severity === "warning").map(findingText),
-      restartKeys: preview.fixed,
-      nodeIds: preview.configuration.members.map(({ nodeId }) => nodeId),
-    };
-  }
-
-  /** Returns why the file or the key could not be replaced, or null. */
-  #writeFault(hasKey: boolean): Promise<string | null> {
-    return new Promise((resolve) =>
-      this.#write(resolve, async () => {
-        await checkReplaceable(await targetOf(this.path));
-        if (hasKey) await this.#key.check();
-      }),
-    );
+    this.#store?.loggingFailed(reason);
   }
 }
 
@@ -291,51 +67,3 @@ export class ConfigurationFile implements ConfigurationStore {
 export function parseWithoutLookups(main: ConfigurationFiles["main"]): ConfigMap {
   return parseConfiguration({ main, uidgid: [] }, { userId: () => 0, groupId: () => 0 });
 }
-
-/** Returns the digest of a text of corosync.conf, and whether it is the one that the daemon last committed. */
-export async function fileOrigin(path: string, text: string) {
-  const digest = digestOf(text);
-  const record = await readFile(path + RECORD, "utf8").catch(() => "");
-  return { digest, isCommitted: recordedSequence(record, digest) > 0 };
-}
-
-function digestOf(text: string): string {
-  return createHash("sha256").update(text).digest("hex");
-}
-
-/** Returns 0 unless the record is about the file with this digest. */
-function recordedSequence(record: string, digest: string): number {
-  const [, recorded, sequence] = /^(\w{64}) (\d{1,15})\n$/.exec(record) ?? [];
-  return recorded === digest ? Number(sequence) : 0;
-}
-
-/** Whether a nodelist has no node with the id, the name or the first address of the running one. */
-function isRemovedBy(files: ReadonlyConfigMap, { cmap, localNode }: Configuration): boolean {
-  const keys = files
-    .keysUnder(NODE_PREFIX)
-    .filter((key) => IDENTITY_KEYS.includes(parseNodeKey(key)?.name ?? ""));
-  const isOwn = (key: string) => {
-    const own = nodeKey(localNode!.position, parseNodeKey(key)!.name);
-    return String(files.get(key)!.bytes) === String(cmap.get(own)?.bytes);
-  };
-  return localNode !== null && keys.length > 0 && !keys.some(isOwn);
-}
-
-function isError({ severity }: Finding): boolean {
-  return severity === "error";
-}
-
-function findingText({ line, text, suggestion }: Finding): string {
-  return `${line === null ? "" : `line ${line}: `}${text}${suggestion === null ? "" : ` (did you mean: ${suggestion})`}`;
-}
-
-/** A file that cannot be read has no digest in common with any that was committed. */
-function readOrEmpty(path: string): string {
-  try {
-    return Buffer.from(readConfigurationFiles(path).main.content).toString();
-  } catch {
-    return "";
-  }
-}
-
-function ignore(): void {}

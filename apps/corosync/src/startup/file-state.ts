@@ -9,7 +9,8 @@ import type { LoadedFile } from "@corosync/executive/internal";
 import type { Icmap } from "@corosync/icmap";
 import { abortable, strerror } from "@corosync/support";
 import { startError } from "../config-check/start-faults.ts";
-import { fileOrigin, parseWithoutLookups } from "./configuration-file.ts";
+import { parseWithoutLookups } from "./configuration-file.ts";
+import { fileOrigin } from "./file-store.ts";
 
 type FileStatus = NonNullable<NodeStatus["file"]>;
 type Preview = (loaded: LoadedFile, file: ConfigMap) => Promise<Partial<FileStatus>>;

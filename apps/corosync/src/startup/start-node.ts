@@ -97,7 +97,7 @@ function daemonPlatform({ nodeId, map, file }: NodeSettings, daemon: DaemonConte
     watchdog: watchdogEnvironment(native),
     services: (builtIn) => loadMoreServices(builtIn, file, daemon),
     ...(configurationFile && {
-      rollout: { daemonUid: process.getuid?.() ?? 0, openStore: (host) => configurationFile.open(host) },
+      rollout: { daemonUid: process.getuid?.() ?? 0, openStore: (host) => configurationFile.openStore(host) },
     }),
     reload: {
       readConfiguration: daemon.readConfiguration,
