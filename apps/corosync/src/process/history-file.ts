@@ -1,5 +1,4 @@
 import { createReadStream } from "node:fs";
-import { rm } from "node:fs/promises";
 import { text } from "node:stream/consumers";
 import { HISTORY_BYTES_MAX } from "@corosync/cmap/internal";
 import type { EarlierHistory, HistoryStore, StateDirectory } from "@corosync/executive/internal";
@@ -106,8 +105,6 @@ export class HistoryFile implements HistoryStore {
       this.#loggedFault = null;
     } catch (error) {
       this.#logFault("write", strerror(error));
-      // A partial file would keep the last free blocks from files that matter more.
-      await rm(`${this.#path}.new`, { force: true }).catch(() => undefined);
     }
   }
 
