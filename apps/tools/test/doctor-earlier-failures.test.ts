@@ -7,6 +7,7 @@ import { diagnose } from "../src/doctor/diagnose.ts";
 import { earlierFailures } from "../src/doctor/failure-wording.ts";
 import { reportJson, reportText } from "../src/doctor/report.ts";
 import { historyJson, historyText } from "../src/quorumtool/history.ts";
+import { evidence, ring as recentRing } from "./doctor-evidence.ts";
 import {
   DAY_MS,
   evidenceOf,
@@ -71,6 +72,22 @@ it("lists a failure whose time lies in the future, until a later one is a week o
   const later = [...future, ring(24, [1, 3], { silent: [2] })];
   expect(headlines({ 1: later }, NIGHT_MS + 8 * DAY_MS)).toEqual([]);
 });
+
+it.each([
+  { agoMs: 30_000, missing: [], cause: "The fault is over. The likely cause of the latest failure: eth0 on" },
+  { agoMs: 3_600_000, missing: [], cause: "Unknown." },
+  { agoMs: 30_000, missing: [2], cause: "Unknown." },
+])(
+  "gives a recent failure's cause for symptoms only if they are all over: %o",
+  ({ agoMs, missing, cause }) => {
+    const recent = (records: readonly MembershipRecord[]) =>
+      shifted(records, Date.now() - agoMs - NIGHT_MS - 8000);
+    const rings = [recentRing(30, { left: [{ nodeId: 3, kind: "silent", text: "" }] })];
+    const { histories } = evidenceOf({ 1: recent(SURVIVOR), 3: recent(UNPLUGGED) });
+    const seen = { ...evidence({ daemon: { rings }, missing }), histories };
+    expect(reportText(diagnose(seen), seen)).toContain(`\nCause: ${cause}`);
+  },
+);
 
 it("lists it once although the clocks differ", () => {
   const behind = UNPLUGGED.map((one) => ({ ...one, time: new Date(one.time.getTime() - DAY_MS) }));

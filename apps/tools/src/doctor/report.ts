@@ -4,7 +4,7 @@ import { serviceLines } from "./defined-services.ts";
 import type { Diagnosis } from "./diagnose.ts";
 import type { Evidence } from "./evidence.ts";
 import { failureLines } from "./failure-lines.ts";
-import { earlierFailures, shortNames } from "./failure-wording.ts";
+import { type EarlierFailure, earlierFailures, shortNames } from "./failure-wording.ts";
 import { listed } from "./wording.ts";
 
 const VERDICT_COLOUR = { healthy: "green", problem: "red", unknown: "yellow" } as const;
@@ -33,7 +33,9 @@ export function reportText(
         symptoms.map(({ text }) => text),
       ),
     );
-  if (first !== undefined) blocks.push(causeText(first));
+  const earlier = earlierFailures(evidence, Date.now());
+  if (first !== undefined)
+    blocks.push(causeText(withRecordedCause(first, diagnosis, earlier.failures, evidence)));
   if (all) blocks.push(...others.map(causeText));
   else if (others.length > 0)
     blocks.push(
@@ -47,7 +49,7 @@ export function reportText(
     if (note !== undefined) blocks.push(`Note: ${note}`);
   const services = serviceLines(evidence);
   if (services.length > 0) blocks.push(list("Services", services));
-  blocks.push(...failureSection(evidence, all));
+  blocks.push(...failureSection(earlier, evidence, all));
   if (unknown.length > 0) blocks.push(list("Could not determine", unknown));
   return `${blocks.join("\n\n")}\n`;
 }
@@ -56,10 +58,31 @@ function list(title: string, items: readonly string[]): string {
   return `${title}:\n${items.map((text) => `  - ${text}`).join("\n")}`;
 }
 
-function failureSection(evidence: Evidence, all: boolean): string[] {
+/** No measurement explains a fault that is over, but the membership history may. */
+function withRecordedCause(
+  cause: Cause,
+  { symptoms }: Diagnosis,
+  failures: readonly EarlierFailure[],
+  { windowMs }: Evidence,
+): Cause {
+  const latest = failures.at(-1);
+  if (cause.name !== "unknown" || symptoms.some(({ when }) => when === "present")) return cause;
+  if (latest === undefined || latest.cause.name === "unknown") return cause;
+  const agoMs = Date.now() - latest.time.getTime();
+  if (agoMs < 0 || agoMs > windowMs) return cause;
+  return {
+    ...cause,
+    text: `The fault is over. The likely cause of the latest failure: ${latest.cause.text}.`,
+  };
+}
+
+function failureSection(
+  { failures, notAsked }: ReturnType<typeof earlierFailures>,
+  evidence: Evidence,
+  all: boolean,
+): string[] {
   // Without any history, the report already says why: the daemon is C's, or does not answer.
   if (!evidence.histories?.length) return [];
-  const { failures, notAsked } = earlierFailures(evidence, Date.now());
   const lines = failureLines(failures, all);
   if (notAsked.length > 0) {
     const names = listed(notAsked.map(shortNames(evidence)));
