@@ -1,4 +1,6 @@
 import { ConfigError } from "../config-error.ts";
+import { ConfigMap, type ReadonlyConfigMap } from "../config-map.ts";
+import { rawString } from "./byte-text.ts";
 import { readSections, type SectionReader } from "./grammar.ts";
 
 /** A file and its content. */
@@ -16,28 +18,41 @@ export interface FileOutline {
   readonly ringNumbers: boolean;
 }
 
-/** Scans a file for its outline. Errors are ignored here and reported later. */
-export function fileOutline({ path, content }: FileContent): FileOutline {
-  let transport: string | null = null;
-  let nodelist = false;
-  const finder: SectionReader<string> = {
-    topLevel: "",
-    enter: (section) => {
-      if (section === "nodelist") nodelist = true;
-      return section;
-    },
-    item: (key, value, section) => {
-      if (section === "totem" && key === "totem.transport") transport = value;
-    },
+/**
+ * Returns the transport of a file that has the form of 2.x without a nodelist, where the default is udp (spec config
+ * 6.1). Returns null if the file has a nodelist, or another transport. As in C, only keys count, so an empty `nodelist`
+ * section is no nodelist.
+ */
+export function transportWithoutNodelist(map: ReadonlyConfigMap): "udp" | "udpu" | null {
+  if (map.keysUnder("nodelist.").length > 0) return null;
+  const transport = map.string("totem.transport") ?? "udp";
+  return transport === "udp" || transport === "udpu" ? transport : null;
+}
+
+/**
+ * Scans a file for its outline. Whether link 0 is complete cannot be known before `ringnumber` has been applied, so that
+ * is left to `isWithoutNodelist`.
+ */
+export function fileOutline(file: FileContent): FileOutline {
+  const keys = keysAsWritten(file);
+  const transport = keys.string("totem.transport");
+  const ringNumbers = transportWithoutNodelist(keys) !== null;
+  return { legacyCiphers: ringNumbers || transport === "udp" || transport === "udpu", ringNumbers };
+}
+
+/** Returns the keys as text, under their paths in the file, up to the first syntax error. The parser reports that. */
+function keysAsWritten({ path, content }: FileContent): ReadonlyConfigMap {
+  const keys = new ConfigMap();
+  const collector: SectionReader<null> = {
+    topLevel: null,
+    enter: () => null,
+    item: (key, value) => keys.set(key, rawString(value)),
     leave: () => {},
   };
   try {
-    readSections(path, content, finder);
+    readSections(path, content, collector);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
   }
-  const udp = transport === "udp" || transport === "udpu";
-  // Without a nodelist, the default transport is udp.
-  const ringNumbers = !nodelist && (udp || transport === null);
-  return { legacyCiphers: udp || ringNumbers, ringNumbers };
+  return keys;
 }

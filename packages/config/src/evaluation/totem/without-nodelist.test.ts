@@ -160,6 +160,11 @@ describe("a file of 2.x without nodelist", () => {
     );
   });
 
+  it("keeps ring 0 of redundant rings if the nodelist section is empty", () => {
+    const totem = `secauth: off\nrrp_mode: passive\n${ring("10.66.0.0", MULTICAST)}\n${SECOND_RING}`;
+    expect(read(totem, "nodelist {\n}\n").configuration).toMatchObject({ bindAddress: "10.66.0.1" });
+  });
+
   it("names the keys that have no effect, with their lines", () => {
     const old =
       "compatibility: none\nservice {\nname: pacemaker\n}\nquorum {\nprovider: corosync_votequorum\n}\nown {\nkey: 1\n}\n";

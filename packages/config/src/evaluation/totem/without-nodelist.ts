@@ -1,6 +1,7 @@
 import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { PARSE_ERROR_PREFIX } from "../../config-error.ts";
 import type { ReadonlyConfigMap } from "../../config-map.ts";
+import { transportWithoutNodelist } from "../../parser/file-outline.ts";
 import { findBindAddress } from "../addresses/bind-address.ts";
 import { type IpAddress, sameAddress } from "../addresses/ip-address.ts";
 import { nodeIdOfAddress } from "../addresses/name-resolution.ts";
@@ -17,11 +18,9 @@ const FIRST_PROVISIONAL_NODE_ID = 0xffff_0000;
  * to bind. With udpu the section has to name the members as well; udp finds them.
  */
 export function isWithoutNodelist(map: ReadonlyConfigMap): boolean {
-  if (map.keysUnder("nodelist.").length > 0) return false;
-  if (map.string("totem.interface.0.bindnetaddr") === undefined) return false;
-  const transport = map.string("totem.transport") ?? "udp";
-  if (transport === "udpu") return map.keysUnder("totem.interface.0.member.").length > 0;
-  return transport === "udp";
+  const transport = transportWithoutNodelist(map);
+  if (transport === null || map.string("totem.interface.0.bindnetaddr") === undefined) return false;
+  return transport === "udp" || map.keysUnder("totem.interface.0.member.").length > 0;
 }
 
 /** Returns `totem.transport` or its default. The value is not checked. */
