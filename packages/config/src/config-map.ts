@@ -34,6 +34,7 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
   readonly #entries = new Map<string, Entry>();
   readonly #services: ServiceSection[] = [];
   readonly #replaced: ReplacedValue[] = [];
+  /** The cached result of `keys`, or null if a key has been added or removed since. */
   #sorted: readonly string[] | null = null;
 
   /** Used by logs, errors and debuggers: shows everything but the cluster's secret. */

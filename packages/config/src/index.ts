@@ -4,13 +4,8 @@ export { KEY_CATALOGUE } from "./catalogue/key-catalogue.ts";
 export { ConfigError, type ConfigErrorCode, type ConfigExitCode, type FilePosition } from "./config-error.ts";
 export { ConfigMap, type ReadonlyConfigMap, type ReplacedValue } from "./config-map.ts";
 export { ConfigEditError } from "./editor/config-edit-error.ts";
-export {
-  addNode,
-  type ListedNode,
-  listNodes,
-  type NewNode,
-  removeNode,
-} from "./editor/edit-configuration.ts";
+export { addNode, type NewNode, removeNode } from "./editor/edit-configuration.ts";
+export { type ListedNode, listNodes } from "./editor/listed-nodes.ts";
 export { setValue } from "./editor/set-value.ts";
 export type { Configuration, ConfiguredMember, LinkSettings } from "./evaluation/configuration.ts";
 export type { Evaluation, EvaluationOptions } from "./evaluation/evaluate.ts";
@@ -21,6 +16,7 @@ export type { TransportName } from "./evaluation/totem/totem-draft.ts";
 export type { TotemTimers } from "./evaluation/totem/totem-timers.ts";
 export type { Finding, Severity } from "./findings/finding.ts";
 export { type AuthkeyFile, readAuthkey } from "./host/authkey-file.ts";
-export { type CheckFileOptions, checkFile, type LoadConfigOptions, loadConfig } from "./host/load-config.ts";
+export { type CheckFileOptions, checkFile } from "./host/check-file.ts";
+export { type LoadConfigOptions, loadConfig } from "./host/load-config.ts";
 export { parseConfig } from "./parser/parse-config.ts";
 export type { ServiceSection } from "./parser/service-section.ts";

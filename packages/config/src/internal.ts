@@ -1,21 +1,14 @@
 // For the other packages of this project. Any release may change these.
 export { catalogueKey, filePath } from "./catalogue/key-catalogue.ts";
 export { storeConfiguration } from "./config-map.ts";
-export {
-  configVersion,
-  hasNode,
-  listedHost,
-  nodelistOf,
-  nodeNames,
-  nodesOf,
-  withConfigVersion,
-} from "./editor/edit-configuration.ts";
+export { configVersion, withConfigVersion } from "./editor/edit-configuration.ts";
+export { hasNode, listedHost, nodelistOf, nodeNames, nodesOf } from "./editor/listed-nodes.ts";
 export { ipAddress, isLoopback, parseIpAddress } from "./evaluation/addresses/ip-address.ts";
-export { knetLinks, ringMembers } from "./evaluation/configuration.ts";
 export { changedKeys } from "./evaluation/effective-values.ts";
 export type { ConfigEnvironment } from "./evaluation/environment.ts";
 export { evaluate } from "./evaluation/evaluate.ts";
 export type { SubsystemLogSettings } from "./evaluation/logging.ts";
+export { knetLinks, ringMembers } from "./evaluation/ring-options.ts";
 export { sharedSettings } from "./evaluation/shared-settings.ts";
 export { inlineKey } from "./evaluation/totem/crypto-settings.ts";
 export { volatileTotem } from "./evaluation/totem/volatile-totem.ts";

@@ -4,7 +4,7 @@
 /** The text that is shown instead of a value. */
 export const HIDDEN = "(hidden)";
 
-/** The fewest characters that `totem.key` can have. */
+/** The fewest characters that `totem.key` can have: the 128 bytes of the shortest key, less the NUL that C counts. */
 export const KEY_CHARACTERS_MIN = 127;
 /** Matches the start of `key: ...`, which may be commented out, and of `keyfile: ...`, which may be given the key. */
 const KEY_LABEL = /\bkey(file)?\s*[:=]\s*/;

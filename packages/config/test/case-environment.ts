@@ -40,6 +40,6 @@ export function caseEnvironment({ hostname, other_files }: ConfigCase): ConfigEn
       path.startsWith("/nonexistent/")
         ? { reason: "No such file or directory", errno: constants.errno.ENOENT }
         : null,
-    enterDirectory: (path) => (path.startsWith("/nonexistent") ? "No such file or directory" : null),
+    checkDirectory: (path) => (path.startsWith("/nonexistent") ? "No such file or directory" : null),
   };
 }

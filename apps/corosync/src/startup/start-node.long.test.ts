@@ -64,7 +64,7 @@ system {\nipc_socket_dir: ${socketDirectory ?? stateDirectory}\n}\n`;
     resolve: () => [],
     readKeyFile: () => ({ failed: "open", reason: "none" }),
     checkLogFile: () => null,
-    enterDirectory: () => null,
+    checkDirectory: () => null,
   });
   if (error !== null) throw error;
   return nodeSettings(configuration, unexpected);

@@ -8,6 +8,7 @@ import {
 } from "@corosync/support/defaults";
 import { type CatalogueKey, ON_OFF, section, YES_NO } from "./catalogue-key.ts";
 
+/** The values of a key that turns a log destination on or off. */
 export const SWITCH: readonly string[] = ["yes", "no", "on", "off"];
 export const PRIORITIES: readonly string[] = [
   "alert",

@@ -33,7 +33,8 @@ export function adaptQuorum(text: string, nodeVotes: readonly number[], addedVot
 function lmsDeviceVotes(before: number, nodeVotes: readonly number[], addedVotes: number): number {
   const allVotes = nodeVotes.reduce((sum, votes) => sum + votes, 0);
   const most = Math.max(0, defaultDeviceVotes(allVotes));
-  return before === most - addedVotes ? most : Math.min(before, most);
+  const hadDefault = before === most - addedVotes;
+  return hadDefault ? most : Math.min(before, most);
 }
 
 /** Two equal nodes need `two_node` to survive a failure, unless the file breaks the tie in another way. */

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { parseConfig } from "../parser/parse-config.ts";
-import { addNode, configVersion, listNodes, removeNode, withConfigVersion } from "./edit-configuration.ts";
+import { addNode, configVersion, removeNode, withConfigVersion } from "./edit-configuration.ts";
+import { listNodes } from "./listed-nodes.ts";
 import { setValue } from "./set-value.ts";
 
 const ONE = `# The shop {

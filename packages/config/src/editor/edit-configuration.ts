@@ -1,13 +1,12 @@
-import { nodeKey } from "@corosync/icmap";
 import { NODE_SECTION } from "@corosync/icmap/internal";
 import { checkArgument, checkOptions, STRING, STRINGS } from "@corosync/support";
 import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
-import type { ReadonlyConfigMap } from "../config-map.ts";
-import { nodePositions, ringAddresses, votesOfNode } from "../evaluation/node-keys.ts";
+import { ringAddresses } from "../evaluation/node-keys.ts";
 import { parseConfig, parseText } from "../parser/parse-config.ts";
 import { adaptQuorum } from "./adapt-quorum.ts";
 import { ConfigEditError } from "./config-edit-error.ts";
 import { indentOf, indentWithin, lineAt, spliced } from "./lines.ts";
+import { findNode, type ListedNode, listNodes, nodeNames, nodesOf, positionsOf } from "./listed-nodes.ts";
 import { setValue } from "./set-value.ts";
 
 // Edits of the text of corosync.conf. They keep comments, order and indentation, and change only the lines concerned.
@@ -20,60 +19,8 @@ export interface NewNode {
   readonly addresses: readonly string[];
 }
 
-/** A `node` section of the nodelist. */
-export interface ListedNode {
-  readonly name: string | null;
-  /** Null if the section has none, which udp and udpu allow. */
-  readonly nodeId: number | null;
-  /** The addresses in the order of their link numbers. */
-  readonly addresses: readonly string[];
-  readonly votes: number;
-}
-
 /** Names and addresses may come from another host, and must not be able to add lines or sections. */
 const PLAIN_VALUE = /^[\w.:%-]{1,253}$/;
-
-/** Returns the nodes of the nodelist, in the order of the file. */
-export function listNodes(text: string): readonly ListedNode[] {
-  return nodesOf(parseConfig(text));
-}
-
-/** Like `listNodes`, for a file that has been parsed. */
-export function nodesOf(keys: ReadonlyConfigMap): readonly ListedNode[] {
-  return positionsOf(keys).map((position) => ({
-    name: keys.string(nodeKey(position, "name")) ?? null,
-    nodeId: keys.number(nodeKey(position, "nodeid")) ?? null,
-    addresses: Array.from(ringAddresses(keys, position), ({ address }) => address),
-    votes: votesOfNode(keys, position),
-  }));
-}
-
-/** Returns the cluster's name, and the name and first address of each node that has an id. What is not set is "". */
-export function nodelistOf(keys: ReadonlyConfigMap) {
-  return {
-    clusterName: keys.string("totem.cluster_name") ?? "",
-    nodes: nodesOf(keys).flatMap(({ nodeId, name, addresses }) =>
-      nodeId === null ? [] : { nodeId, name: name ?? "", address: addresses[0] ?? "" },
-    ),
-  };
-}
-
-/** Returns a node's entry in `nodelistOf`, or one with only its id if it is not listed. */
-export function listedHost(keys: ReadonlyConfigMap, nodeId: number) {
-  return nodelistOf(keys).nodes.find((node) => node.nodeId === nodeId) ?? { nodeId, name: "", address: "" };
-}
-
-/** Returns the names of the nodes, for a message. */
-export function nodeNames(text: string): string {
-  return listNodes(text)
-    .map((node) => node.name ?? node.addresses[0])
-    .join(", ");
-}
-
-/** Whether the nodelist has a node with this name, address or id. */
-export function hasNode(text: string, name: string): boolean {
-  return findNode(listNodes(text), name) !== undefined;
-}
 
 /**
  * Appends a node with the next id to the nodelist, raises `config_version`, and adapts `two_node`, `expected_votes` and
@@ -179,13 +126,4 @@ function afterNodelistChange(text: string, wanted: readonly ListedNode[], addedV
     throw new ConfigEditError("invalid", "The edit would change other nodes. Put all nodes in one nodelist.");
   const nodeVotes = wanted.map(({ votes }) => votes);
   return adaptQuorum(withConfigVersion(text, configVersion(text) + 1n), nodeVotes, addedVotes);
-}
-
-function findNode(nodes: readonly ListedNode[], name: string): ListedNode | undefined {
-  const named = nodes.find((node) => node.name === name);
-  return named ?? nodes.find((node) => node.addresses.includes(name) || node.nodeId?.toString() === name);
-}
-
-function positionsOf(keys: ReadonlyConfigMap): readonly number[] {
-  return nodePositions(keys).toSorted((a, b) => a - b);
 }

@@ -53,7 +53,8 @@ export function setValue(text: string, key: string, value: string | number | big
 
   const edited = value === null ? without(text, key) : withValue(text, key, `${value}`);
   const result = parseConfig(edited);
-  // The parser accepts several spellings of a number, such as af41 for ip_dscp.
+  // A number is not compared, because it has several spellings, such as af41 for ip_dscp. The keys of uidgid are the
+  // exception: their value is always 1, whatever was asked.
   const isNumber = result.number(key) !== undefined && !key.startsWith("uidgid.");
   const isDone =
     value === null ? !result.keys().some(isAsked) : isNumber || valueText(result, key) === `${value}`;
@@ -85,6 +86,7 @@ function without(text: string, key: string): string {
   return position === undefined ? text : without(spliced(text, position.line, 1), key);
 }
 
+/** Replaces the value on the line that takes effect, or adds a line if the key is absent. */
 function withValue(text: string, key: string, value: string): string {
   const line = parseConfig(text).position(key)?.line;
   if (line !== undefined) {
@@ -94,6 +96,7 @@ function withValue(text: string, key: string, value: string): string {
       .with(line - 1, replaced)
       .join("\n");
   }
+  // The map has the line `uid: 5` as the key `uidgid.config.uid.5`.
   const [, kind, id] = /^uidgid\.config\.([ug]id)\.(\d+)$/.exec(key) ?? [];
   if (kind !== undefined) return inserted(text, "uidgid", [`${kind}: ${id}`]);
   return inserted(text, sectionOf(key), [`${keyName(key)}: ${value}`]);

@@ -43,12 +43,15 @@ export function effectiveValues(file: ReadonlyConfigMap): (key: string) => strin
   const map = withoutIneffectiveKeys(file);
   const derived = derivations(map);
   return (key) => {
+    // `derivations` has published the timers under `runtime.config`, with their defaults applied.
     const written = valueText(map, `runtime.config.${key}`) ?? valueText(map, key);
     const entry = catalogueKey(filePath(key));
     if (entry === undefined) return written;
+    // A subsystem inherits the top-level log settings, except for debug.
     const isInherited = key.startsWith("logging.logger_subsys.") && keyName(key) !== "debug";
     const inherited = isInherited ? map.string(`logging.${keyName(key)}`) : undefined;
     const value = derived[entry.path]?.(written, key) ?? written ?? inherited ?? entry.fallback;
+    // A switch has two spellings of each value, which must compare as equal.
     return entry.choices === SWITCH ? String(value === "yes" || value === "on") : value?.toString();
   };
 }
@@ -95,6 +98,7 @@ function derivations(map: ConfigMap): Readonly<Record<string, Derivation>> {
     "quorum.auto_tie_breaker_node": (written) =>
       map.number("quorum.auto_tie_breaker") ? written : QUORUM_DEFAULTS.auto_tie_breaker_node,
     "resources.watchdog_device": (written) => written ?? "off",
+    // Clients are served over shared memory, whatever the file says.
     "system.qb_ipc_type": () => "shm",
   };
 }

@@ -10,12 +10,12 @@ export interface InterfaceAddress {
   readonly hostName: string | null;
 }
 
-/** The result of reading a key file: its length, or C's message for the failure. */
+/** The result of reading a key file: its length, or the system's message for the failure. */
 export type KeyFileResult =
   | { readonly lengthBytes: number }
   | { readonly failed: "open" | "read"; readonly reason: string };
 
-/** Why a log file cannot be opened: C's message and the error number. */
+/** Why a log file cannot be opened: the system's message and the error number. */
 export interface LogFileFailure {
   readonly reason: string;
   readonly errno: number;
@@ -42,8 +42,8 @@ export interface ConfigEnvironment {
   readKeyFile(path: string, stateDirectory: string): KeyFileResult;
   /** Checks that a log file can be opened for appending, without creating it. Returns null on success. */
   checkLogFile(path: string): LogFileFailure | null;
-  /** Checks that a directory can be the working directory. Returns null on success, or else C's error message. */
-  enterDirectory(path: string): string | null;
+  /** Checks that a directory can be the working directory. Returns null on success, or else the system's error message. */
+  checkDirectory(path: string): string | null;
 }
 
 /** The part of the environment that log settings depend on. */

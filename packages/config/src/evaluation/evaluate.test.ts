@@ -23,7 +23,7 @@ const environment: ConfigEnvironment = {
   resolve: () => [],
   readKeyFile: () => ({ lengthBytes: 256 }),
   checkLogFile: () => null,
-  enterDirectory: () => null,
+  checkDirectory: () => null,
 };
 
 function evaluated(text: string, changed: Partial<ConfigEnvironment> = {}) {

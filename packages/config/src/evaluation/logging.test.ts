@@ -16,7 +16,7 @@ const environment: ConfigEnvironment = {
     opened.push(path);
     return path === "/no" ? { reason: "Permission denied", errno: constants.errno.EACCES } : null;
   },
-  enterDirectory: () => null,
+  checkDirectory: () => null,
 };
 
 function logging(...lines: string[]) {

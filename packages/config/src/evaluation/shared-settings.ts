@@ -62,12 +62,15 @@ function linkKey({ linkNumber }: LinkSettings, name: string): string {
 function keysInForce({ map, file, pending }: RunningNode): ConfigMap {
   const keys = file?.cmap.copy() ?? new ConfigMap();
   for (const key of keys.keysUnder("quorum.")) keys.delete(key);
-  for (const prefix of file === null ? ["quorum.", "totem.", "nodelist."] : ["quorum."]) {
+  // A node without a file has all its settings in the map.
+  const fromMap = file === null ? ["quorum.", "totem.", "nodelist."] : ["quorum."];
+  for (const prefix of fromMap) {
     for (const key of map.keys(prefix)) {
       const value = map.get(key);
+      const type = catalogueKey(key)?.type;
       // A value of the wrong type has no effect.
-      if (value !== undefined && value.type === (catalogueKey(key)?.type ?? value.type))
-        keys.set(key, value, file?.cmap.position(key));
+      if (value === undefined || (type !== undefined && value.type !== type)) continue;
+      keys.set(key, value, file?.cmap.position(key));
     }
   }
   if (pending === undefined) return keys;

@@ -36,7 +36,7 @@ export function readStateDirectory(map: ReadonlyConfigMap, environment: ConfigEn
 
 /** @throws ConfigError of step "state-directory" when the directory cannot be worked in */
 export function checkStateDirectory(directory: string, environment: ConfigEnvironment): void {
-  const reason = environment.enterDirectory(directory);
+  const reason = environment.checkDirectory(directory);
   if (reason === null) return;
   throw new ConfigError(
     "state-directory",
@@ -47,7 +47,7 @@ export function checkStateDirectory(directory: string, environment: ConfigEnviro
 }
 
 /**
- * Reads the system section. Its values were checked by the parser.
+ * Reads the system section. The parser has checked all its values except `priority`.
  * @param testOnly leaves the priority unchecked, as `corosync -t` does (spec config 3.1)
  * @throws ConfigError of step "system"
  */

@@ -131,7 +131,8 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
   },
   "missing-key": {
     mark: "line",
-    reason: ({ name, key }) => `The section that ends here must have the key ${name}.${describe(key)}`,
+    reason: ({ name, key = "" }) =>
+      `The section that ends here must have the key ${name}. ${meaning({ key })}`.trimEnd(),
   },
 
   "invalid-integer": {
@@ -301,17 +302,12 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
   },
 };
 
-/** The reason for an error whose message already has the value and its limits. */
-function meaning({ key }: ErrorContext): string {
-  return describe(key).trimStart();
-}
-
-/** Returns the catalogue's description of a key, with a leading space, or "". */
-function describe(key = ""): string {
+/** The reason for an error whose message already has the value and its limits: the catalogue's description, or "". */
+function meaning({ key = "" }: ConfigErrorDetails): string {
   const entry = catalogueKey(filePath(key));
   if (entry === undefined) return "";
   const fallback = entry.fallback === null ? "" : ` Default: ${entry.fallback}.`;
-  return ` Meaning: ${entry.meaning}.${fallback}`;
+  return `Meaning: ${entry.meaning}.${fallback}`;
 }
 
 /** Suggests the number that was meant, if it is accepted. The nearest limit would be valid, but can break a cluster. */
@@ -347,7 +343,7 @@ function relatedLines({ map, environment, relatedKeys = [] }: ErrorContext): str
   return listed.join(", ") || "none";
 }
 
-/** Returns a low node id that is not in the nodelist. */
+/** Returns a low node id that is not in the nodelist. It also skips numbers of votes, which does no harm. */
 function freeNodeId(map: ReadonlyConfigMap): number {
   const taken = new Set(map.keysUnder("nodelist.node.").map((key) => map.number(key, "u32")));
   let nodeId = 1;

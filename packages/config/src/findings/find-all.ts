@@ -100,8 +100,9 @@ class Checker {
   /** Evaluation stops at the first error, so it is repeated, each time with the last error taken out of the map. */
   evaluate(parsed: ConfigMap, syntaxErrors: readonly ConfigError[]): readonly Finding[] {
     const map = parsed.copy();
-    // A setting that is reported as missing may be in a line that could not be parsed, such as `nodelist.node.id 1`.
-    const ignored = syntaxErrors.map(
+    // What the file has but the map lacks: lines that could not be parsed, such as `nodelist.node.id 1`, and keys that
+    // `recover` has removed. An error that their absence may have caused is not reported.
+    const leftOut = syntaxErrors.map(
       ({ details }) => `${details.section}.${this.#lines.line(details.position).trim()}`,
     );
     const findings: Finding[] = [];
@@ -110,8 +111,8 @@ class Checker {
       const { configuration, error } = evaluate(map.copy(), this.#environment);
       if (error === null) return [...findings, ...this.#warnings(map, configuration)];
       const { dependsOn = [], recover } = EXPLANATIONS[error.code];
-      const followsFromIgnoredLine = ignored.some((line) => dependsOn.some((name) => line.includes(name)));
-      if (followsFromIgnoredLine) break;
+      const mayBeConsequence = leftOut.some((text) => dependsOn.some((name) => text.includes(name)));
+      if (mayBeConsequence) break;
       // If an error repeats, `recover` has not removed its cause, and no later error can be reached.
       const identity = `${error.details.key} ${error.summary}`;
       if (seen.has(identity)) break;
@@ -121,7 +122,7 @@ class Checker {
       if (recover === undefined) break;
       recover(map, context);
       if (context.shownKey !== undefined && map.get(context.shownKey) === undefined)
-        ignored.push(context.shownKey);
+        leftOut.push(context.shownKey);
     }
     return findings;
   }

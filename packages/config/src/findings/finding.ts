@@ -17,7 +17,7 @@ export interface Finding {
   readonly source: string | null;
   /** The key at fault as cmap has it, or null. */
   readonly key: string | null;
-  /** The C daemon's message, or our own for a problem that C ignores. */
+  /** The problem in one line. For an error, it is the message that the daemon gives. */
   readonly text: string;
   /** An explanation of the problem. */
   readonly reason: string;

@@ -15,7 +15,7 @@ import { ConfigMap, type ReadonlyConfigMap } from "../config-map.ts";
 import { nodeKeys, nodePositions } from "../evaluation/node-keys.ts";
 import { readTotemTimers } from "../evaluation/totem/totem-timers.ts";
 import { type IneffectiveSetting, ineffectiveSettings } from "../warnings/ineffective-settings.ts";
-import { type UnusedKey, unusedKeys } from "../warnings/unused-keys.ts";
+import { type KnownUnusedKey, unusedKeys } from "../warnings/unused-keys.ts";
 import { beforeComment, COMMENT_HINT } from "./line-hints.ts";
 import type { Mark } from "./marked-part.ts";
 import { meantChoice } from "./meant-value.ts";
@@ -49,7 +49,7 @@ const LINK_KEY_WITHOUT_ZERO = /^totem\.interface\.knet_(link_priority|ping_\w+|p
 /** Reports keys that are unknown, have no effect, or have a value that is not read as it seems, and missing heuristics. */
 export function lintKeys(map: ReadonlyConfigMap): readonly KeyLint[] {
   // Unknown keys are handled below, where they get a suggestion.
-  const unused = unusedKeys(map).filter(({ kind }) => kind !== "unknown");
+  const unused = unusedKeys(map).filter((one) => one.kind !== "unknown");
   const lints = [...unused.map(unusedKey), ...ineffectiveSettings(map).map(ineffectiveSetting)];
   for (const key of map.keys()) {
     if (map.position(key) === undefined) continue;
@@ -82,7 +82,7 @@ function commentInValue(key: string, value: string): KeyLint {
   return { severity: "warning", key, mark: "value", text, reason: COMMENT_HINT, suggestion: value };
 }
 
-function unusedKey({ key, kind, meaning }: UnusedKey): KeyLint {
+function unusedKey({ key, kind, meaning }: KnownUnusedKey): KeyLint {
   const text = kind === "never" ? `${key} has no effect` : `this version does not use ${key}`;
   return {
     severity: "warning",

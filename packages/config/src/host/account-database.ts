@@ -9,7 +9,7 @@ import { type ConfigurationFiles, parseConfiguration } from "../parser/parse-con
 type Database = "passwd" | "group";
 /** An id, null for an unknown name, or why the lookup has failed. */
 type Answer = number | null | LineError;
-type Answers = Record<Database, Map<string, Answer>>;
+type Names = Readonly<Record<Database, Set<string>>>;
 
 const TIMEOUT_MS = 30_000;
 /** The entry of a group lists all its members. */
@@ -26,22 +26,17 @@ const NOT_A_NAME = /^\s*(-|\+?[0-9]*$)/;
  */
 export function hostAccounts(
   files: ConfigurationFiles,
-  skipsErrors = false,
+  { skipsErrors = false } = {},
 ): AccountLookup | Promise<AccountLookup> {
-  const answers = namesInFiles(files, skipsErrors);
-  const accounts = accountLookup((database, name) => {
-    const answer = answers[database].get(name) ?? null;
-    if (answer instanceof LineError) throw answer;
-    return answer;
-  });
-  return answers.passwd.size + answers.group.size === 0 ? accounts : fillIn(answers).then(() => accounts);
+  const names = namesInFiles(files, skipsErrors);
+  return names.passwd.size + names.group.size === 0 ? accountLookup(() => null) : lookUp(names);
 }
 
-/** Parses the files only to collect the names that the parser asks for. Each name begins as unknown. */
-function namesInFiles(files: ConfigurationFiles, skipsErrors: boolean): Answers {
-  const answers: Answers = { passwd: new Map(), group: new Map() };
+/** Parses the files only to collect the names that the parser asks for. */
+function namesInFiles(files: ConfigurationFiles, skipsErrors: boolean): Names {
+  const names: Names = { passwd: new Set(), group: new Set() };
   const collector = accountLookup((database, name) => {
-    answers[database].set(name, null);
+    names[database].add(name);
     // Any id lets the parser continue.
     return 0;
   });
@@ -52,7 +47,7 @@ function namesInFiles(files: ConfigurationFiles, skipsErrors: boolean): Answers 
     // The caller's parser reports it, unless an unknown name comes first.
     if (!(error instanceof ConfigError)) throw error;
   }
-  return answers;
+  return names;
 }
 
 function accountLookup(idOf: (database: Database, name: string) => number | null): AccountLookup {
@@ -60,12 +55,17 @@ function accountLookup(idOf: (database: Database, name: string) => number | null
 }
 
 /** Runs one process at a time, and all within one timeout. */
-async function fillIn(answers: Answers): Promise<void> {
+async function lookUp(names: Names): Promise<AccountLookup> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const answers = { passwd: new Map<string, Answer>(), group: new Map<string, Answer>() };
   for (const database of ["passwd", "group"] as const) {
-    for (const name of answers[database].keys())
-      answers[database].set(name, await getent(database, name, signal));
+    for (const name of names[database]) answers[database].set(name, await getent(database, name, signal));
   }
+  return accountLookup((database, name) => {
+    const answer = answers[database].get(name) ?? null;
+    if (answer instanceof LineError) throw answer;
+    return answer;
+  });
 }
 
 async function getent(database: Database, name: string, signal: AbortSignal): Promise<Answer> {

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { checkFile } from "./load-config.ts";
+import { checkFile } from "./check-file.ts";
 import { isSbdInUse } from "./sbd.ts";
 
 /** Returns the root directory of a host with these files. */

@@ -30,13 +30,16 @@ export async function checkDefaultsFiles(
 ): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
   for (const path of paths) {
+    let content: string;
     try {
-      findings.push(...checkDefaults(path, await readFile(path, "utf8"), optionFault));
+      content = await readFile(path, "utf8");
     } catch (error) {
       if (error instanceof Error && "code" in error && error.code === "ENOENT") continue;
       const reason = "A service manager cannot read it either.";
       findings.push(fileFinding(path, { text: `cannot be read: ${strerror(error)}`, reason }));
+      continue;
     }
+    findings.push(...checkDefaults(path, content, optionFault));
   }
   return findings;
 }

@@ -48,8 +48,8 @@ function environmentWithoutLookups(options: HostOptions): ConfigEnvironment {
   return {
     readKeyFile: (path, stateDirectory) => hostFiles.readKeyFile(path, located(stateDirectory)),
     checkLogFile: (path) => hostFiles.checkLogFile(located(path)),
-    enterDirectory: (path) =>
-      path === options.currentStateDirectory ? null : hostFiles.enterDirectory(located(path)),
+    checkDirectory: (path) =>
+      path === options.currentStateDirectory ? null : hostFiles.checkDirectory(located(path)),
     hostName: options.hostName ?? hostname(),
     interfaces: options.interfaces ?? localInterfaces(),
     defaultKeyFile: options.defaultKeyFile ?? DEFAULT_PATHS.keyFile,

@@ -6,7 +6,7 @@ import type { ConfigEnvironment, KeyFileResult, LogFileFailure } from "../evalua
 import { readUpTo } from "./authkey-file.ts";
 
 /** The part of the environment that accesses files. */
-export const hostFiles: Pick<ConfigEnvironment, "readKeyFile" | "checkLogFile" | "enterDirectory"> = {
+export const hostFiles: Pick<ConfigEnvironment, "readKeyFile" | "checkLogFile" | "checkDirectory"> = {
   readKeyFile(path, stateDirectory): KeyFileResult {
     let descriptor: number;
     try {
@@ -32,7 +32,7 @@ export const hostFiles: Pick<ConfigEnvironment, "readKeyFile" | "checkLogFile" |
     }
   },
 
-  enterDirectory(path): string | null {
+  checkDirectory(path): string | null {
     try {
       if (!statSync(path).isDirectory()) return "Not a directory";
       accessSync(path, constants.X_OK);

@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { address } from "../../test/ip-literal.ts";
 import { EXIT_CODES } from "../config-error.ts";
-import { checkFile, type LoadConfigOptions, loadConfig } from "./load-config.ts";
+import { checkFile } from "./check-file.ts";
+import { type LoadConfigOptions, loadConfig } from "./load-config.ts";
 import type { NameService } from "./name-service.ts";
 
 const MIB = 2 ** 20;

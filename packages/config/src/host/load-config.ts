@@ -3,7 +3,6 @@ import {
   checkArgument,
   checkOptions,
   expecting,
-  FUNCTION,
   OBJECT,
   type OptionSchemas,
   STRING,
@@ -11,20 +10,15 @@ import {
 } from "@corosync/support";
 import { ConfigError } from "../config-error.ts";
 import type { ConfigMap, ReadonlyConfigMap } from "../config-map.ts";
-import type { Configuration } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
 import { type Evaluation, type EvaluationOptions, evaluate } from "../evaluation/evaluate.ts";
 import { type LogSettings, readLogging } from "../evaluation/logging.ts";
-import { findAll, unreadableFileFinding } from "../findings/find-all.ts";
-import type { Finding, StartFault } from "../findings/finding.ts";
 import type { AccountLookup } from "../parser/accounts.ts";
 import { parseConfiguration } from "../parser/parse-configuration.ts";
 import { hostAccounts } from "./account-database.ts";
 import { readConfigurationFiles } from "./configuration-files.ts";
 import { type HostOptions, hostEnvironment, hostEnvironmentNow } from "./host-environment.ts";
 import { hostFiles } from "./host-files.ts";
-import { libqbWarnings } from "./libqb.ts";
-import { sbdWarnings } from "./sbd.ts";
 
 /** Options of `loadConfig`. Properties that are left out are taken from this machine. */
 export interface LoadConfigOptions extends HostOptions, EvaluationOptions {
@@ -38,7 +32,7 @@ export interface LoadConfigOptions extends HostOptions, EvaluationOptions {
   readonly anyHost?: boolean;
 }
 
-const LOAD_OPTIONS: OptionSchemas<LoadConfigOptions> = {
+export const LOAD_OPTIONS: OptionSchemas<LoadConfigOptions> = {
   content: STRING_OR_BYTES,
   anyHost: BOOLEAN,
   testOnly: BOOLEAN,
@@ -78,13 +72,14 @@ export interface ConfigurationReading {
 }
 
 /**
- * Reads the files synchronously for a running daemon. The caller evaluates the result.
+ * Reads the files for a running daemon. The caller evaluates the result. It is synchronous where it can be, so that a
+ * reload takes effect before the next message is delivered, as in C.
  * @returns a promise if names of hosts, users or groups have to be resolved
  * @throws ConfigError of step "file", or rejects with it
  */
 export function readConfiguration(
   path: string,
-  options: LoadConfigOptions = {},
+  options: Omit<LoadConfigOptions, "anyHost"> = {},
 ): ConfigurationReading | Promise<ConfigurationReading> {
   const contents = readConfigurationFiles(path, options.content);
   const parse = (accounts: AccountLookup) => {
@@ -97,65 +92,20 @@ export function readConfiguration(
   return accounts instanceof Promise ? accounts.then(parse) : parse(accounts);
 }
 
-/** Options of `checkFile`. */
-export interface CheckFileOptions extends LoadConfigOptions {
-  /**
-   * Returns the problems that the calling daemon would report at startup about an otherwise valid configuration.
-   * @param configuration the result of evaluating the map, or null if it has errors
-   */
-  readonly startFaults?: (
-    map: ReadonlyConfigMap,
-    configuration: Configuration | null,
-  ) => readonly StartFault[];
-  /** The directory in whose `etc` and `proc` to look for sbd and libqb's settings. The default is `/`. */
-  readonly hostRoot?: string;
-}
-
-const CHECK_OPTIONS: OptionSchemas<CheckFileOptions> = {
-  ...LOAD_OPTIONS,
-  startFaults: FUNCTION,
-  hostRoot: STRING,
-};
-
 /** A host that has every file that the configuration names. Its key is as long as one from `corosync-keygen`. */
 export const ASSUMED_FILES: Partial<ConfigEnvironment> = {
   checkLogFile: () => null,
-  enterDirectory: () => null,
+  checkDirectory: () => null,
   readKeyFile: () => ({ lengthBytes: 256 }),
 };
 
-async function environmentFor(
+/** Returns the environment of this machine, or with `anyHost` one that suits any file. */
+export async function environmentFor(
   map: ReadonlyConfigMap,
   options: LoadConfigOptions,
 ): Promise<ConfigEnvironment> {
   const environment = await hostEnvironment(map, options);
   return options.anyHost ? { ...environment, ...ASSUMED_FILES, isFirstNode: true } : environment;
-}
-
-/**
- * Returns all findings about a configuration file on this machine. Names are resolved, and nothing is changed.
- */
-export async function checkFile(path: string, options: CheckFileOptions = {}): Promise<readonly Finding[]> {
-  checkArgument("path", path, STRING);
-  checkOptions(options, CHECK_OPTIONS);
-  try {
-    const files = readConfigurationFiles(path, options.content);
-    const errors: ConfigError[] = [];
-    const skipsErrors = true;
-    const accounts = options.accounts ?? (await hostAccounts(files, skipsErrors));
-    const map = parseConfiguration(files, accounts, (error) => errors.push(error));
-    const environment = await environmentFor(map, options);
-    const { configuration } = evaluate(map.copy(), environment);
-    const validConfiguration = errors.length === 0 ? configuration : null;
-    const startFaults = options.startFaults?.(map, validConfiguration) ?? [];
-    const hostFaults = options.anyHost
-      ? []
-      : [...(await sbdWarnings(map, options.hostRoot)), ...(await libqbWarnings(map, options.hostRoot))];
-    return findAll(files, map, errors, environment, [...startFaults, ...hostFaults]);
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
-    return [unreadableFileFinding(error, path)];
-  }
 }
 
 /**

@@ -5,7 +5,8 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, assert, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { address } from "../../test/ip-literal.ts";
-import { checkFile, loadConfig, readConfiguration } from "./load-config.ts";
+import { checkFile } from "./check-file.ts";
+import { loadConfig, readConfiguration } from "./load-config.ts";
 import type { NameService } from "./name-service.ts";
 
 let folder: string;

@@ -5,6 +5,8 @@ import { parse } from "ini";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { StartFault } from "../findings/finding.ts";
 
+// These checks only give advice, and may run without privileges, so a file that cannot be read counts as absent.
+
 const TRUST_KEY = "totem.trust_port_unreachable";
 /**
  * Where Debian and Red Hat keep the settings of sbd. They are checked as well as the processes, because sbd starts
@@ -96,6 +98,7 @@ async function isSbdRunning(root: string): Promise<boolean> {
   return false;
 }
 
+/** Returns the evidence that this host has sbd, as a clause for a warning, or null. */
 async function signOfSbd(root: string): Promise<string | null> {
   if (await isSbdRunning(root)) return "it is running";
   for (const path of SBD_FILES) {

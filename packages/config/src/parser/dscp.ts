@@ -8,15 +8,19 @@ const EXPEDITED_FORWARDING = 46;
 
 /**
  * Reads a differentiated services code point as corosync 3.1.10 does: a name, or a number in C's syntax.
- * @throws LineError with that release's message
+ * @throws LineError for an unknown name, or a number above 63
  */
 export function parseDscp(key: string, text: string): number {
   const dscp = namedDscp(text) ?? integerInC(text);
   if (dscp !== null && dscp <= DSCP_MAX) return dscp;
-  throw quotingError("invalid-dscp", `${key} must be a number up to 63 or a DSCP name, but is "${text}"`, {
-    key,
-    value: text,
-  });
+  throw quotingError(
+    "invalid-dscp",
+    `${key} must be a number up to ${DSCP_MAX} or a DSCP name, but is "${text}"`,
+    {
+      key,
+      value: text,
+    },
+  );
 }
 
 /** The class selectors of RFC 2474, assured forwarding of RFC 2597, and expedited forwarding of RFC 3246. */

@@ -5,9 +5,16 @@ import { catalogueKey } from "../catalogue/key-catalogue.ts";
 import { type FilePosition, LineError } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import { rawString } from "./byte-text.ts";
-import { INTERFACE_TEXTS, parseInteger } from "./values.ts";
+import { parseInteger } from "./values.ts";
 
 const SECTION = "totem.interface.";
+/** The string keys of an interface section that are stored under the number of their link. */
+const INTERFACE_TEXTS: ReadonlySet<string> = new Set([
+  "bindnetaddr",
+  "mcastaddr",
+  "broadcast",
+  "knet_transport",
+]);
 
 /**
  * One `totem { interface { } }`: its keys move to `totem.interface.LINK.KEY`, and the link number may

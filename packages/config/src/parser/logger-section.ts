@@ -44,6 +44,7 @@ export class LoggerSection {
     const { prefix, names } = this.#kind === "logger_subsys" ? this.#subsystemKeys() : this.#daemonKeys();
     // Keys are stored in reverse, so the first one wins. The order also decides which error is found first.
     for (const { name, value, position } of [...this.#keys.toReversed(), ...names]) {
+      // As in C, a key that the prefix makes too long is truncated, not refused.
       const key = `${prefix}.${name}`.slice(0, MAX_KEY_CHARACTERS);
       map.store(key, rawString(value), position);
     }
@@ -65,6 +66,7 @@ export class LoggerSection {
       throw new LineError("missing-key", "A logging_daemon section needs the key name", {
         key: "logging.logging_daemon.name",
       });
+    // A section about this daemon is the same as one without a name.
     if (daemon.value === "corosync") {
       return subsystem === null ? { prefix: "logging", names: [] } : this.#subsystemKeys();
     }

@@ -93,6 +93,7 @@ export class MainFileReader implements SectionReader<FileState> {
       case "service":
         return { section, service: new ServiceSectionReader() };
       case "nodelist":
+        // As in C, the nodes of a second nodelist overwrite those of the first.
         this.#nodeNumber = 0;
         return { section };
       default:
@@ -162,6 +163,7 @@ export class MainFileReader implements SectionReader<FileState> {
 
   #addNodeKey(path: string, value: string, position: FilePosition): void {
     const name = path.slice("nodelist.node.".length);
+    // As in C, a key that the number makes too long is truncated, not refused.
     const key = `nodelist.node.${this.#nodeNumber}.${name}`.slice(0, MAX_KEY_CHARACTERS);
     this.#map.store(key, typedValue(key, value, catalogueKey(path)?.type ?? "str"), position);
   }

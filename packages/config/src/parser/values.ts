@@ -6,14 +6,6 @@ import { invalidChoice, quotingError } from "../config-error.ts";
 import { rawString } from "./byte-text.ts";
 import { parseDscp } from "./dscp.ts";
 
-/** The string keys of an interface section that are stored under the number of their link. */
-export const INTERFACE_TEXTS: ReadonlySet<string> = new Set([
-  "bindnetaddr",
-  "mcastaddr",
-  "broadcast",
-  "knet_transport",
-]);
-
 /**
  * Converts the text of a key to its stored value.
  * @throws LineError when it is not a valid number of the type

@@ -21,22 +21,17 @@ export type ReloadEvaluation =
     }
   | { readonly configuration: null; readonly stage: ReloadStage; readonly error: ConfigError };
 
-/** Options of an evaluation for a running daemon. */
-export interface ReloadEvaluationOptions {
-  /** The token timeout from which knet's ping times are derived. The default is the one in the map. */
-  readonly pingTokenTimeoutMs?: number;
-}
-
 /**
  * Evaluates a map for a running daemon, in the order of the C daemon's reload (spec config 8, steps 7 to 11). Startup
  * steps are not repeated, so the system section stays as it was.
  * @param map receives the keys that evaluation derives; keys that cannot change must have their previous values
+ * @param pingTokenTimeoutMs the token timeout from which knet's ping times are derived; by default the one in the map
  */
 export function evaluateReload(
   map: ConfigMap,
   environment: ConfigEnvironment,
   running: Configuration,
-  { pingTokenTimeoutMs }: ReloadEvaluationOptions = {},
+  pingTokenTimeoutMs?: number,
 ): ReloadEvaluation {
   let stage: ReloadStage = "interfaces";
   try {

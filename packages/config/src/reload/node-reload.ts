@@ -1,8 +1,9 @@
 import type { Icmap } from "@corosync/icmap";
 import { MAX_VALUE_BYTES, stringValue } from "@corosync/icmap/internal";
 import type { ConfigMap } from "../config-map.ts";
-import { type Configuration, type RingMember, ringMembers } from "../evaluation/configuration.ts";
+import type { Configuration } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
+import { type RingMember, ringMembers } from "../evaluation/ring-options.ts";
 import { deviceRestartAdvice, deviceRestartKeys } from "./device-keys.ts";
 import type { ReloadStage } from "./evaluate-reload.ts";
 import { RELOAD_BEHAVIOUR, type ReloadBehaviour } from "./reload-behaviour.ts";
@@ -97,6 +98,7 @@ export class NodeReload {
   #running: Configuration;
   /** The texts under `ERROR_KEY` for the program that asked for the last reload. */
   #reported: string[] = [];
+  #reloadsBegun = 0;
 
   /** @param started the configuration that the node started with; the map already contains its keys */
   constructor(
@@ -116,10 +118,14 @@ export class NodeReload {
     return this.#running;
   }
 
-  /** Begins a reload, before the file is read. Finish it with `unreadable` or `reload`. */
+  /**
+   * Begins a reload. The caller must finish it with `unreadable` or `reload`. It is a call of its own because clients
+   * must see that a reload is in progress while the caller reads the file, which may have to wait for name lookups.
+   */
   begin(): void {
     for (const key of [ERROR_KEY, RESTART_KEY, WARNING_KEY]) this.#map.delete(key);
     this.#reported = [];
+    this.#reloadsBegun++;
     this.#map.setNumber(BEGUN_KEY, "u8", 1);
   }
 
@@ -216,10 +222,10 @@ export class NodeReload {
     this.#running = configuration;
     for (const text of warnings) this.#target.log("CFG", "warning", text);
     this.#publish(WARNING_KEY, warnings.join(" "));
-    const reported = this.#reported;
+    const thisReload = this.#reloadsBegun;
     const late = (text: string) => {
       // Once the next reload has begun, late failures are dropped, because its client did not request this reload.
-      if (reported === this.#reported) this.#report([text]);
+      if (thisReload === this.#reloadsBegun) this.#report([text]);
     };
     unapplied.push(...change.apply(late));
     this.#report(unapplied);

@@ -1,4 +1,7 @@
-/** Switches for the defects that recorded reloads of the C daemon show (spec config 8, "Known defects"). */
+/**
+ * Switches for the defects that recorded reloads of the C daemon show (spec config 8, "Known defects"). A node always
+ * runs with `RELOAD_BEHAVIOUR`. The switches let tests compare everything else about a reload with those recordings.
+ */
 export interface ReloadBehaviour {
   /** Nothing is changed until everything has been validated. C deletes keys before it finds the error. */
   readonly atomic: boolean;

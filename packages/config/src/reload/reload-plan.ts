@@ -1,7 +1,8 @@
 import type { Icmap, IcmapValue } from "@corosync/icmap";
 import type { ConfigMap } from "../config-map.ts";
-import type { Configuration, RingMember } from "../evaluation/configuration.ts";
+import type { Configuration } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
+import type { RingMember } from "../evaluation/ring-options.ts";
 import { evaluateReload, type ReloadEvaluation, type ReloadStage } from "./evaluate-reload.ts";
 import { CRYPTO_KEYS, fixedKeys, restoreKeys, restorePorts } from "./fixed-keys.ts";
 import type { ReloadBehaviour } from "./reload-behaviour.ts";
@@ -75,26 +76,29 @@ function encrypted({ crypto }: Configuration): boolean {
   return crypto.keySource.from !== "none";
 }
 
+/** Plans a reload in which the keys in `fixed` keep their running values. */
 function planWith(input: ReloadInput, fixed: readonly string[]): ReloadPlan {
   const { files, running, behaviour } = input;
   const environment = withOwnAddresses(input.environment, running);
   const evaluated = files.copy();
-  const changed = [
+  const restored = [
     ...new Set([...restoreKeys(evaluated, running.cmap, fixed), ...restorePorts(evaluated, running)]),
   ];
-  const pings = behaviour.pingTimesFromNewToken ? {} : { pingTokenTimeoutMs: running.totem.tokenTimeoutMs };
-  const evaluation = evaluateReload(evaluated, environment, running, pings);
+  const pingTokenTimeoutMs = behaviour.pingTimesFromNewToken ? undefined : running.totem.tokenTimeoutMs;
+  const evaluation = evaluateReload(evaluated, environment, running, pingTokenTimeoutMs);
   const outcome = outcomeOf(input, evaluation);
   const isDerivedInterfaceKey = (key: string) =>
     key.startsWith("totem.interface.") && evaluated.get(key) !== undefined;
+  // Whether a key stays in the map of the node.
   const kept = (key: string) =>
     files.get(key) !== undefined || (behaviour.keepsInterfaceKeys && isDerivedInterfaceKey(key));
+  // The ping times of a removed link are under none of the prefixes that are checked for deleted keys.
   const pingKeys = behaviour.keepsInterfaceKeys ? [...input.live.keys(PING_PREFIX)] : [];
   const ofRemovedLinks = pingKeys.filter((key) => evaluated.get(key) === undefined);
   return {
     deletions: [...deletions(input.live, kept), ...deletionsElsewhere(input), ...ofRemovedLinks],
-    fixed: changed.filter((key) => behaviour.reportsUnapplied || files.get(key) !== undefined),
-    values: outcome.configuration === null ? [] : values(evaluated, new Set(changed), kept),
+    fixed: restored.filter((key) => behaviour.reportsUnapplied || files.get(key) !== undefined),
+    values: outcome.configuration === null ? [] : values(evaluated, new Set(restored), kept),
     outcome,
   };
 }
@@ -146,13 +150,13 @@ function deletionsElsewhere({ files, running, live }: ReloadInput): string[] {
 /** Ping times come first, because C sets them separately. All values then follow in key order. */
 function values(
   evaluated: ConfigMap,
-  fixed: ReadonlySet<string>,
+  restored: ReadonlySet<string>,
   kept: (key: string) => boolean,
 ): ReloadPlan["values"] {
   const found: [key: string, value: IcmapValue][] = [];
   for (const key of [...pingKeysInOrder(evaluated), ...evaluated.keys()]) {
     const isDropped = key.startsWith("totem.interface.") && !kept(key);
-    if (fixed.has(key) || isDropped) continue;
+    if (restored.has(key) || isDropped) continue;
     const value = evaluated.get(key);
     if (value !== undefined) found.push([key, value]);
   }

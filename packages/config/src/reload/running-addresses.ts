@@ -1,8 +1,9 @@
 import { nodeKey } from "@corosync/icmap";
 import { type IpAddress, parseIpAddress } from "../evaluation/addresses/ip-address.ts";
 import { allAddresses, isHostName } from "../evaluation/addresses/name-resolution.ts";
-import type { Configuration, RingMember } from "../evaluation/configuration.ts";
+import type { Configuration } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
+import type { RingMember } from "../evaluation/ring-options.ts";
 
 // A reload cannot change the addresses that a link is using. These functions compare them with those of the new file.
 

@@ -33,11 +33,11 @@ export function ineffectiveSettings(map: ReadonlyConfigMap): readonly Ineffectiv
     if (position === undefined) continue;
     const problem =
       repeated.get(key) ??
-      ofKnet(key, transport) ??
-      ofMulticast(map, key, transport) ??
-      ofValue(map, key) ??
-      ofQuorum(map, key) ??
-      ofOtherKeys(map, key);
+      knetProblem(key, transport) ??
+      multicastProblem(map, key, transport) ??
+      valueProblem(map, key) ??
+      quorumProblem(map, key) ??
+      overruledProblem(map, key);
     if (problem !== null) settings.push({ key, position, ...problem });
   }
   return [...settings, ...replacedValues(map)];
@@ -45,11 +45,12 @@ export function ineffectiveSettings(map: ReadonlyConfigMap): readonly Ineffectiv
 
 /** Returns the keys whose present values are ignored. A line that a later one has replaced does not count. */
 export function ineffectiveKeys(map: ReadonlyConfigMap): ReadonlySet<string> {
+  // The setting of a present value carries the very object that the map has as its position.
   const present = ineffectiveSettings(map).filter(({ key, position }) => position === map.position(key));
   return new Set(present.map(({ key }) => key));
 }
 
-function ofOtherKeys(map: ReadonlyConfigMap, key: string): Problem | null {
+function overruledProblem(map: ReadonlyConfigMap, key: string): Problem | null {
   const overruled = overruledSetting(map, key);
   return overruled && { at: "key", ...overruled };
 }
@@ -81,7 +82,7 @@ export function ineffectiveSettingWarnings(map: ReadonlyConfigMap): readonly str
   );
 }
 
-function ofKnet(key: string, transport: string): Problem | null {
+function knetProblem(key: string, transport: string): Problem | null {
   const isKnetKey = /^totem\.(link_mode|knet_|interface\..*\.knet_)/.test(key);
   if (transport === "knet" || !isKnetKey) return null;
   return {
@@ -91,7 +92,7 @@ function ofKnet(key: string, transport: string): Problem | null {
   };
 }
 
-function ofMulticast(map: ReadonlyConfigMap, key: string, transport: string): Problem | null {
+function multicastProblem(map: ReadonlyConfigMap, key: string, transport: string): Problem | null {
   const path = filePath(key);
   const isAddress = path === "totem.interface.mcastaddr";
   const isBroadcast = path === "totem.interface.broadcast" && map.string(key) === "yes";
@@ -109,7 +110,7 @@ function ofMulticast(map: ReadonlyConfigMap, key: string, transport: string): Pr
   };
 }
 
-function ofValue(map: ReadonlyConfigMap, key: string): Problem | null {
+function valueProblem(map: ReadonlyConfigMap, key: string): Problem | null {
   if (key === "system.qb_ipc_type" && map.string(key) === "socket") {
     const reason =
       "libqb clients are served only over shared memory. Pacemaker requires that with C Corosync too.";
@@ -131,7 +132,7 @@ function ofValue(map: ReadonlyConfigMap, key: string): Problem | null {
 }
 
 /** Checks the quorum settings that depend on the presence or absence of another key. */
-function ofQuorum(map: ReadonlyConfigMap, key: string): Problem | null {
+function quorumProblem(map: ReadonlyConfigMap, key: string): Problem | null {
   if (!key.startsWith("quorum.") || key === "quorum.provider") return null;
   const without = (name: string, reason: string): Problem => {
     return { at: "key", message: `has no effect without ${name}`, reason };

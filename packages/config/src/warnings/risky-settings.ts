@@ -23,11 +23,15 @@ export function riskySettings(map: ReadonlyConfigMap): readonly RiskySetting[] {
   return [...quorumRisks(map), ...shortConsensus(map), ...missingCoefficient(map), ...conflictingTimers(map)];
 }
 
-/** Returns the settings that are right or wrong depending on the cluster's fencing, which the file does not show. */
+/**
+ * Returns the settings of an evaluated configuration that are right or wrong depending on the cluster's fencing, which
+ * the file does not show.
+ */
 export function notableSettings(map: ReadonlyConfigMap): readonly RiskySetting[] {
   return [...settingsThatNeedFencing(map), ...longStall(map)];
 }
 
+/** Returns a timer in effect. Evaluation publishes all of them, so the map must be the `cmap` of a configuration. */
 function timerMs(map: ReadonlyConfigMap, name: string): number {
   return map.number(`runtime.config.totem.${name}`, "u32") ?? 0;
 }
@@ -162,7 +166,7 @@ function missingCoefficient(map: ReadonlyConfigMap): readonly RiskySetting[] {
   return [
     {
       key: firstAddress.key,
-      text: `token_coefficient is not applied, because no node has a ring0_addr: the token timeout is ${map.number("runtime.config.totem.token", "u32")} ms for ${nodeCount} nodes`,
+      text: `token_coefficient is not applied, because no node has a ring0_addr: the token timeout is ${timerMs(map, "token")} ms for ${nodeCount} nodes`,
       reason: "Only the nodes on link 0 are counted.",
     },
   ];

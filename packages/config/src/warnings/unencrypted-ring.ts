@@ -3,7 +3,8 @@ import type { Configuration } from "../evaluation/configuration.ts";
 import { cipherSuite } from "../evaluation/totem/crypto-settings.ts";
 import type { RiskySetting } from "./risky-settings.ts";
 
-const CRYPTO_KEYS = ["totem.crypto_cipher", "totem.crypto_hash", "totem.secauth"];
+/** The keys that choose the cipher suite. The warning points at the first that the file has. */
+const SUITE_KEYS = ["totem.crypto_cipher", "totem.crypto_hash", "totem.secauth"];
 
 /** Describes the risk of a ring without a cipher. Returns null if it has one, or if all its addresses are loopback. */
 export function unencryptedRing({
@@ -13,13 +14,13 @@ export function unencryptedRing({
 }: Pick<Configuration, "links" | "transport" | "cmap">): RiskySetting | null {
   const crypto = cipherSuite(cmap);
   if (crypto.cipher !== "none" || links.every(({ localAddress }) => isLoopback(localAddress))) return null;
-  const key = CRYPTO_KEYS.find((one) => cmap.string(one) !== undefined);
+  const key = SUITE_KEYS.find((one) => cmap.string(one) !== undefined);
   const risk = crypto.hash === "none" ? "read, forge and replay" : "read and replay";
-  const advice = `Set crypto_cipher: aes256 and crypto_hash: sha256 on all nodes, with one key from corosync-keygen${
+  const rollout =
     transport === "knet"
       ? ", and reload"
-      : `; with ${transport} that takes a restart of all nodes, and excludes C nodes`
-  }.`;
+      : `; with ${transport} that takes a restart of all nodes, and excludes C nodes`;
+  const advice = `Set crypto_cipher: aes256 and crypto_hash: sha256 on all nodes, with one key from corosync-keygen${rollout}.`;
   const upstream =
     key === undefined
       ? "The next release of C Corosync will read this file as encrypted, and will not form a ring with this node."

@@ -5,16 +5,22 @@ import type { ReadonlyConfigMap } from "../config-map.ts";
 /** The maximum number of keys that one warning lists. */
 const NAMED_MAX = 8;
 
-/** A key of the file that has no effect. */
-export interface UnusedKey {
+interface KeyInFile {
   /** The name of the key in cmap. */
   readonly key: string;
   readonly position: FilePosition;
-  /** `never` is an obsolete key, `notYet` is one that this version does not use, and `unknown` is unrecognized. */
-  readonly kind: "never" | "notYet" | "unknown";
-  /** The purpose of the key. An unknown key has none. */
-  readonly meaning?: string;
 }
+
+/** A key that is recognized, but has no effect. */
+export interface KnownUnusedKey extends KeyInFile {
+  /** `never` is an obsolete key, and `notYet` is one that this version does not use. */
+  readonly kind: "never" | "notYet";
+  /** The purpose of the key. */
+  readonly meaning: string;
+}
+
+/** A key of the file that has no effect. */
+export type UnusedKey = KnownUnusedKey | (KeyInFile & { readonly kind: "unknown" });
 
 /** The keys of the file that have no effect here, in sections that Corosync knows. */
 export function unusedKeys(map: ReadonlyConfigMap): readonly UnusedKey[] {
@@ -47,8 +53,9 @@ function isOfService(map: ReadonlyConfigMap, key: string, { line }: FilePosition
 /** Returns the warnings about unused keys that are logged at startup. */
 export function unusedKeyWarnings(unused: readonly UnusedKey[]): readonly string[] {
   const named = ({ key, position }: UnusedKey) => `${key} (${position.file}:${position.line})`;
-  const obsolete = unused.filter(({ kind }) => kind === "never");
-  const texts = obsolete.map((one) => `${named(one)} has no effect: ${one.meaning}`);
+  const texts = unused.flatMap((one) =>
+    one.kind === "never" ? `${named(one)} has no effect: ${one.meaning}` : [],
+  );
   const listTogether = (wanted: UnusedKey["kind"], heading: string) => {
     const names = unused.filter(({ kind }) => kind === wanted).map(named);
     if (names.length === 0) return;

@@ -1,6 +1,6 @@
 import { assert, describe, expect, it } from "vitest";
-import { ringMembers } from "../../src/evaluation/configuration.ts";
 import { evaluate } from "../../src/evaluation/evaluate.ts";
+import { ringMembers } from "../../src/evaluation/ring-options.ts";
 import { parseConfiguration } from "../../src/parser/parse-configuration.ts";
 import { address } from "../ip-literal.ts";
 import { environmentOf, ReloadHarness } from "./reload-harness.ts";

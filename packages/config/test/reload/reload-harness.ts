@@ -37,7 +37,7 @@ export function environmentOf(
     resolve: () => [],
     readKeyFile: () => ({ lengthBytes: 256 }),
     checkLogFile: () => null,
-    enterDirectory: () => null,
+    checkDirectory: () => null,
     ...changed,
   };
 }

@@ -111,7 +111,7 @@ export class Reloader implements ReloadTarget {
   startError(files: ConfigMap, environment: ConfigEnvironment): string | null {
     // The state directory in use is not examined again, because its disk may hang.
     const isMoved = files.string("system.state_dir") !== this.running.cmap.string("system.state_dir");
-    const host = isMoved ? environment : { ...environment, enterDirectory: () => null };
+    const host = isMoved ? environment : { ...environment, checkDirectory: () => null };
     return this.#platform.startError?.(files, host) ?? null;
   }
 

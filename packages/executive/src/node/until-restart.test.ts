@@ -64,7 +64,7 @@ const ENVIRONMENT: ConfigEnvironment = {
   resolve: () => [],
   readKeyFile: () => ({ failed: "open", reason: "none" }),
   checkLogFile: () => null,
-  enterDirectory: () => null,
+  checkDirectory: () => null,
 };
 
 function configuration(file: File): Configuration {

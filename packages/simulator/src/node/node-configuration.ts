@@ -33,7 +33,7 @@ export function machineOf(nodeId: number): ConfigEnvironment {
     resolve: () => [],
     readKeyFile: () => ({ failed: "open", reason: "No such file or directory" }),
     checkLogFile: () => null,
-    enterDirectory: () => null,
+    checkDirectory: () => null,
   };
 }
 

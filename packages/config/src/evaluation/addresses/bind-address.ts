@@ -14,8 +14,10 @@ export function findBindAddress(
 ): IpAddress | null {
   const exact = interfaces.find(({ address }) => sameAddress(address, wanted));
   if (exact !== undefined) return exact.address;
-  // Every interface is in the network of a link-local address, so that says nothing about the right one.
-  if (/^fe[89ab].:/.test(wanted.text) && wanted.text !== "fe80::") return null;
+  // Every interface is in the network of a link-local address, so that says nothing about the right one. The
+  // network address itself asks for any of them.
+  const isLinkLocalHost = /^fe[89ab].:/.test(wanted.text) && wanted.text !== "fe80::";
+  if (isLinkLocalHost) return null;
   const covering = interfaces.find(({ address, netmask }) => sameNetwork(address, wanted, netmask));
   if (covering === undefined) return null;
   const { address, netmask, loopback } = covering;

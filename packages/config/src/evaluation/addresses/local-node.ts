@@ -4,7 +4,9 @@ import { isRingAddress, nodeKeys } from "../node-keys.ts";
 import { sameAddress } from "./ip-address.ts";
 import { allAddresses } from "./name-resolution.ts";
 
+/** A name or address by which a node may be recognized as this machine. */
 interface Candidate {
+  readonly key: string;
   readonly position: number;
   readonly text: string;
 }
@@ -49,7 +51,7 @@ export function localNodeCandidates(map: ReadonlyConfigMap): readonly Candidate[
   const candidates: Candidate[] = [];
   for (const { key, position, name } of nodeKeys(map)) {
     const text = name === "name" || name === "ring0_addr" ? map.string(key) : undefined;
-    if (text !== undefined) candidates.push({ position, text });
+    if (text !== undefined) candidates.push({ key, position, text });
   }
   return candidates;
 }
@@ -68,7 +70,7 @@ function byHostName(candidates: readonly Candidate[], hostName: string): number 
     if (dot === -1) break;
     name = name.slice(0, dot);
   }
-  const labels = candidates.map(({ position, text }) => ({ position, text: firstLabel(text) }));
+  const labels = candidates.map((candidate) => ({ ...candidate, text: firstLabel(candidate.text) }));
   return positionOf(labels, name);
 }
 

@@ -22,7 +22,7 @@ const environment: ConfigEnvironment = {
   resolve: (name) => (NAMES[name] ?? []).map(address),
   readKeyFile: () => ({ lengthBytes: 128 }),
   checkLogFile: () => null,
-  enterDirectory: () => null,
+  checkDirectory: () => null,
 };
 
 describe("resolveAddress", () => {

@@ -4,9 +4,6 @@ import type { ConfigEnvironment } from "../environment.ts";
 import { isRingAddress, nodeKeys } from "../node-keys.ts";
 import { type IpAddress, mappedIpv4, parseIpAddress } from "./ip-address.ts";
 
-const ALL_BUT_HIGH_BIT = 0x7fff_ffff;
-const INVALID_NODE_ID = 0xffff_ffff;
-
 /** Which families a name is resolved to, and which comes first (`totem.ip_version`). */
 export type IpVersion = "ipv4" | "ipv6" | "ipv4-6" | "ipv6-4";
 
@@ -56,28 +53,4 @@ export function namesToResolve(map: ReadonlyConfigMap): Set<string> {
     if (/\.(bindnetaddr|mcastaddr|member\.[0-9]+)$/.test(key)) add(key);
   }
   return names;
-}
-
-/**
- * The node id that udp and udpu derive from a node's first address: its IPv4 address as a big-endian
- * number (spec config 3.5).
- * @returns null without an IPv4 address
- */
-export function automaticNodeId(
-  address: string | undefined,
-  map: ReadonlyConfigMap,
-  environment: ConfigEnvironment,
-): number | null {
-  const resolved = address === undefined ? null : resolveAddress(address, "ipv4", environment);
-  if (resolved === null) return null;
-  return nodeIdOfAddress(resolved, map);
-}
-
-/** The node id that comes from an IPv4 address; null for IPv6. */
-export function nodeIdOfAddress({ family, bytes }: IpAddress, map: ReadonlyConfigMap): number | null {
-  if (family !== "ipv4") return null;
-  const number = new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
-  const clearHighBit = map.string("totem.clear_node_high_bit") === "yes";
-  const nodeId = clearHighBit ? number & ALL_BUT_HIGH_BIT : number;
-  return nodeId === INVALID_NODE_ID ? null : nodeId;
 }

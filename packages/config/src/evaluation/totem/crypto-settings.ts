@@ -5,7 +5,8 @@ import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import type { ConfigMap, ReadonlyConfigMap } from "../../config-map.ts";
 import { shownValue } from "../../findings/secret-lines.ts";
 import type { ConfigEnvironment } from "../environment.ts";
-import { type TotemDraft, totemError } from "./totem-draft.ts";
+import type { TotemDraft } from "./totem-draft.ts";
+import { totemError } from "./totem-errors.ts";
 import { isWithoutNodelist } from "./without-nodelist.ts";
 
 /** Where the key is stored. Its bytes are fetched only when they are needed. */

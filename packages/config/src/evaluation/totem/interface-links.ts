@@ -1,9 +1,11 @@
 import { stringBytes } from "@corosync/icmap/internal";
 import { LINK_DEFAULTS } from "@corosync/support/defaults";
+import { invalidChoice } from "../../config-error.ts";
 import type { ConfigMap } from "../../config-map.ts";
 import { type IpAddress, type IpFamily, ipAddress, ipv6BytesOfGroups } from "../addresses/ip-address.ts";
 import { ringAddresses } from "../node-keys.ts";
-import { type Link, MAX_MEMBERS, NO_NODE_ID, type TotemDraft, totemError, UNSET } from "./totem-draft.ts";
+import { type Link, MAX_MEMBERS, NO_NODE_ID, type TotemDraft, UNSET } from "./totem-draft.ts";
+import { totemError } from "./totem-errors.ts";
 
 /** An automatic multicast address is in 239.192.0.0/16 or ff15::/112. */
 const IPV4_GROUP_PREFIX = [239, 192];
@@ -30,11 +32,13 @@ export function readInterfaceLinks(draft: TotemDraft): void {
   for (const key of draft.map.keysUnder("totem.interface.")) {
     const { number, name } = LINK_KEY.exec(key)?.groups ?? {};
     if (number === undefined) continue;
+    // With udp, a link exists only if it has an address to bind.
     if (draft.transport === "udp" && name !== "bindnetaddr") continue;
     const link = draft.link(linkNumber(number));
     // The first key of a link causes the whole link to be read.
     if (!link.configured) readLink(draft, link);
   }
+  // Whichever link has asked for it, C broadcasts on link 0.
   if (draft.broadcast) {
     draft.link(0).multicastAddress = ipAddress(Uint8Array.of(255, 255, 255, 255));
   }
@@ -60,10 +64,11 @@ function readLink(draft: TotemDraft, link: Link): void {
   link.ttl = map.number(`${prefix}ttl`, "u8") ?? LINK_DEFAULTS.ttl;
   const knetTransport = map.string(`${prefix}knet_transport`) ?? LINK_DEFAULTS.knet_transport;
   if (knetTransport !== "udp" && knetTransport !== "sctp") {
-    throw totemError("invalid-choice", `knet_transport must be udp or sctp, but is "${knetTransport}"`, {
+    const allowed = ["udp", "sctp"];
+    throw totemError("invalid-choice", invalidChoice("knet_transport", knetTransport, allowed), {
       key: `${prefix}knet_transport`,
       value: knetTransport,
-      allowed: ["udp", "sctp"],
+      allowed,
     });
   }
   link.knetTransport = knetTransport;

@@ -1,9 +1,11 @@
 import { nodeKey } from "@corosync/icmap";
 import type { ConfigError } from "../../config-error.ts";
 import type { ReadonlyConfigMap } from "../../config-map.ts";
-import { automaticNodeId, isHostName, resolveAddress } from "../addresses/name-resolution.ts";
+import { automaticNodeId } from "../addresses/automatic-node-id.ts";
+import { isHostName, resolveAddress } from "../addresses/name-resolution.ts";
 import { nodePositions, ringAddresses } from "../node-keys.ts";
-import { type Link, MAX_MEMBERS, NO_NODE_ID, type TotemDraft, totemError } from "./totem-draft.ts";
+import { type Link, type LinkMember, MAX_MEMBERS, NO_NODE_ID, type TotemDraft } from "./totem-draft.ts";
+import { totemError } from "./totem-errors.ts";
 
 /** Node ids that knet can carry are below this (KNET_MAX_HOST). */
 const KNET_NODE_ID_END = 65536;
@@ -16,6 +18,7 @@ const KNET_NODE_ID_END = 65536;
  */
 export function readNodelist(draft: TotemDraft, localPosition: number | null): void {
   if (localPosition !== null) readLocalNodeId(draft, localPosition);
+  // The nodelist replaces what member sections have listed.
   for (const link of draft.links) link.members = [];
   for (const position of nodePositions(draft.map)) readNode(draft, position, position === localPosition);
   if (localPosition !== null) readLocalAddresses(draft, localPosition);
@@ -57,6 +60,7 @@ function readNode(draft: TotemDraft, position: number, isLocal: boolean): void {
   }
 }
 
+/** Returns the id of a node. One that is derived from the node's address is also written into the map, as in C. */
 function memberNodeId(
   { map, environment, transport }: TotemDraft,
   position: number,
@@ -100,7 +104,7 @@ function missingNodeId(position: number, message: string): ConfigError {
   });
 }
 
-function addMember(link: Link, member: Link["members"][number]): void {
+function addMember(link: Link, member: LinkMember): void {
   if (link.members.length === MAX_MEMBERS) {
     throw totemError("too-many-nodes", `more than ${MAX_MEMBERS} nodes on link ${link.linkNumber}`, {
       max: MAX_MEMBERS,

@@ -7,7 +7,8 @@ import { nodePositions } from "../node-keys.ts";
 import { type CryptoSettings, readCrypto } from "./crypto-settings.ts";
 import { bindLinksFromNodelist, readInterfaceLinks } from "./interface-links.ts";
 import { readNodelist } from "./nodelist.ts";
-import { LINK_MODES, TotemDraft, type TransportName, totemError } from "./totem-draft.ts";
+import { LINK_MODES, TotemDraft, type TransportName } from "./totem-draft.ts";
+import { totemError } from "./totem-errors.ts";
 import { readPingTimers, readTotemTimers, type TotemTimers } from "./totem-timers.ts";
 import { isWithoutNodelist, readNodeWithoutNodelist, transportOf } from "./without-nodelist.ts";
 
@@ -87,14 +88,15 @@ function readNodes(draft: TotemDraft): void {
 function readListedNodes(draft: TotemDraft): void {
   const { map } = draft;
   if (map.number("totem.nodeid", "u32") !== undefined) draft.warnings.add("nodeIdSet");
-  const nodeIsListed = map.string("nodelist.node.0.ring0_addr") !== undefined;
+  const hasListedAddress = map.string("nodelist.node.0.ring0_addr") !== undefined;
   const bindIsConfigured = map.string("totem.interface.0.bindnetaddr") !== undefined;
   // C does not search for this node when only an interface section says what to bind.
-  const localPosition = nodeIsListed || !bindIsConfigured ? publishLocalNode(draft) : null;
-  if (bindIsConfigured && nodeIsListed) draft.warnings.add("bindnetaddrIgnored");
+  const localPosition = hasListedAddress || !bindIsConfigured ? publishLocalNode(draft) : null;
+  if (bindIsConfigured && hasListedAddress) draft.warnings.add("bindnetaddrIgnored");
   if (localPosition !== null) bindLinksFromNodelist(map, localPosition);
   readInterfaceLinks(draft);
-  if (nodeIsListed || map.string("nodelist.node.0.name") !== undefined) {
+  if (hasListedAddress || map.string("nodelist.node.0.name") !== undefined) {
+    // If the search was skipped above, it is made now, when it can no longer override bindnetaddr.
     readNodelist(draft, localPosition ?? publishLocalNode(draft));
   }
 }
@@ -102,10 +104,11 @@ function readListedNodes(draft: TotemDraft): void {
 function readTransport(map: ConfigMap): TransportName {
   const word = transportOf(map);
   if (word === "udpu" || word === "udp" || word === "knet") return word;
-  throw totemError("invalid-choice", `transport must be knet, udpu or udp, but is "${word}"`, {
+  const allowed = ["knet", "udpu", "udp"];
+  throw totemError("invalid-choice", invalidChoice("transport", word, allowed), {
     key: "totem.transport",
     value: word,
-    allowed: ["knet", "udpu", "udp"],
+    allowed,
   });
 }
 

@@ -1,6 +1,6 @@
 import type { ConfigError } from "../../config-error.ts";
-import type { ConfigMap } from "../../config-map.ts";
-import { validationError } from "./totem-draft.ts";
+import type { ReadonlyConfigMap } from "../../config-map.ts";
+import { validationError } from "./totem-errors.ts";
 import { NO_FAILURE_TIMEOUT, type TotemTimers } from "./totem-timers.ts";
 
 export const MIN_TIMEOUT_MS = 30;
@@ -8,7 +8,7 @@ export const MIN_HOLD_MS = 14;
 const MIN_FAILURE_TIMEOUT_MS = 200;
 
 /** Checks the limits of the values that may change at run time (spec config 4.2). Returns null if all are valid. */
-export function timerError(map: ConfigMap, totem: TotemTimers): ConfigError | null {
+export function timerError(map: ReadonlyConfigMap, totem: TotemTimers): ConfigError | null {
   const tooShort = (name: string, valueMs: number, min = MIN_TIMEOUT_MS): ConfigError | null => {
     if (valueMs >= min) return null;
     const message = `${name} must be at least ${min} ms, but is ${valueMs} ms`;
@@ -52,7 +52,7 @@ function tokenWarningError(percent: number): ConfigError | null {
   });
 }
 
-function derivedRetransmitError(map: ConfigMap, valueMs: number): ConfigError | null {
+function derivedRetransmitError(map: ReadonlyConfigMap, valueMs: number): ConfigError | null {
   const key = "totem.token_retransmit";
   if (valueMs >= MIN_TIMEOUT_MS || map.number(key, "u32") !== undefined) return null;
   const message = `token and token_retransmits_before_loss_const leave ${valueMs} ms between retransmits, but ${MIN_TIMEOUT_MS} ms are needed`;

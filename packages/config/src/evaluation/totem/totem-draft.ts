@@ -1,22 +1,22 @@
 import { LINK_DEFAULTS, MAX_LINKS, TOTEM_DEFAULTS } from "@corosync/support/defaults";
-import {
-  ConfigError,
-  type ConfigErrorCode,
-  type ConfigErrorDetails,
-  PARSE_ERROR_PREFIX,
-} from "../../config-error.ts";
+import { PARSE_ERROR_PREFIX } from "../../config-error.ts";
 import type { ConfigMap, ReadonlyConfigMap } from "../../config-map.ts";
 import { type IpAddress, parseIpAddress } from "../addresses/ip-address.ts";
 import { type IpVersion, resolveAddress } from "../addresses/name-resolution.ts";
 import type { ConfigEnvironment } from "../environment.ts";
 import { ringKeys } from "../node-keys.ts";
+import { totemError } from "./totem-errors.ts";
 import type { WarningKind } from "./totem-warnings.ts";
 
-/** Totem's configuration while it is being read. Each step fills in more of it. */
+/**
+ * Totem's configuration while it is being read. Each step fills in more of it. The steps keep the order of the C daemon,
+ * because that decides which error a file gets, and `read-totem.ts` alone runs them.
+ */
 export class TotemDraft {
   readonly links: readonly Link[] = newLinks();
   readonly ipVersion: IpVersion;
   nodeId = NO_NODE_ID;
+  /** Whether a link that has been read has `broadcast: yes`. As in C, it applies to the whole ring. */
   broadcast = false;
   /** The kinds of warnings found. Each is reported once when reading is done. */
   readonly warnings = new Set<WarningKind>();
@@ -71,29 +71,11 @@ export class TotemDraft {
   }
 }
 
-/** Creates an error of the step "totem". */
-export function totemError(
-  code: ConfigErrorCode,
-  summary: string,
-  details: ConfigErrorDetails,
-  prefix = "",
-): ConfigError {
-  return new ConfigError("totem", code, summary, details, prefix);
-}
-
-/** Creates an error of the step "validation". */
-export function validationError(
-  code: ConfigErrorCode,
-  summary: string,
-  details: ConfigErrorDetails = {},
-): ConfigError {
-  return new ConfigError("validation", code, summary, details, PARSE_ERROR_PREFIX);
-}
-
 /** Returns `totem.ip_version`, which the parser has checked, or its default. */
 export function ipVersion(map: ReadonlyConfigMap, transport: string, withoutNodelist: boolean): IpVersion {
   const configured = map.string("totem.ip_version") as IpVersion | undefined;
-  if (configured !== undefined || transport !== "udp") return configured ?? TOTEM_DEFAULTS.ip_version;
+  if (configured !== undefined) return configured;
+  if (transport !== "udp") return TOTEM_DEFAULTS.ip_version;
   if (!withoutNodelist) return "ipv4";
   // The IPv6 example in C's corosync_overview(8) sets no ip_version.
   return parseIpAddress(map.string("totem.interface.0.bindnetaddr") ?? "")?.family ?? "ipv4";
@@ -124,6 +106,7 @@ export interface LinkMember {
 
 /** The settings of one link, while they are put together. */
 export class Link {
+  /** Whether the link is in use, because an interface section or a node names it. */
   configured = false;
   /** Decides the interface: `bindnetaddr`, which a nodelist overrides with the node's address. */
   bindAddress: IpAddress | null = null;

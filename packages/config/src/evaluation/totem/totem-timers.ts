@@ -13,8 +13,8 @@ import type { ConfigMap } from "../../config-map.ts";
 import type { Link } from "./totem-draft.ts";
 
 /**
- * The values that govern a ring (spec totem 5), as `TotemConfig` of `@corosync/totem` describes them; each is
- * published under `runtime.config.totem`.
+ * The values that govern a ring (spec totem 5), as `TotemConfig` of `@corosync/totem` describes them. Those that
+ * C publishes are also in the map, under `runtime.config.totem`.
  */
 export type TotemTimers = Readonly<ReturnType<typeof readTotemTimers>>;
 
@@ -27,11 +27,11 @@ export const DISCOVER_MTU = 0;
 const DOWN_PING_INTERVAL_MAX_MS = 1000;
 
 /**
- * Computes the effective values, in the order in which they depend on each other, and publishes them
+ * Computes the effective values, in the order in which they depend on each other, and publishes them in `map`
  * (spec config 4.1).
  * @param memberCount nodes that have an address on link 0
  */
-export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boolean) {
+export function readTotemTimers(map: ConfigMap, memberCount: number, isKnet: boolean) {
   /** Reads a key, and publishes the value that takes effect. For most keys 0 stands for the default. */
   const u32 = (name: string, fallback: number, zero: "default" | "valid" = "default"): number => {
     const configured = map.number(`totem.${name}`, "u32");
@@ -53,7 +53,7 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
     "token_retransmit",
     unsignedOfDouble(defaultRetransmitMs(tokenTimeoutMs, tokenRetransmitsBeforeLossConst)),
   );
-  const defaultNetMtuBytes = knet ? DEFAULT_NET_MTU_BYTES.knet : DEFAULT_NET_MTU_BYTES.udp;
+  const defaultNetMtuBytes = isKnet ? DEFAULT_NET_MTU_BYTES.knet : DEFAULT_NET_MTU_BYTES.udp;
   publishKnetGlobals(map, u32);
   return {
     tokenTimeoutMs,
@@ -135,6 +135,7 @@ function publishKnetGlobals(map: ConfigMap, u32: (name: string, fallback: number
   map.setString("runtime.config.totem.knet_compression_model", model);
 }
 
+/** Reads a switch, and publishes it as 1 or 0. As in C, any word but the opposite of the default gives the default. */
 function yesNo(map: ConfigMap, name: string, fallback: boolean): boolean {
   const word = map.string(`totem.${name}`);
   const value = fallback ? word !== "no" : word === "yes";

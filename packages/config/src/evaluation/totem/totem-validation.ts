@@ -6,11 +6,13 @@ import {
   type ConfigErrorDetails,
   invalidChoice,
 } from "../../config-error.ts";
-import { type ConfigMap, valueText } from "../../config-map.ts";
-import { nodeKeys, nodePositions, ringKeys } from "../node-keys.ts";
+import { type ReadonlyConfigMap, valueText } from "../../config-map.ts";
+import { localNodeCandidates } from "../addresses/local-node.ts";
+import { nodePositions, ringKeys } from "../node-keys.ts";
 import { isMulticastAddress } from "./interface-links.ts";
 import { timerError } from "./timer-limits.ts";
-import { LINK_MODES, type Link, NO_NODE_ID, type TotemDraft, UNSET, validationError } from "./totem-draft.ts";
+import { LINK_MODES, type Link, NO_NODE_ID, type TotemDraft, UNSET } from "./totem-draft.ts";
+import { validationError } from "./totem-errors.ts";
 import type { TotemTimers } from "./totem-timers.ts";
 
 const MAX_PORT = 0xffff;
@@ -27,9 +29,7 @@ export function validateTotem(draft: TotemDraft, totem: TotemTimers): void {
   if (firstLink === undefined)
     throw validationError("no-links", "No link is configured. Give each node a ring0_addr");
   if (!withoutNodelist && map.number("nodelist.local_node_pos", "u32") === undefined) {
-    const relatedKeys = [...nodeKeys(map)]
-      .filter(({ name }) => name === "name" || name === "ring0_addr")
-      .map(({ key }) => key);
+    const relatedKeys = localNodeCandidates(map).map(({ key }) => key);
     throw validationError("local-node-not-found", "This host is not in the nodelist", { relatedKeys });
   }
   for (const link of configuredLinks) validateLink(draft, link);
@@ -45,6 +45,10 @@ export function validateTotem(draft: TotemDraft, totem: TotemTimers): void {
   if (configuredLinks.length > 1) validateNodesOnLinks(map, configuredLinks, firstLink.members.length);
   for (const link of configuredLinks) validateFamilies(map, link);
   validateNodeIds(map);
+  validateLinkMode(map);
+}
+
+function validateLinkMode(map: ReadonlyConfigMap): void {
   const mode = map.string("totem.link_mode") ?? TOTEM_DEFAULTS.link_mode;
   if (!LINK_MODES.includes(mode)) {
     const message = invalidChoice("link_mode", mode, LINK_MODES);
@@ -70,7 +74,7 @@ function validateLinkCount({ map, configuredLinks, transport }: TotemDraft): voi
 }
 
 /** The details for a key with its value, if it has one. */
-function about(map: ConfigMap, key: string): ConfigErrorDetails {
+function about(map: ReadonlyConfigMap, key: string): ConfigErrorDetails {
   const value = valueText(map, key);
   return value === undefined ? { key } : { key, value };
 }
@@ -122,7 +126,7 @@ function validateLink({ map, transport, nodeId, broadcast }: TotemDraft, link: L
 }
 
 /** With several links, every node needs a name, and an address on each link. */
-function validateNodesOnLinks(map: ConfigMap, links: readonly Link[], nodeCount: number): void {
+function validateNodesOnLinks(map: ReadonlyConfigMap, links: readonly Link[], nodeCount: number): void {
   const positions = Array.from({ length: nodeCount }, (_, position) => position);
   const nameless = positions.filter((position) => map.string(nodeKey(position, "name")) === undefined);
   if (nameless[0] !== undefined) {
@@ -138,7 +142,7 @@ function validateNodesOnLinks(map: ConfigMap, links: readonly Link[], nodeCount:
   }
 }
 
-function validateFamilies(map: ConfigMap, { linkNumber, members }: Link): void {
+function validateFamilies(map: ReadonlyConfigMap, { linkNumber, members }: Link): void {
   const resolved = members.flatMap(({ position, address }) =>
     address === null ? [] : { position, address },
   );
@@ -154,18 +158,21 @@ function validateFamilies(map: ConfigMap, { linkNumber, members }: Link): void {
 }
 
 /** Returns a key of a node that lacks a link. If most nodes lack it, returns a key that adds the link instead. */
-function oddLinkKey(map: ConfigMap, links: readonly Link[]): string {
-  const { linkNumber, members } = links.reduce((a, b) => (b.members.length < a.members.length ? b : a));
+function oddLinkKey(map: ReadonlyConfigMap, links: readonly Link[]): string {
+  const smallest = links.reduce((a, b) => (b.members.length < a.members.length ? b : a));
+  const { linkNumber, members } = smallest;
   const lacking = nodePositions(map).filter((at) => !members.some(({ position }) => position === at));
   const adding = [...ringKeys(map, linkNumber), ...map.keysUnder(`totem.interface.${linkNumber}.`)];
-  return (lacking.length > members.length ? adding : map.keysUnder(`nodelist.node.${lacking[0]}.`))[0] ?? "";
+  const mostLackIt = lacking.length > members.length;
+  const keys = mostLackIt ? adding : map.keysUnder(`nodelist.node.${lacking[0]}.`);
+  return keys[0] ?? "";
 }
 
 /**
  * Rejects duplicate node ids. C reports the last duplicate that it finds, and misses some where the string order of
  * the nodes differs from their numeric order. We miss none.
  */
-function validateNodeIds(map: ConfigMap): void {
+function validateNodeIds(map: ReadonlyConfigMap): void {
   const firstKeys = new Map<number, string>();
   let duplicate: ConfigErrorDetails | null = null;
   for (const position of nodePositions(map)) {

@@ -27,7 +27,7 @@ function read(totem: string, more = "") {
     resolve: () => [],
     readKeyFile: () => ({ lengthBytes: 128 }),
     checkLogFile: () => null,
-    enterDirectory: () => null,
+    checkDirectory: () => null,
   });
 }
 

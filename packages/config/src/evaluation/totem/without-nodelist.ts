@@ -2,10 +2,11 @@ import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { PARSE_ERROR_PREFIX } from "../../config-error.ts";
 import type { ReadonlyConfigMap } from "../../config-map.ts";
 import { transportWithoutNodelist } from "../../parser/file-outline.ts";
+import { nodeIdOfAddress } from "../addresses/automatic-node-id.ts";
 import { findBindAddress } from "../addresses/bind-address.ts";
 import { type IpAddress, sameAddress } from "../addresses/ip-address.ts";
-import { nodeIdOfAddress } from "../addresses/name-resolution.ts";
-import { type Link, type LinkMember, type TotemDraft, totemError } from "./totem-draft.ts";
+import type { Link, LinkMember, TotemDraft } from "./totem-draft.ts";
+import { totemError } from "./totem-errors.ts";
 
 /**
  * The first of the ids given to members whose address yields none, until they announce their own. They cannot collide
