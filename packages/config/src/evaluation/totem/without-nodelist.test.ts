@@ -27,7 +27,7 @@ function read(totem: string, more = "") {
     resolve: () => [],
     readKeyFile: () => ({ lengthBytes: 128 }),
     checkLogFile: () => null,
-    enterDirectory: () => null,
+    checkDirectory: () => null,
   });
 }
 
@@ -158,6 +158,11 @@ describe("a file of 2.x without nodelist", () => {
     expect(found?.warnings).toContain(
       "Redundant rings are no longer supported: only the interface section of ring 0 is used.",
     );
+  });
+
+  it("keeps ring 0 of redundant rings if the nodelist section is empty", () => {
+    const totem = `secauth: off\nrrp_mode: passive\n${ring("10.66.0.0", MULTICAST)}\n${SECOND_RING}`;
+    expect(read(totem, "nodelist {\n}\n").configuration).toMatchObject({ bindAddress: "10.66.0.1" });
   });
 
   it("names the keys that have no effect, with their lines", () => {
