@@ -3,7 +3,7 @@ import { ByteSpan } from "@corosync/codec";
 import { type CpgEvent, CpgGroup, type CpgReceiver, type JoinOptions } from "@corosync/cpg";
 import { protocol } from "@corosync/cpg/internal";
 import { mostStepsInOneTurn, nextUncaught } from "@corosync/lab-process";
-import { CsError, responseHeader, soleConnection } from "@corosync/service";
+import { CsError, responseHeader, type ServiceConnector, soleConnection } from "@corosync/service";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { FakeConnection } from "./fake-connection.ts";
 import { BUSY, EXIST, INTERRUPT, OK, TOO_BIG, TRY_AGAIN } from "./result-codes.ts";
@@ -456,6 +456,29 @@ describe("the end of a group", () => {
       expect(warn).toHaveBeenCalledTimes(isLost ? 1 : 0);
     },
   );
+
+  it("by closing: a connection that breaks meanwhile is neither reported nor restored", async () => {
+    const connection = new FakeConnection();
+    const sole = soleConnection(connection);
+    const lost = new CsError("CS_ERR_LIBRARY", "connection lost");
+    const reconnecting: ServiceConnector = {
+      ...sole,
+      session(handler) {
+        void connection.closed.then(() => handler.disconnected?.(lost));
+        return sole.session(handler);
+      },
+    };
+    const receiver = { message: vi.fn(), disconnected: vi.fn() };
+    const group = await CpgGroup.join(reconnecting, "g", { pid: 5, receiver });
+    // The executive does not answer the finalize request.
+    vi.spyOn(connection, "close").mockImplementation(() => connection.closed.then(() => undefined));
+    const closing = group.close();
+    connection.break(lost);
+    await closing;
+    expect(receiver.disconnected).not.toHaveBeenCalled();
+    expect(await group.closed).toBeNull();
+    await expect(group.multicast(bytes("x"))).rejects.toThrow("CS_ERR_BAD_HANDLE");
+  });
 
   it("by a broken connection: the iteration and pending calls fail", async () => {
     const { connection, group } = await joined({ maxPendingBytes: 1 });

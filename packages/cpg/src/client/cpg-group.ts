@@ -323,8 +323,8 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   #disconnected(error: CsError): void {
-    // A group that is about to end is not joined again.
-    if (this.#leaving || this.#failure !== null) {
+    // A group that has ended, or is about to, is not joined again.
+    if (this.#state === "closed" || this.#leaving || this.#failure !== null) {
       void this.#session?.close();
       return;
     }
