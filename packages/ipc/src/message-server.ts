@@ -1,7 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
 import {
   checkOptions,
-  expecting,
   FUNCTION,
   FUNCTION_OR_NULL,
   OBJECT,
@@ -81,7 +80,7 @@ const OPTIONS: OptionSchemas<MessageServerOptions> = {
   maxMessageBytes: POSITIVE,
   limits: OBJECT,
   getPeerCredentials: FUNCTION_OR_NULL,
-  sharedMemory: expecting("an object", (value) => typeof value === "object"),
+  sharedMemory: FUNCTION_OR_NULL,
 };
 
 /**

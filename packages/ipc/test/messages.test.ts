@@ -28,6 +28,10 @@ it("passes id and payload to the handler, and its result to the client", async (
   expect(await client.request(7, Uint8Array.of(8, 9))).toEqual(Uint8Array.of(7, 8, 9));
 });
 
+it("accepts a function as the option sharedMemory", async () => {
+  await expect(serve({ sharedMemory: () => null })).resolves.toBeDefined();
+});
+
 it("holds back only the requests of the client whose handler is running", async () => {
   const gate = new EventEmitter();
   const begun: number[] = [];
