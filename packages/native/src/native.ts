@@ -13,40 +13,23 @@ export interface SocketPeer {
 }
 
 /**
- * The 32-bit words of a file, shared by all processes that have mapped it. Except through `memory`, only the kernel
- * accesses them. If another process truncates the file, a call therefore fails instead of raising a fatal signal.
+ * The 32-bit words of a mapped file. The contract is that of `SharedWords` in `@corosync/ipc`, which uses them; see its
+ * `transports/libqb/shared-memory.ts`.
  */
 export interface SharedWords {
-  /**
-   * Adds to a word atomically, and wakes up to `amount` of its futex(2) waiters. Amounts above 2047 or below -2048 take
-   * several steps, each in the same direction.
-   * @param at the offset of the word in the file, in bytes; a multiple of 4
-   */
   add(at: number, amount: number): void;
-  /** Sets a word to 0 atomically. */
   clear(at: number): void;
-  /** Wakes up to `count` of a word's futex(2) waiters. */
   wake(at: number, count: number): void;
-  /**
-   * Returns the mapped memory for direct access, which is a hundred times as fast as a system call. A signal kills the
-   * process if it accesses a part that another process has truncated, or any part after `unmap`.
-   */
   memory(): ArrayBuffer;
-  /** Releases the mapping. The other methods throw afterwards. */
   unmap(): void;
 }
 
-/** Memory that processes share by mapping a file. */
+/** Memory that processes share by mapping a file. The contract is that of `SharedMemory` in `@corosync/ipc`. */
 export interface SharedMemory {
-  /** The unit to which libqb rounds a ring buffer: a page of memory, but at least 16 KiB on PowerPC. */
   readonly pageBytes: number;
-  /** Whether the C library keeps a semaphore's waiter count in the word after its value, as glibc does. */
   readonly directAccess: boolean;
-  /** The value that the C library writes into a semaphore which several processes use. */
   readonly semaphoreShared: number;
-  /** Returns a second descriptor, closed on exec, for the socket that announces messages. @throws the system error */
   duplicate(descriptor: number): number;
-  /** Maps the words of a file. @param descriptor open for reading and writing */
   shareWords(descriptor: number, lengthBytes: number): SharedWords;
 }
 

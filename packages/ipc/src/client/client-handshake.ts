@@ -164,12 +164,11 @@ export class ClientHandshake implements ByteSink {
     const proof = this.#options.proof;
     if (proof === null)
       throw new ProtocolError("the server requires a proof of identity, which this client cannot give");
-    const sendProof = (): void => {
+    // The frame is sent even if the proof could not be created. The server then treats this client as unidentified.
+    void proof.create(challenge).then(() => {
       if (this.#state.name !== "over")
         this.#channel.write(encodeFrame(FrameType.identityProof, new Uint8Array(0)));
-    };
-    // If the proof cannot be created, the server treats this client as unidentified.
-    proof.create(challenge).then(sendProof, sendProof);
+    });
   }
 
   #refused(error: number): void {
@@ -187,7 +186,7 @@ export class ClientHandshake implements ByteSink {
     const { name } = this.#state;
     if (name === "over") return;
     this.#state = { name: "over" };
-    if (name === "admission") this.#options.proof?.remove().catch(() => undefined);
+    if (name === "admission") void this.#options.proof?.remove();
     this.#options.done(outcome);
   }
 }

@@ -3,7 +3,10 @@ import type { ByteSpan } from "@corosync/codec";
 /** The result of `ConnectionHandler.accept` that admits a client. Any other result is a negative errno. */
 export const ACCEPTED = 0;
 
-/** The values of the flow-control word (spec ipc 5.6). */
+/**
+ * The values of the flow-control word (spec ipc 5.6). The names say whether clients should send: `off` asks all of them
+ * to wait, and `offForBulk` only those that multicast.
+ */
 export const FlowControl = { open: 0, off: 1, offForBulk: 2 } as const;
 export type FlowControlWord = (typeof FlowControl)[keyof typeof FlowControl];
 
@@ -66,7 +69,7 @@ export interface TransportServer {
    * Sets the flow-control word of spec ipc 5.6 (0 open, 1 off, 2 off for bulk senders). It is advice to the clients:
    * their requests still reach the handler, which alone knows whether one has to wait.
    */
-  setFlowControl(word: 0 | 1 | 2): void;
+  setFlowControl(word: FlowControlWord): void;
   /**
    * Scales the number of requests and bytes handled per client and turn by `share`, above 0 and up to 1. This lets a
    * service read less as its send queue fills (spec services-cpg-sam 1.7).

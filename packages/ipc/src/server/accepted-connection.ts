@@ -193,8 +193,8 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   written(): void {
     if (this.#state !== "open") return;
     this.#output.written();
-    this.#throttle.taken();
-    if (this.#output.pendingBytes === 0) this.#allTaken();
+    this.#throttle.outputRead();
+    if (this.#output.pendingBytes === 0) this.#countEventsAsDelivered();
     if (this.#output.queuedBytes > 0) this.wake();
   }
 
@@ -240,8 +240,8 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     return this.#output.reserve(type, length);
   }
 
-  /** Records that the client has received all buffered output. */
-  #allTaken(): void {
+  /** Writes are not tracked per event, so events count as delivered only when the whole output has been sent. */
+  #countEventsAsDelivered(): void {
     const { counters } = this;
     counters.eventsDelivered += counters.eventsWaiting;
     counters.eventsWaiting = 0;

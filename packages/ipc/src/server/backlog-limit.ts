@@ -13,8 +13,9 @@ export interface Reader {
  * smaller limit for one client: C Corosync has none, and some programs send a lot before they read.
  */
 export class BacklogLimit implements Backlog {
-  /** The bytes that are queued now. */
+  /** The bytes that are queued now. The output buffer of each client keeps its part up to date. */
   bytes = 0;
+  /** The clients that `makeRoom` may disconnect. Each server adds and removes its own. */
   readonly readers = new Set<Reader>();
 
   /** @param setting the name under which the user can change the limit, for the log */

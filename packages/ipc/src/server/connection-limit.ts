@@ -38,6 +38,7 @@ export class ConnectionLimit {
    */
   take(pending: PendingConnection, credentials: PeerCredentials | null): boolean {
     if (!this.#makeRoom(pending, 1, credentials)) {
+      // `#makeRoom` has evicted all peers that are not authorized, so the oldest one is authorized.
       const [oldest] = this.#pending;
       if (oldest === undefined || !pending.isAuthorized) return false;
       this.#evict(oldest);

@@ -49,15 +49,14 @@ export class IpcServer implements TransportServer {
   readonly identity: IdentityCheck | null;
   readonly libqb: LibqbAcceptor | null;
   readonly #service: string;
-  readonly #limiter = new LogLimiter({ linesPerSubject: 10 });
+  readonly #clientLimiter = new LogLimiter({ linesPerSubject: 10 });
   /** Any local user can cause these lines, which must not crowd out those about admitted clients. */
   readonly #handshakeLimiter = new LogLimiter({ linesPerSubject: 10, backsOff: true });
   readonly pool = new ChunkPool();
   readonly backlogLimit: BacklogLimit;
   /** The flow-control word (spec ipc 5.6). */
   #flowControl: FlowControlWord = FlowControl.open;
-  /** The share of its limits that a client may use in a turn. */
-  turnShare = 1;
+  #turnShare = 1;
   readonly #log: TransportLog;
   readonly #nextConnectionId: () => number;
   readonly #connectionLimit: ConnectionLimit;
@@ -88,12 +87,17 @@ export class IpcServer implements TransportServer {
     return this.#allGone !== null;
   }
 
-  /** Logs a line about a misbehaving client, unless there were too many. */
-  logClientError(text: string): void {
-    this.#warn(this.#limiter, text);
+  /** The share of its limits that a client may use in a turn. */
+  get turnShare(): number {
+    return this.#turnShare;
   }
 
-  /** The same for a peer that has not finished its handshake. */
+  /** Logs a line about a misbehaving client, unless there were too many. */
+  logClientError(text: string): void {
+    this.#warn(this.#clientLimiter, text);
+  }
+
+  /** Logs a line about a peer that has not finished its handshake, unless there were too many. */
   logHandshakeError(text: string): void {
     this.#warn(this.#handshakeLimiter, text);
   }
@@ -165,6 +169,7 @@ export class IpcServer implements TransportServer {
     }
   }
 
+  /** Tells the handler that a connection has closed. Its channel may still be sending the rest of the output. */
   notifyClosed(connection: AcceptedConnection): void {
     try {
       this.handler.connectionClosed(connection);
@@ -174,6 +179,7 @@ export class IpcServer implements TransportServer {
     }
   }
 
+  /** Releases what a closed connection holds, once its channel is gone too. */
   forgetConnection(connection: AcceptedConnection): void {
     this.#connectionLimit.release(connection);
     this.#connections.delete(connection);
@@ -181,6 +187,7 @@ export class IpcServer implements TransportServer {
     this.#resolveIfAllGone();
   }
 
+  /** Releases what a peer holds whose channel has gone before it was admitted. */
   forgetHandshake(handshake: ServerHandshake): void {
     this.#connectionLimit.releasePending(handshake);
     this.#handshakes.delete(handshake);
@@ -194,7 +201,7 @@ export class IpcServer implements TransportServer {
   }
 
   setTurnShare(share: number): void {
-    this.turnShare = share;
+    this.#turnShare = share;
   }
 
   resume(): void {

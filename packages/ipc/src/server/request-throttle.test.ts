@@ -31,13 +31,13 @@ it("delays requests while a reading client's queue exceeds the limit", () => {
   expect(throttle.holdIfBacklogged(LIMIT_BYTES)).toBe(false);
   for (let i = 0; i < 3; i++) {
     expect(throttle.holdIfBacklogged(LIMIT_BYTES + 1)).toBe(true);
-    throttle.taken();
+    throttle.outputRead();
     expect(releases()).toBe(i + 1);
     expect(throttle.holdIfBacklogged(LIMIT_BYTES + 1)).toBe(true);
     expire();
     expect(releases()).toBe(i + 1);
   }
-  throttle.taken();
+  throttle.outputRead();
   expect(throttle.holdIfBacklogged(LIMIT_BYTES)).toBe(false);
 });
 
@@ -47,7 +47,7 @@ it("stops delaying a client that has not read for a second, until it reads again
   expire();
   expect(releases()).toBe(1);
   expect(throttle.holdIfBacklogged(LIMIT_BYTES + 50)).toBe(false);
-  throttle.taken();
+  throttle.outputRead();
   expect(throttle.holdIfBacklogged(LIMIT_BYTES + 1)).toBe(true);
 });
 

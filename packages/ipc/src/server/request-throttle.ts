@@ -43,7 +43,7 @@ export class RequestThrottle {
   }
 
   /** Records that the client has read some output. */
-  taken(): void {
+  outputRead(): void {
     this.#hasReadSinceTimerStart = true;
     if (this.#state === "stalled") this.#state = "passing";
     else if (this.#state === "holding") this.#release();

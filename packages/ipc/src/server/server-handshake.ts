@@ -18,7 +18,7 @@ import type { LibqbAcceptor, LibqbConnection } from "../protocol/libqb-acceptor.
 import type { AcceptedClient } from "./accepted-connection.ts";
 import type { PendingConnection } from "./connection-limit.ts";
 
-/** The number of open files that a libqb client needs in addition to its socket. */
+/** The number of open files that a libqb client needs in addition to its socket: two for each ring buffer. */
 const LIBQB_FILES = 6;
 
 /** The longest frame body accepted from an unidentified peer. The proof itself has no body. */
@@ -102,7 +102,6 @@ export class ServerHandshake implements ByteSink, PendingConnection {
 
   evict(): void {
     this.#drop("handshake not finished and the connection limit is reached");
-    this.abort();
   }
 
   /** Aborts the connection, whatever the state. */

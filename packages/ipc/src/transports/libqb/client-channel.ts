@@ -11,7 +11,7 @@ import {
 
 /** The request ring buffer, with the state that the daemon publishes in its header. */
 export interface OutgoingRingBuffer extends WritableRingBuffer {
-  /** Messages that the daemon has not taken yet. */
+  /** Messages that the daemon has not taken yet. More may be written only while this is 0 (spec ipc 10.4). */
   readonly messageCount: number;
   /** The flow-control word (spec ipc 5.6). */
   readonly flowControl: number;
@@ -55,8 +55,9 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
   readonly #requests: RingBufferWriter;
   readonly #responses: RingBufferReader;
   readonly #events: RingBufferReader;
-  /** The requests that the daemon has not read yet, and how much of the first chunk is in the ring buffer. */
+  /** The requests that the daemon has not read yet, as they were passed to `write`. */
   readonly #chunks: Uint8Array[] = [];
+  /** How many bytes of the first chunk have been written to the ring buffer. */
   #chunkAt = 0;
   /** The number of responses still expected. */
   #pendingResponses = 0;

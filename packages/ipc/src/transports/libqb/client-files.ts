@@ -3,6 +3,7 @@ import { ProtocolError } from "../../protocol/frame.ts";
 import type { RingBufferPaths } from "../../protocol/handshake.ts";
 import type { ClientRingBuffers, OutgoingRingBuffer, ResponseRingBuffer } from "./client-channel.ts";
 import {
+  bytesBeforeWrap,
   COMMITTED,
   MESSAGE_HEADER_BYTES,
   MESSAGE_MARK_AT,
@@ -10,7 +11,7 @@ import {
   RingBufferHeader,
   WORD_BYTES,
 } from "./ring-buffer.ts";
-import { checkedPaths, checkRingBufferFile, removeLeftovers } from "./ring-buffer-paths.ts";
+import { checkedPaths, checkRingBufferFile, removeLeftovers, ringBufferFiles } from "./ring-buffer-paths.ts";
 
 const READ_AND_WRITE = constants.O_RDWR | constants.O_NOFOLLOW;
 const BITS_PER_BYTE = 8;
@@ -36,8 +37,10 @@ export function openRingBuffers(announced: RingBufferPaths): ClientRingBuffers {
     checkRingBufferFile(descriptor, path);
     return descriptor;
   };
-  const open = <R>(path: string, kind: new (header: number, data: number) => R) =>
-    new kind(openFile(`${path}-header`), openFile(`${path}-data`));
+  const open = <R>(path: string, kind: new (header: number, data: number) => R) => {
+    const { header, data } = ringBufferFiles(path);
+    return new kind(openFile(header), openFile(data));
+  };
   try {
     return {
       request: open(paths.request, RequestFiles),
@@ -71,14 +74,14 @@ class OpenedRingBuffer {
 
   read(into: Uint8Array, fromWord: number): void {
     const at = fromWord * WORD_BYTES;
-    const tillEnd = Math.min(into.length, this.wordCount * WORD_BYTES - at);
+    const tillEnd = bytesBeforeWrap(this, fromWord, into.length);
     this.#readAt(into.subarray(0, tillEnd), at);
     if (tillEnd < into.length) this.#readAt(into.subarray(tillEnd), 0);
   }
 
   write(bytes: Uint8Array, fromWord: number): void {
     const at = fromWord * WORD_BYTES;
-    const tillEnd = Math.min(bytes.length, this.wordCount * WORD_BYTES - at);
+    const tillEnd = bytesBeforeWrap(this, fromWord, bytes.length);
     writeSync(this.#data, bytes, 0, tillEnd, at);
     if (tillEnd < bytes.length) writeSync(this.#data, bytes, tillEnd, bytes.length - tillEnd, 0);
   }
@@ -126,7 +129,10 @@ class RequestFiles extends OpenedRingBuffer implements OutgoingRingBuffer {
     return this.headerWord(RingBufferHeader.readWord);
   }
 
-  /** Call this only after the daemon has read all earlier messages, because only then is the count stable. */
+  /**
+   * Overwrites the count, because Node cannot add to it atomically. So `messageCount` must be 0 before the messages are
+   * written: only then does the daemon not change the count at the same time.
+   */
   post(nextWord: number, count: number): void {
     this.setHeaderWord(RingBufferHeader.writeWord, nextWord);
     this.setHeaderWord(RingBufferHeader.messageCount, count);

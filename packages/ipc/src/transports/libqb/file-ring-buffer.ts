@@ -1,6 +1,6 @@
 import { readSync, writeSync } from "node:fs";
 import { ProtocolError } from "../../protocol/frame.ts";
-import { RingBufferHeader, WORD_BYTES, type WritableRingBuffer } from "./ring-buffer.ts";
+import { bytesBeforeWrap, RingBufferHeader, WORD_BYTES, type WritableRingBuffer } from "./ring-buffer.ts";
 import type { IncomingRingBuffer } from "./server-channel.ts";
 import type { SharedWords } from "./shared-memory.ts";
 
@@ -76,14 +76,14 @@ export class FileRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
 
   read(into: Uint8Array, fromWord: number): void {
     const at = fromWord * WORD_BYTES;
-    const tillEnd = Math.min(into.length, this.wordCount * WORD_BYTES - at);
+    const tillEnd = bytesBeforeWrap(this, fromWord, into.length);
     readWhole(this.#data, into.subarray(0, tillEnd), at);
     if (tillEnd < into.length) readWhole(this.#data, into.subarray(tillEnd), 0);
   }
 
   write(bytes: Uint8Array, fromWord: number): void {
     const at = fromWord * WORD_BYTES;
-    const tillEnd = Math.min(bytes.length, this.wordCount * WORD_BYTES - at);
+    const tillEnd = bytesBeforeWrap(this, fromWord, bytes.length);
     writeWhole(this.#data, bytes, 0, tillEnd, at);
     if (tillEnd < bytes.length) writeWhole(this.#data, bytes, tillEnd, bytes.length - tillEnd, 0);
   }

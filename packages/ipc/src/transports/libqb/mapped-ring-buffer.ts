@@ -1,6 +1,6 @@
 import { fstatSync } from "node:fs";
 import { FileRingBuffer } from "./file-ring-buffer.ts";
-import { RingBufferHeader, WORD_BYTES } from "./ring-buffer.ts";
+import { bytesBeforeWrap, RingBufferHeader, WORD_BYTES } from "./ring-buffer.ts";
 import type { SharedWords } from "./shared-memory.ts";
 
 // The indexes of the header's fields, in words.
@@ -20,7 +20,8 @@ interface MappedData {
 
 /**
  * A ring buffer mapped into this process, which needs a system call only to wake the client. A client that truncates
- * the files kills this process, so this class is only for clients that have the right to kill it anyway.
+ * the files kills this process, so this class is only for clients that have the right to kill it anyway. It also
+ * relies on glibc's layout of a semaphore (see `SharedMemory.directAccess`).
  */
 export class MappedRingBuffer extends FileRingBuffer {
   readonly #words: SharedWords;
@@ -76,7 +77,7 @@ export class MappedRingBuffer extends FileRingBuffer {
       return;
     }
     const at = fromWord * WORD_BYTES;
-    const tillEnd = Math.min(into.length, mapped.length - at);
+    const tillEnd = bytesBeforeWrap(this, fromWord, into.length);
     into.set(mapped.subarray(at, at + tillEnd));
     if (tillEnd < into.length) into.set(mapped.subarray(0, into.length - tillEnd), tillEnd);
   }
@@ -88,7 +89,7 @@ export class MappedRingBuffer extends FileRingBuffer {
       return;
     }
     const at = fromWord * WORD_BYTES;
-    const tillEnd = Math.min(bytes.length, mapped.length - at);
+    const tillEnd = bytesBeforeWrap(this, fromWord, bytes.length);
     mapped.set(bytes.subarray(0, tillEnd), at);
     if (tillEnd < bytes.length) mapped.set(bytes.subarray(tillEnd), 0);
   }

@@ -10,19 +10,23 @@ const MAX_TIMEOUT_MS = 250;
  * client that reads only after many requests may continue after a timeout.
  */
 export class RequestPacing {
-  /** The number of requests sent before the latest events arrived, when the client may have found nothing to read. */
-  #sentBefore = 0;
+  /**
+   * The number of requests whose space is released without waiting for the client to read. They were already in the
+   * ring buffer when the latest events were written. The client may have found nothing to read before it sent them, and
+   * may need their space to finish the send that precedes its next read.
+   */
+  #credit = 0;
   #stallTimeoutMs = MIN_TIMEOUT_MS;
   #waitedMs = 0;
 
-  /** Whether the client may send although it has not read. */
-  get maySend(): boolean {
-    return this.#sentBefore > 0 || this.#waitedMs >= this.#stallTimeoutMs;
-  }
-
-  /** Records that `count` requests were read, and their space released if the client was allowed to send. */
-  sent(count: number): void {
-    this.#sentBefore = Math.max(0, this.#sentBefore - count);
+  /**
+   * Charges `count` requests, which the server has just taken from the ring buffer, to the credit.
+   * @returns whether the client may have the space of its requests back, although it has not read
+   */
+  chargeRequests(count: number): boolean {
+    const mayRelease = this.#credit > 0 || this.#hasTimedOut;
+    this.#credit = Math.max(0, this.#credit - count);
+    return mayRelease;
   }
 
   /** Records time in which the client read nothing, and only the lack of room kept it from sending. */
@@ -31,16 +35,19 @@ export class RequestPacing {
   }
 
   /**
-   * Records that the client has read and was given new events. If the wait had timed out and events are still queued,
-   * the next wait is longer.
-   * @param all whether the event queue is now empty
-   * @param requestCount the number of requests still in the ring buffer
+   * Records that the server has written more events, for which the client had left room. If the wait had timed out and
+   * events are still queued, the next wait is longer.
+   * @param isQueueEmpty whether no more events wait for room
+   * @param requestCount the number of requests still in the ring buffer, which becomes the credit
    */
-  read(all: boolean, requestCount: number): void {
-    if (all) this.#stallTimeoutMs = MIN_TIMEOUT_MS;
-    else if (this.#waitedMs >= this.#stallTimeoutMs)
-      this.#stallTimeoutMs = Math.min(2 * this.#stallTimeoutMs, MAX_TIMEOUT_MS);
+  eventsWritten(isQueueEmpty: boolean, requestCount: number): void {
+    if (isQueueEmpty) this.#stallTimeoutMs = MIN_TIMEOUT_MS;
+    else if (this.#hasTimedOut) this.#stallTimeoutMs = Math.min(2 * this.#stallTimeoutMs, MAX_TIMEOUT_MS);
     this.#waitedMs = 0;
-    this.#sentBefore = requestCount;
+    this.#credit = requestCount;
+  }
+
+  get #hasTimedOut(): boolean {
+    return this.#waitedMs >= this.#stallTimeoutMs;
   }
 }

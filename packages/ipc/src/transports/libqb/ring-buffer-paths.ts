@@ -14,12 +14,19 @@ import { processExists } from "@corosync/support/system";
 import { ProtocolError } from "../../protocol/frame.ts";
 import type { RingBufferPaths } from "../../protocol/handshake.ts";
 
+/** Where C programs and their daemon share memory. */
+export const SHM_DIRECTORY = "/dev/shm";
 /** The folder of a client's ring buffers. The first number is the daemon's pid. */
 const FOLDER = /^\/dev\/shm\/qb-(\d+)-[^/]+$/;
 /** The flag of a process that is exiting (`PF_EXITING` in the kernel's `sched.h`). */
 const EXITING = 4;
 /** The positions of fields in `/proc/PID/stat`, counted from the first one after the command name. */
 const STAT_FIELD = { state: 0, flags: 6 } as const;
+
+/** The two files of the ring buffer that has this path (spec ipc 5.1). */
+export function ringBufferFiles(path: string): { readonly header: string; readonly data: string } {
+  return { header: `${path}-header`, data: `${path}-data` };
+}
 
 /**
  * Checks the ring buffer paths that a daemon has sent to this client (spec ipc 5.1). While no daemon runs, anyone can
@@ -82,7 +89,7 @@ function isRunning(pid: number): boolean {
 
 function pathOfBareName(name: string): string {
   if (name.includes("/")) throw foreignFile(name);
-  return `/dev/shm/qb-${name}`;
+  return `${SHM_DIRECTORY}/qb-${name}`;
 }
 
 function isOurs({ uid }: Stats): boolean {
@@ -105,8 +112,8 @@ export function removeRingBuffers(paths: RingBufferPaths): void {
   attempt(() => {
     const descriptor = openSync(folder, FOLDER_ITSELF);
     for (const path of [paths.request, paths.response, paths.event])
-      for (const part of ["header", "data"])
-        attempt(() => unlinkSync(`/proc/self/fd/${descriptor}/${basename(path)}-${part}`));
+      for (const file of Object.values(ringBufferFiles(basename(path))))
+        attempt(() => unlinkSync(`/proc/self/fd/${descriptor}/${file}`));
     closeSync(descriptor);
   });
   attempt(() => rmdirSync(folder));

@@ -38,7 +38,7 @@ export const RingBufferHeader = {
   referenceCount: 8204,
   /** The number of messages in the ring buffer, as the value of a POSIX semaphore. */
   messageCount: 8208,
-  /** The number of processes that wait on the semaphore, if `SharedMemory.directAccess` is true. */
+  /** The number of processes that wait on the semaphore, in glibc's layout (see `SharedMemory.directAccess`). */
   waiterCount: 8212,
   /** Marks the semaphore as shared between processes. */
   semaphoreShared: 8216,
@@ -65,6 +65,11 @@ function wordsFor(lengthBytes: number): number {
 /** Words that a message takes with its header. */
 function messageWords(lengthBytes: number): number {
   return wordsFor(MESSAGE_HEADER_BYTES + lengthBytes);
+}
+
+/** How many of `lengthBytes`, starting at `fromWord`, lie before the end of the data. The rest continues at word 0. */
+export function bytesBeforeWrap({ wordCount }: RingBuffer, fromWord: number, lengthBytes: number): number {
+  return Math.min(lengthBytes, (wordCount - fromWord) * WORD_BYTES);
 }
 
 /** An upper bound on the number of messages in a ring buffer of this size, since each needs at least a header. */

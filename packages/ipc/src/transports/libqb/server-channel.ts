@@ -82,6 +82,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   #requestBytes = 0;
   /** The flow-control word that was last published to the client. */
   #flowControl: number = FlowControl.open;
+  /** The latest delay of `#pollTimer`. The next one is twice as long. */
   #pollMs = MIN_POLL_MS;
   readonly #pollTimer: Timer;
 
@@ -170,6 +171,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
     });
   }
 
+  /** The sink's `gone` must be its last call, so `#reportEnd` or `destroy` makes it later if requests remain. */
   gone(): void {
     this.#socketState = "gone";
     if (!this.#open || this.#endReported) this.sink.gone();
@@ -205,8 +207,8 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
     // While events are queued, the pacing decides when the client gets space for more large requests. With small ones
     // it cannot fall behind, because each of its reads takes many events.
     const isSmall = this.#requestBytes < this.#unpacedBytes;
-    if (this.#events.isEmpty || isSmall || this.#pacing.maySend) this.#requests.release();
-    this.#pacing.sent(taken);
+    const pacingAllows = this.#pacing.chargeRequests(taken);
+    if (this.#events.isEmpty || isSmall || pacingAllows) this.#requests.release();
     this.#paceSocket();
     if (this.#socketState !== "open" && this.#unreadRequests === 0) this.#reportEnd(null);
   }
@@ -260,7 +262,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
     this.#announcer.announce(events);
     if (events > 0) {
       this.#requests.release();
-      this.#pacing.read(this.#events.isEmpty, this.#buffers.request.messageCount());
+      this.#pacing.eventsWritten(this.#events.isEmpty, this.#buffers.request.messageCount());
     }
     this.#schedulePoll(responses + events);
   }

@@ -23,7 +23,7 @@ import {
   RingBufferHeader,
   WORD_BYTES,
 } from "./ring-buffer.ts";
-import { removeRingBuffers } from "./ring-buffer-paths.ts";
+import { removeRingBuffers, ringBufferFiles, SHM_DIRECTORY } from "./ring-buffer-paths.ts";
 import { LibqbServerChannel, type RingBuffers } from "./server-channel.ts";
 import type { SharedMemory } from "./shared-memory.ts";
 
@@ -40,9 +40,6 @@ export function createLibqbConnection(
     close: () => buffers.close(),
   };
 }
-
-/** Where C programs and their daemon share memory. */
-const SHM_DIRECTORY = "/dev/shm";
 
 /** Ring buffers with the paths by which the client opens them. */
 export interface RingBufferFiles extends RingBuffers {
@@ -69,7 +66,7 @@ function createRingBufferFiles(
   };
   const descriptors: number[] = [];
   const buffers: FileRingBuffer[] = [];
-  const trusted = memory.directAccess && mayKillThisProcess(client);
+  const mayMap = memory.directAccess && mayKillThisProcess(client);
   const close = () => {
     for (const buffer of buffers) buffer.detach();
     for (const descriptor of descriptors) closeSync(descriptor);
@@ -88,11 +85,12 @@ function createRingBufferFiles(
   const create = (path: string) => {
     const dataBytes = dataFileBytes(maxMessageBytes, memory.pageBytes);
     const wordCount = dataBytes / WORD_BYTES;
-    const header = createFile(`${path}-header`, RING_BUFFER_HEADER_BYTES);
-    const data = createFile(`${path}-data`, dataBytes);
+    const files = ringBufferFiles(path);
+    const header = createFile(files.header, RING_BUFFER_HEADER_BYTES);
+    const data = createFile(files.data, dataBytes);
     initRingBuffer(header, data, path, wordCount, memory.semaphoreShared);
     const words = memory.shareWords(header, RING_BUFFER_HEADER_BYTES);
-    const buffer = trusted
+    const buffer = mayMap
       ? new MappedRingBuffer(header, data, words, wordCount, () => memory.shareWords(data, dataBytes))
       : new FileRingBuffer(header, data, words, wordCount);
     buffers.push(buffer);
@@ -147,8 +145,9 @@ function initRingBuffer(
   writeWord(header, RingBufferHeader.wordCount, wordCount);
   writeWord(header, RingBufferHeader.referenceCount, 1);
   writeWord(header, RingBufferHeader.semaphoreShared, semaphoreShared);
-  writeSync(header, `${path}-header`, RingBufferHeader.headerPath);
-  writeSync(header, `${path}-data`, RingBufferHeader.dataPath);
+  const files = ringBufferFiles(path);
+  writeSync(header, files.header, RingBufferHeader.headerPath);
+  writeSync(header, files.data, RingBufferHeader.dataPath);
 }
 
 /** Makes the client the owner. A non-root executive serves only its own user, who already owns the files. */

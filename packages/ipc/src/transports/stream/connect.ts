@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import { whenAborted } from "@corosync/support";
 import { ClientHandshake, type HandshakeResult } from "../../client/client-handshake.ts";
 import { type ClientLimits, IpcClient } from "../../client/ipc-client.ts";
-import { type ByteChannel, NO_SINK } from "../../protocol/byte-channel.ts";
+import type { ByteChannel } from "../../protocol/byte-channel.ts";
 import type { ClientConnection } from "../../protocol/connection.ts";
 import { CsError } from "../../protocol/cs-error.ts";
 import { csErrorOfErrno } from "../../protocol/errno.ts";
@@ -107,7 +107,7 @@ export function performHandshake(
   options: ConnectStreamOptions,
   done: (outcome: ClientConnection | Error) => void,
 ): void {
-  const channel = new SocketChannel(socket, NO_SINK);
+  const channel = new SocketChannel(socket);
   const handshake = new ClientHandshake(channel, {
     operation,
     maxMessageBytes: options.maxMessageBytes ?? DEFAULT_SERVER_LIMITS.maxMessageBytes,

@@ -10,7 +10,7 @@ import { isAbstract } from "./address.ts";
  * A client proves its user by creating a directory here (spec ipc 10.5). A file would prove nothing, because the client
  * could hard-link another user's file.
  */
-const SHM_DIRECTORY = "/dev/shm";
+const PROOF_DIRECTORY = "/dev/shm";
 /** The pid of a client that has proved its identity, because a directory does not show which process created it. */
 export const UNKNOWN_PID = 0;
 
@@ -20,7 +20,7 @@ export const UNKNOWN_PID = 0;
  * A socket file is named by its inode, because the two ends may reach it by different paths.
  */
 async function proofPath(challenge: Uint8Array, address: string): Promise<string> {
-  const prefix = `${SHM_DIRECTORY}/.cs-id-${Buffer.from(challenge).toString("hex")}`;
+  const prefix = `${PROOF_DIRECTORY}/.cs-id-${Buffer.from(challenge).toString("hex")}`;
   if (isAbstract(address)) return `${prefix}-${Buffer.from(address.replaceAll("\0", "")).toString("hex")}`;
   // A link is not followed: its owner could have pointed it to another socket since the connection was made.
   const { dev, ino } = await files.lstat(address, { bigint: true });
@@ -30,7 +30,7 @@ async function proofPath(challenge: Uint8Array, address: string): Promise<string
 /** Whether this process may create proofs in /dev/shm. */
 export function canProveIdentity(): boolean {
   try {
-    accessSync(SHM_DIRECTORY, constants.W_OK | constants.X_OK);
+    accessSync(PROOF_DIRECTORY, constants.W_OK | constants.X_OK);
     return true;
   } catch {
     return false;

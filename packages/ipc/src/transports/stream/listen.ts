@@ -1,6 +1,5 @@
 import { chmodSync, lstatSync, unlinkSync } from "node:fs";
 import { createServer, type Server } from "node:net";
-import { NO_SINK } from "../../protocol/byte-channel.ts";
 import type { ConnectionHandler, FlowControlWord, TransportServer } from "../../protocol/connection.ts";
 import type { BacklogLimit } from "../../server/backlog-limit.ts";
 import type { ConnectionLimit } from "../../server/connection-limit.ts";
@@ -75,7 +74,7 @@ export async function listenStream(options: ListenStreamOptions): Promise<Transp
     libqb: getPeerCredentials === null ? null : libqbAcceptor(options.service, options.sharedMemory ?? null),
   });
   const listener = createServer({ allowHalfOpen: true }, (socket) =>
-    server.accept(new SocketChannel(socket, NO_SINK), socketPeer(socket, getPeerCredentials)),
+    server.accept(new SocketChannel(socket), socketPeer(socket, getPeerCredentials)),
   );
   await listenOn(listener, options.address);
   listener.on("error", (error) => log("error", `ipc ${options.service}: ${error.message}`));

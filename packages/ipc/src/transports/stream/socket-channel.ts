@@ -1,10 +1,10 @@
 import { Socket } from "node:net";
-import type { ByteChannel, ByteSink } from "../../protocol/byte-channel.ts";
+import { type ByteChannel, type ByteSink, NO_SINK } from "../../protocol/byte-channel.ts";
 import { socketDescriptor } from "./socket-descriptor.ts";
 
 /** A unix stream socket as a byte channel. The socket must allow half-open connections. */
 export class SocketChannel implements ByteChannel {
-  sink: ByteSink;
+  sink: ByteSink = NO_SINK;
   #socket: Socket;
   #ended = false;
   #error: Error | null = null;
@@ -12,9 +12,8 @@ export class SocketChannel implements ByteChannel {
     if (!error) this.sink.written();
   };
 
-  constructor(socket: Socket, sink: ByteSink) {
+  constructor(socket: Socket) {
     this.#socket = socket;
-    this.sink = sink;
     // Pass on a plain Uint8Array: some methods of a Buffer behave differently, and its copies are Buffers too.
     socket.on("data", ({ buffer, byteOffset, byteLength }: Uint8Array) =>
       this.sink.received(new Uint8Array(buffer, byteOffset, byteLength)),
@@ -22,7 +21,10 @@ export class SocketChannel implements ByteChannel {
     this.#watchForEnd(socket);
   }
 
-  /** Only the option `onread` limits reads, and a server cannot set it. So a new socket object replaces the accepted one. */
+  /**
+   * Node limits reads only for a socket that was created with the option `onread`, which a server cannot set for the
+   * sockets that it accepts. So a new socket, on a duplicate of the descriptor, replaces the accepted one.
+   */
   limitReads(maxBytes: number, duplicate: (descriptor: number) => number): void {
     const accepted = this.#socket;
     const descriptor = socketDescriptor(accepted);
@@ -35,6 +37,7 @@ export class SocketChannel implements ByteChannel {
     const options = { fd: duplicate(descriptor), allowHalfOpen: true, onread: { buffer, callback } };
     this.#socket = new Socket(options);
     this.#watchForEnd(this.#socket);
+    // The connection lives on in the duplicate, so the sink must not hear of this close.
     accepted.removeAllListeners("end").removeAllListeners("close").destroy();
   }
 
