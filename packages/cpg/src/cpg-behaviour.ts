@@ -5,7 +5,10 @@
 export interface CpgBehaviour {
   /** D1: a connection that left may join again; in C it stays half joined until it is closed. */
   readonly leaveResetsConnection: boolean;
-  /** D2: only the joined group can be left; C takes the group that the request names. */
+  /**
+   * D2: only the joined group can be left, and every joined connection leaves when it closes. C takes the group that the
+   * request names, and sends no leave for a closing connection whose group has an empty name.
+   */
   readonly leaveOnlyJoinedGroup: boolean;
   /** D3, D4: if a process dies during a synchronization, its leave is sent after the synchronization. */
   readonly holdLeavesWhileSynchronizing: boolean;

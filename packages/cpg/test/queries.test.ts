@@ -22,7 +22,7 @@ describe("queries", () => {
 
   function iterate(client: CpgTestClient, type: number, group = ""): string[] {
     const fields = { name: nameBytes(group), type };
-    const layout = protocol.iterationInitializeName;
+    const layout = protocol.namedIterationInitializeRequest;
     const opening = encodeRequest(REQUEST_ID.iterationInitialize, layout, fields);
     expect(client.request(opening)).toBe(OK);
     const { handle } = protocol.iterationInitializeResponse.decode(client.lastResponse());

@@ -1,5 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { ClientConnection } from "@corosync/ipc";
+import { FlowControl } from "@corosync/ipc/internal";
 import {
   abortable,
   ask,
@@ -37,7 +38,6 @@ import { requestJoin } from "./join-request.ts";
 import { type GroupName, groupNameBytes, readLocalNodeId } from "./queries.ts";
 import { Sender } from "./sender.ts";
 
-const FLOW_CONTROL_OPEN = 0;
 const DEFAULT_MAX_ASSEMBLY_BYTES = 4 * MAX_MESSAGE_BYTES;
 const DEFAULT_MAX_PENDING_BYTES = 1024 * 1024;
 
@@ -144,7 +144,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    * also true while the executive is unavailable, in which case multicasts are refused.
    */
   get flowControlled(): boolean {
-    return this.#connection === null || this.#connection.flowControl !== FLOW_CONTROL_OPEN;
+    return this.#connection === null || this.#connection.flowControl !== FlowControl.open;
   }
 
   /**

@@ -23,7 +23,9 @@ export class FragmentSender {
   }
 
   /**
-   * Sends a message in fragments, and starts over if a change of the group interrupts it.
+   * Sends a message in fragments, and starts over if a change of the group interrupts it. After a failure, call
+   * `discardUnfinished` before sending anything else. That is a separate step, because it waits for the ring, and an
+   * aborted call must reject at once.
    * @throws CsError; the signal's reason when it aborts before the last fragment is sent
    */
   async send(bytes: Uint8Array, signal: AbortSignal | undefined): Promise<void> {

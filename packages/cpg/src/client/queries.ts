@@ -4,7 +4,11 @@ import { encodeBareRequest, requireOk } from "@corosync/service/internal";
 import { abortableOpening, checkArgument, STRING_OR_BYTES } from "@corosync/support";
 import { CPG_NAME_MAX_BYTES } from "../protocol/cpg-name.ts";
 import { ITERATION_TYPE, REQUEST_ID } from "../protocol/message-ids.ts";
-import { iterationInitializeName, iterationRequest, membershipGetRequest } from "../protocol/requests.ts";
+import {
+  iterationRequest,
+  membershipGetRequest,
+  namedIterationInitializeRequest,
+} from "../protocol/requests.ts";
 import {
   decodeMembership,
   iterationInitializeResponse,
@@ -84,7 +88,10 @@ export async function* iterateGroups(
   const { group, signal } = options;
   const type = iterationType(options);
   const name = groupNameBytes(group ?? "", "cpg iteration_initialize");
-  const opening = encodeRequest(REQUEST_ID.iterationInitialize, iterationInitializeName, { name, type });
+  const opening = encodeRequest(REQUEST_ID.iterationInitialize, namedIterationInitializeRequest, {
+    name,
+    type,
+  });
   const opened = ask(connection, opening, "cpg iteration_initialize");
   const close = ({ handle }: { handle: bigint }) =>
     connection.request(encodeRequest(REQUEST_ID.iterationFinalize, iterationRequest, { handle }));
@@ -100,6 +107,7 @@ export async function* iterateGroups(
       yield decodeResponse(response, iterationNextResponse, "cpg iteration_next");
     }
   } catch (error) {
+    // The executive reports the end of the iteration as this error.
     if (!(error instanceof CsError && error.code === "CS_ERR_NO_SECTIONS")) throw error;
   } finally {
     // A connection that broke has closed the iteration already.

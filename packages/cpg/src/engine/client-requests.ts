@@ -13,12 +13,12 @@ import {
   RING_FN,
 } from "../protocol/message-ids.ts";
 import {
-  iterationInitializeName,
   iterationInitializeRequest,
   iterationRequest,
   joinRequest,
   leaveRequest,
   membershipGetRequest,
+  namedIterationInitializeRequest,
   zeroCopyAllocRequest,
 } from "../protocol/requests.ts";
 import {
@@ -31,7 +31,7 @@ import {
 import { procChange } from "../protocol/ring-messages.ts";
 import type { Departures } from "./departures.ts";
 import type { GroupConnection } from "./group.ts";
-import { Iterations } from "./iteration.ts";
+import { type IterationEntry, Iterations } from "./iteration.ts";
 import type { GroupMembership } from "./membership.ts";
 import type { Multicast } from "./multicast.ts";
 import { Snapshots } from "./snapshots.ts";
@@ -199,17 +199,22 @@ export class ClientRequests {
 
   /** Returns the handle of the new iteration, or the reason why there is none. */
   #openIteration(connection: GroupConnection, request: ByteSpan): bigint | CsErrorName {
-    const type = tryDecode(iterationInitializeRequest, request)?.type;
-    if (type === undefined || type < ITERATION_TYPE.nameOnly || type > ITERATION_TYPE.all)
-      return "CS_ERR_INVALID_PARAM";
-    const oneGroup = type === ITERATION_TYPE.oneGroup;
-    const name = oneGroup ? tryDecode(iterationInitializeName, request)?.name : undefined;
-    if (oneGroup && name === undefined) return "CS_ERR_INVALID_PARAM";
-    const { groups, host } = this.membership;
-    const group = name === undefined ? null : groups.findName(name);
+    const entries = this.#entriesToIterate(request);
+    if (entries === null) return "CS_ERR_INVALID_PARAM";
     connection.iterations ??= new Iterations();
-    const handle = connection.iterations.open(this.#snapshots.of(type, group), host.random());
-    return handle ?? "CS_ERR_NO_RESOURCES";
+    return connection.iterations.open(entries, this.membership.host.random()) ?? "CS_ERR_NO_RESOURCES";
+  }
+
+  /** Returns the entries that an iteration_initialize request asks for, or null if it is malformed. */
+  #entriesToIterate(request: ByteSpan): readonly IterationEntry[] | null {
+    const type = tryDecode(iterationInitializeRequest, request)?.type;
+    if (type === ITERATION_TYPE.nameOnly) return this.#snapshots.of("names");
+    if (type === ITERATION_TYPE.all) return this.#snapshots.of("all");
+    if (type !== ITERATION_TYPE.oneGroup) return null;
+    const fields = tryDecode(namedIterationInitializeRequest, request);
+    if (fields === null) return null;
+    const group = this.membership.groups.findName(fields.name);
+    return group === null ? [] : this.#snapshots.of(group);
   }
 
   #iterationNext(connection: GroupConnection, request: ByteSpan): RequestOutcome {

@@ -7,7 +7,6 @@ import { procChange } from "../protocol/ring-messages.ts";
 import { ClientRequests } from "./client-requests.ts";
 import { decodeOrWarn } from "./decode-or-warn.ts";
 import { Departures } from "./departures.ts";
-import { GroupConnection } from "./group.ts";
 import { GroupMembership } from "./membership.ts";
 import { Multicast } from "./multicast.ts";
 import { Synchronization } from "./synchronization.ts";
@@ -112,7 +111,7 @@ class CpgEngine implements CpgServiceEngine {
   }
 
   connectionOpened(server: ServerConnection): void {
-    this.#running?.membership.connections.set(server.id, new GroupConnection(server));
+    this.#running?.membership.add(server);
   }
 
   connectionClosed(server: ServerConnection): void {

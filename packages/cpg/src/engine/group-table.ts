@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import { CPG_NAME_DATA_AT, CPG_NAME_MAX_BYTES } from "../protocol/cpg-name.ts";
+import { CPG_NAME_DATA_AT, CPG_NAME_MAX_BYTES, cpgNameAt } from "../protocol/cpg-name.ts";
 import { Group } from "./group.ts";
 
 /**
@@ -33,7 +33,10 @@ export class GroupTable {
     return bucket?.find((group) => equals(group.name, name, 0, name.length)) ?? null;
   }
 
-  /** Returns the group of that name, and creates it if necessary. */
+  /**
+   * Returns the group of that name, and creates it if necessary. The caller must add a process to the group or `retain`
+   * it, because a group is removed only when its last use ends.
+   */
   obtain(name: Uint8Array): Group {
     const known = this.findName(name);
     if (known !== null) return known;
@@ -44,10 +47,9 @@ export class GroupTable {
     return group;
   }
 
-  /** Returns the group whose `cpg_name` is at offset `at`, and creates it if necessary. */
+  /** Like `obtain`, for the `cpg_name` at offset `at`, whose length must have been checked. */
   obtainAt(span: ByteSpan, at: number): Group {
-    const start = at + CPG_NAME_DATA_AT;
-    return this.find(span, at) ?? this.obtain(span.copy(start, start + span.u32(at)));
+    return this.find(span, at) ?? this.obtain(cpgNameAt(span, at));
   }
 
   /** Keeps a group in the table until `release`, even if no process is in it. */

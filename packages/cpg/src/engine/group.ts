@@ -25,10 +25,11 @@ export class GroupConnection {
   pid = 0;
   /** The number of membership events sent to this connection, used to detect a change between two fragments. */
   transitions = 0;
+  /** The value of `transitions` when the connection began its latest fragmented message. */
   transitionsAtFirstFragment = 0;
   /** Null until the connection opens its first iteration. */
   iterations: Iterations | null = null;
-  /** Headers for the connection's messages, all but their lengths filled in by `enter`. */
+  /** Headers for the connection's messages, which `enter` fills in except for lengths and fragment type. */
   readonly mcast = new ByteSpan(new Uint8Array(mcastHeader.size));
   readonly partialMcast = new ByteSpan(new Uint8Array(partialMcastHeader.size));
 
@@ -58,11 +59,11 @@ export class Group {
   /** The name in its wire format: 136 bytes, padded with zeros. */
   readonly encodedName: Uint8Array;
   readonly name: Uint8Array;
-  /** The group's part of the process list, in its order. */
+  /** The group's part of the process list, in its order. `ProcessList` maintains it. */
   processes: Process[] = [];
-  /** How many processes each node has in the group. */
+  /** How many processes each node has in the group; nodes with none are absent. `ProcessList` maintains it. */
   readonly processesOfNode = new Map<number, number>();
-  /** Local connections that get the group's events. */
+  /** Local connections that get the group's events. `GroupMembership` maintains it. */
   receivers: GroupConnection[] = [];
   /** The number of connections and pending leaves that refer to the group. `GroupTable` maintains it. */
   references = 0;

@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import { CPG_NAME_DATA_AT } from "../protocol/cpg-name.ts";
+import { cpgNameAt } from "../protocol/cpg-name.ts";
 import { joinlistEntry, joinlistEntryAt, joinlistLength } from "../protocol/ring-messages.ts";
 
 /** The limit per synchronization on joinlist entries, and also on recorded leaves. */
@@ -38,7 +38,10 @@ export class Joinlists {
     return true;
   }
 
-  /** Excludes a process that has left in the meantime. */
+  /**
+   * Excludes a process that has left in the meantime. Nothing is recorded while no entries are stored, as between
+   * synchronizations. Leaves beyond the limit are ignored; the next synchronization removes their processes.
+   */
   drop(nodeId: number, pid: number, name: Uint8Array): void {
     if (this.#length > 0 && this.#departed.size < MAX_ENTRIES) this.#departed.add(keyOf(nodeId, pid, name));
   }
@@ -64,9 +67,7 @@ export class Joinlists {
   }
 
   #hasDeparted(nodeId: number, pid: number, message: ByteSpan, nameAt: number): boolean {
-    const start = nameAt + CPG_NAME_DATA_AT;
-    const name = message.subarray(start, start + message.u32(nameAt));
-    return this.#departed.has(keyOf(nodeId, pid, name));
+    return this.#departed.has(keyOf(nodeId, pid, cpgNameAt(message, nameAt)));
   }
 }
 

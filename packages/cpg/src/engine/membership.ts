@@ -1,3 +1,4 @@
+import type { ServerConnection } from "@corosync/ipc";
 import type { RingId, ServiceHost } from "@corosync/service";
 import { writeResponseHeader } from "@corosync/service/internal";
 import type { CpgBehaviour } from "../cpg-behaviour.ts";
@@ -12,7 +13,7 @@ import {
   writeTotemConfchg,
 } from "../protocol/events.ts";
 import { EVENT_ID, REASON } from "../protocol/message-ids.ts";
-import type { Group, GroupConnection, Process } from "./group.ts";
+import { type Group, GroupConnection, type Process } from "./group.ts";
 import { GroupTable } from "./group-table.ts";
 import { ProcessList } from "./process-list.ts";
 
@@ -25,7 +26,7 @@ const MAX_LIBCPG_ENTRIES = 128;
 export class GroupMembership {
   readonly groups = new GroupTable();
   readonly processes = new ProcessList();
-  readonly connections = new Map<number, GroupConnection>();
+  readonly #connections = new Map<number, GroupConnection>();
   /** Connections that are still open but no longer receive events. */
   readonly #finalized = new Set<GroupConnection>();
   /**
@@ -33,15 +34,25 @@ export class GroupMembership {
    * 4.7).
    */
   readonly #awaitingConfiguration = new Set<GroupConnection>();
-  /** The nodes of the ring at the end of the last synchronization. */
+  /** The nodes of the ring at the end of the last synchronization. `Synchronization` sets it. */
   viewMembers: readonly number[] = [];
-  /** The id of the ring at the start of the last synchronization. */
+  /** The id of the ring at the start of the last synchronization, or zero before the first. `Synchronization` sets it. */
   ringId: RingId = { representative: 0, sequence: 0 };
 
   constructor(
     readonly host: ServiceHost,
     readonly behaviour: CpgBehaviour,
   ) {}
+
+  /** The open connections, by their id. */
+  get connections(): ReadonlyMap<number, GroupConnection> {
+    return this.#connections;
+  }
+
+  /** Adds a connection that has opened. */
+  add(server: ServerConnection): void {
+    this.#connections.set(server.id, new GroupConnection(server));
+  }
 
   /** Assigns a group to the connection, which receives events once its join is delivered. */
   enter(connection: GroupConnection, group: Group, pid: number, wantsTotemConfiguration: boolean): void {
@@ -73,13 +84,13 @@ export class GroupMembership {
   forget(connection: GroupConnection): void {
     this.#finalized.delete(connection);
     this.#awaitingConfiguration.delete(connection);
-    this.connections.delete(connection.server.id);
+    this.#connections.delete(connection.server.id);
     this.#detach(connection);
   }
 
   /** The local connection that joined that group under that pid, if it is still there. */
   localConnection(pid: number, group: Group): GroupConnection | null {
-    for (const connection of this.connections.values()) {
+    for (const connection of this.#connections.values()) {
       if (connection.pid === pid && connection.group === group && !this.#finalized.has(connection))
         return connection;
     }
@@ -171,7 +182,7 @@ export class GroupMembership {
 
   /** Sends the ring's id and members to every connection, whether or not it has joined a group. */
   sendConfigurationToAll(): void {
-    this.#sendConfiguration(this.connections.values());
+    this.#sendConfiguration(this.#connections.values());
   }
 
   #sendConfiguration(connections: Iterable<GroupConnection>): void {

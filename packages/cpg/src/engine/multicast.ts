@@ -69,6 +69,9 @@ export class Multicast {
     const type = request.u32(partialMcastRequest.at.type);
     const error = this.#partialError(connection, messageLength, length, type);
     if (error !== null) return error;
+    // A change of the group between two fragments ends the message (spec services-cpg-sam 4.8).
+    if (type === PARTIAL_TYPE.first) connection.transitionsAtFirstFragment = connection.transitions;
+    if (connection.transitions !== connection.transitionsAtFirstFragment) return "CS_ERR_INTERRUPT";
     const header = connection.partialMcast;
     header.setU32(partialMcastHeader.at.messageLength, messageLength);
     header.setU32(partialMcastHeader.at.fragmentLength, length);
@@ -77,7 +80,7 @@ export class Multicast {
     return host.multicast(RING_FN.partialMcast, header, this.#payload) ? null : "later";
   }
 
-  /** A change of the group between two fragments ends the message (spec services-cpg-sam 4.8). */
+  /** Returns why the connection may not send such a fragment, or null if it may. */
   #partialError(
     connection: GroupConnection,
     messageLength: number,
@@ -92,8 +95,7 @@ export class Multicast {
       partialMcastHeader.size + length > this.membership.host.maxMessageBytes
     )
       return "CS_ERR_TOO_BIG";
-    if (type === PARTIAL_TYPE.first) connection.transitionsAtFirstFragment = connection.transitions;
-    return connection.transitions === connection.transitionsAtFirstFragment ? null : "CS_ERR_INTERRUPT";
+    return null;
   }
 
   /** Handles a delivered MCAST by sending a deliver event to every local connection of the group. */

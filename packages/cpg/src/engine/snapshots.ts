@@ -1,7 +1,9 @@
-import { ITERATION_TYPE } from "../protocol/message-ids.ts";
 import type { Group, Process } from "./group.ts";
 import type { IterationEntry } from "./iteration.ts";
 import type { ProcessList } from "./process-list.ts";
+
+/** What an iteration lists: the name of each group, all processes, or the processes of one group. */
+type IterationScope = "names" | "all" | Group;
 
 /** The node id and pid that C reports in an iteration over names only. */
 const OMITTED_ID = 0;
@@ -9,17 +11,12 @@ const OMITTED_ID = 0;
 /**
  * The entries in C's order (spec services-cpg-sam 6, "Iteration"): groups in reverse order of their
  * first process, and inside a group the first process, then the others backwards.
- * @param group the group to list if `type` is `oneGroup`
  */
-function snapshot(
-  processes: readonly Process[],
-  type: number,
-  group: Group | null,
-): readonly IterationEntry[] {
+function snapshot(processes: readonly Process[], scope: IterationScope): readonly IterationEntry[] {
+  const nameOnly = scope === "names";
   const firstOf = new Map<Group, { first: IterationEntry; rest: IterationEntry[] }>();
   for (const process of processes) {
-    if (type === ITERATION_TYPE.oneGroup && process.group !== group) continue;
-    const nameOnly = type === ITERATION_TYPE.nameOnly;
+    if (typeof scope !== "string" && process.group !== scope) continue;
     const entry: IterationEntry = {
       name: process.group.name,
       nodeId: nameOnly ? OMITTED_ID : process.nodeId,
@@ -34,25 +31,21 @@ function snapshot(
 }
 
 /**
- * Caches one snapshot of the process list for each kind of iteration, until the list changes. So a client that opens
+ * Caches one snapshot of the process list for each scope, until the list changes. So a client that opens
  * many iterations does not cause many copies of the list.
  */
 export class Snapshots {
-  /** The snapshots of one group by that group, and the others by their type. */
-  readonly #kept = new Map<Group | number, readonly IterationEntry[]>();
+  readonly #kept = new Map<IterationScope, readonly IterationEntry[]>();
   #version: number | null = null;
 
   constructor(readonly processes: ProcessList) {}
 
-  /** @param group the group to list if `type` is `oneGroup`; null if it is unknown */
-  of(type: number, group: Group | null): readonly IterationEntry[] {
+  of(scope: IterationScope): readonly IterationEntry[] {
     const { all, version } = this.processes;
     if (version !== this.#version) this.#kept.clear();
     this.#version = version;
-    const isOfKnownGroup = type === ITERATION_TYPE.oneGroup && group !== null;
-    const key = isOfKnownGroup ? group : type;
-    const entries = this.#kept.get(key) ?? snapshot(all, type, group);
-    this.#kept.set(key, entries);
+    const entries = this.#kept.get(scope) ?? snapshot(all, scope);
+    this.#kept.set(scope, entries);
     return entries;
   }
 }

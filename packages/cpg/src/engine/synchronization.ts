@@ -17,7 +17,9 @@ import type { GroupMembership } from "./membership.ts";
  * services-cpg-sam 4.6).
  */
 export class Synchronization implements SyncCallbacks {
+  /** The nodes of the ring that is being synchronized. */
   #members: readonly number[] = [];
+  /** The nodes of the last synchronized ring that are not in the transitional configuration. */
   #leftNodes: readonly number[] = [];
   readonly #joinlists = new Joinlists();
   /** The number of completed synchronizations, for comparison with `Process.listedIn`. */
@@ -75,6 +77,7 @@ export class Synchronization implements SyncCallbacks {
     const unlisted = membership.processes.all.filter(
       (process) => process.nodeId !== own && process.listedIn !== this.#syncNumber,
     );
+    // Each of them gets an event of its own, as in C.
     for (const process of unlisted) membership.removeTogether([process], REASON.procDown);
     this.#joinlists.clear();
     membership.sendConfigurationToAll();

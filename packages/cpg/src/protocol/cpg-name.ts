@@ -1,4 +1,4 @@
-import { CodecError, type Field } from "@corosync/codec";
+import { type ByteSpan, CodecError, type Field } from "@corosync/codec";
 
 /** A group name has 0 to 128 bytes, of any value. */
 export const CPG_NAME_MAX_BYTES = 128;
@@ -26,6 +26,12 @@ export const cpgName: Field<Uint8Array> = {
     target.set(name, CPG_NAME_DATA_AT);
   },
 };
+
+/** Returns the name in the `cpg_name` at offset `at`, without copying it. Its length must have been checked. */
+export function cpgNameAt(span: ByteSpan, at: number): Uint8Array {
+  const start = at + CPG_NAME_DATA_AT;
+  return span.subarray(start, start + span.u32(at));
+}
 
 /** Decodes a group name as UTF-8 for display. Invalid bytes become replacement characters. */
 export function groupText(name: Uint8Array): string {

@@ -19,13 +19,13 @@ import {
 import { EVENT_ID, REASON, REQUEST_ID, RESPONSE_ID } from "./message-ids.ts";
 import {
   encodePartialMcastRequest,
-  iterationInitializeName,
   iterationInitializeRequest,
   iterationRequest,
   joinRequest,
   leaveRequest,
   mcastRequest,
   membershipGetRequest,
+  namedIterationInitializeRequest,
   partialMcastRequest,
 } from "./requests.ts";
 import {
@@ -108,7 +108,7 @@ const requests: Record<string, Check> = {
   iteration_initialize: (bytes, expected) => {
     expect(iterationInitializeRequest.decode(bytes)).toEqual({ type: expected.iteration_type });
     if (expected.group !== undefined)
-      expect(text(iterationInitializeName.decode(bytes).name)).toBe(expected.group);
+      expect(text(namedIterationInitializeRequest.decode(bytes).name)).toBe(expected.group);
   },
   iteration_next: (bytes, expected) =>
     expect(iterationRequest.decode(bytes)).toEqual({ handle: handle(expected.iteration_handle_hex) }),

@@ -32,7 +32,7 @@ export const membershipGetRequest = struct("cpg membership_get", 152, { name: [1
 /** Opens an iteration. This layout omits the name, which is defined only for an iteration over one group. */
 export const iterationInitializeRequest = struct("cpg iteration_initialize", 160, { type: [152, u32] });
 /** The layout of `iterationInitializeRequest` including the group's name. */
-export const iterationInitializeName = struct("cpg iteration_initialize", 160, {
+export const namedIterationInitializeRequest = struct("cpg iteration_initialize", 160, {
   name: [16, cpgName],
   type: [152, u32],
 });

@@ -1,4 +1,4 @@
-import { CodecError, struct, u32, u64Bits } from "@corosync/codec";
+import { CodecError, list, struct, u32, u64Bits } from "@corosync/codec";
 import { addressEntry, type ProcessAddress } from "./address-entry.ts";
 import { cpgName } from "./cpg-name.ts";
 
@@ -45,7 +45,5 @@ export function decodeMembership(response: Uint8Array): ProcessAddress[] {
   const count = view.getUint32(MEMBERSHIP_COUNT_AT, true);
   if (MEMBERSHIP_ENTRIES_AT + count * addressEntry.size > response.length)
     throw new CodecError("cpg membership_get response", "count", `${count} in ${response.length} bytes`);
-  return Array.from({ length: count }, (_, i) =>
-    addressEntry.read(view, MEMBERSHIP_ENTRIES_AT + i * addressEntry.size),
-  );
+  return list(addressEntry, response, MEMBERSHIP_ENTRIES_AT, count);
 }
