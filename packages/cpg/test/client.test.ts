@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { ByteSpan } from "@corosync/codec";
+import { ByteSpan, CodecError } from "@corosync/codec";
 import { type CpgEvent, CpgGroup, type CpgReceiver, type JoinOptions } from "@corosync/cpg";
 import { protocol } from "@corosync/cpg/internal";
 import { mostStepsInOneTurn, nextUncaught } from "@corosync/lab-process";
@@ -363,6 +363,13 @@ describe("events", () => {
     const error = await new Promise((resolve) => group.on("error", resolve));
     expect(error).toMatchObject({ code: "CS_ERR_LIBRARY" });
     expect(await group.closed).toBe(error);
+  });
+
+  it("are not counted as malformed when the receiver fails to decode their data", async () => {
+    const receiver: CpgReceiver = { message: (_nodeId, _pid, data) => void responseHeader.decodeSpan(data) };
+    const { connection, group } = await joined({ receiver });
+    expect(() => connection.message(2, 100, bytes("short"))).toThrow(CodecError);
+    expect(group.malformedEvents).toBe(0);
   });
 
   it("close the group when a message exceeds the limit", async () => {

@@ -68,16 +68,23 @@ export class EventReader {
     return this.#malformed + this.#assemblies.malformed;
   }
 
+  /** Passes an event to the observer, or drops it if it is malformed. @throws what the observer throws */
   take(event: ByteSpan): void {
+    const id = event.i32(responseHeader.at.id);
+    if (id === EVENT_ID.deliver) this.#takeMessage(event);
+    else if (id === EVENT_ID.partialDeliver) this.#takeFragment(event);
+    else if (id === EVENT_ID.confchg) this.#takeMembership(event);
+    else if (id === EVENT_ID.totemConfchg) this.#takeConfiguration(event);
+  }
+
+  /** Decodes an event. If it is malformed, counts it and returns null. */
+  #decode<T>(event: ByteSpan, decode: (bytes: Uint8Array) => T): T | null {
     try {
-      const id = event.i32(responseHeader.at.id);
-      if (id === EVENT_ID.deliver) this.#takeMessage(event);
-      else if (id === EVENT_ID.partialDeliver) this.#takeFragment(event);
-      else if (id === EVENT_ID.confchg) this.#takeMembership(event);
-      else if (id === EVENT_ID.totemConfchg) this.#takeConfiguration(event);
+      return decode(event.subarray());
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       this.#malformed++;
+      return null;
     }
   }
 
@@ -94,7 +101,8 @@ export class EventReader {
   }
 
   #takeFragment(event: ByteSpan): void {
-    const fragment = partialDeliverHeader.decodeSpan(event);
+    const fragment = this.#decode(event, (bytes) => partialDeliverHeader.decode(bytes));
+    if (fragment === null) return;
     if (fragment.fragmentLength !== event.length - partialDeliverHeader.size) {
       this.#malformed++;
       return;
@@ -108,7 +116,8 @@ export class EventReader {
   }
 
   #takeMembership(event: ByteSpan): void {
-    const change = decodeConfchg(event.subarray());
+    const change = this.#decode(event, decodeConfchg);
+    if (change === null) return;
     const membership: CpgMembership = {
       type: "membership",
       members: change.members.map(({ nodeId, pid }) => ({ nodeId, pid })),
@@ -129,7 +138,9 @@ export class EventReader {
 
   /** The executive sends configurations even before the join, but the group's first event must be the join. */
   #takeConfiguration(event: ByteSpan): void {
-    const { ringId, members } = decodeTotemConfchg(event.subarray());
+    const change = this.#decode(event, decodeTotemConfchg);
+    if (change === null) return;
+    const { ringId, members } = change;
     const configuration: CpgConfiguration = { type: "configuration", ringId, members };
     const early = this.#earlyConfiguration;
     if (!this.#hasJoined) {
