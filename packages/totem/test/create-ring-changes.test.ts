@@ -12,6 +12,7 @@ import {
   udp,
   udpu,
 } from "../src/index.ts";
+import { totemConfig } from "../src/ring/totem-config.ts";
 import { Totem } from "../src/totem.ts";
 import { PROCESSOR_COUNT_MAX } from "../src/wire/join.ts";
 import { freePort, LONG_TIMEOUTS, loopbackNetwork, SHORT_TIMEOUTS } from "./socket-ring.ts";
@@ -123,10 +124,10 @@ describe("live changes to a ring from createRing", () => {
 
 describe("reconfigure", () => {
   /** Opens node 1 alone. `applied` resolves with the configuration that its protocol got last. */
-  async function openWith(settings: TotemSettings, listed = [1]) {
+  async function openWith(settings: TotemSettings, listed = [1], transport = createMemoryNetwork().transport) {
     const spy = vi.spyOn(Totem.prototype, "reconfigure");
     onTestFinished(() => spy.mockRestore());
-    const ring = await open(1, listed, createMemoryNetwork().transport, { settings });
+    const ring = await open(1, listed, transport, { settings });
     return { ring, applied: () => Promise.resolve().then(() => spy.mock.lastCall?.[0]) };
   }
 
@@ -162,6 +163,17 @@ describe("reconfigure", () => {
     expect(() => ring.reconfigure({ tokn: undefined } as SettingChanges)).toThrow('unknown setting "tokn"');
     ring.reconfigure({});
     expect(await applied()).toMatchObject({ joinMs: 60, quarantineMs: 5000, consensusMs: 3600 });
+  });
+
+  it("gives the default timeouts of a new member list even if the transport fails", async () => {
+    const failing: OpenTransport = async (input) =>
+      Object.assign(await createMemoryNetwork().transport(input), {
+        setMemberList: () => Promise.reject(new Error("no socket")),
+      });
+    const { ring, applied } = await openWith({}, [1], failing);
+    const members = [1, 2, 3, 4].map((id) => member(id));
+    await expect(ring.setMemberList(members)).rejects.toThrow("no socket");
+    expect(await applied()).toMatchObject({ tokenTimeoutMs: totemConfig(members.length).tokenTimeoutMs });
   });
 
   it("keeps the member list if the settings do not suit the new one", async () => {

@@ -218,7 +218,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    * or the ring waits for it as for one that has died. The settings stay; default timeouts follow the list's length.
    * @throws RangeError for an invalid list, one in which this node is missing or has moved, or one whose default
    *   timeouts conflict with the settings; RingError when this node has left the ring; the transport's error when a
-   *   new member cannot be sent to
+   *   new member cannot be sent to, in which case the ring still has the new list and its timeouts
    */
   async setMemberList(members: readonly Member[]): Promise<void> {
     if (this.#ended !== null) throw wasClosed();
@@ -226,10 +226,15 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     requireDistinctAddresses(members);
     // The settings must suit the new length, and a refusal must come before any change.
     this.#configOf(this.#settings, members.length);
-    // The ring has the new list even if the transport then fails.
-    await this.#driver.setMemberList(members).finally(this.#onMemberList);
-    // The default timeouts depend on the length of the list.
-    this.reconfigure({});
+    try {
+      await this.#driver.setMemberList(members);
+    } finally {
+      // The ring keeps the new list even if the transport fails, so what depends on the list must follow either way.
+      this.#onMemberList();
+      // An empty change recomputes the default timeouts.
+      if (this.#ended === null) this.reconfigure({});
+    }
+    if (this.#ended !== null) throw wasClosed();
   }
 
   /**
