@@ -1,11 +1,11 @@
 // For the other packages of this project. Any release may change these.
 export type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 export { warnWhileAlone } from "./create-ring/alone-warning.ts";
-export { takeUnstartedRing } from "./create-ring/create-ring.ts";
 export { LOGGER } from "./create-ring/option-schemas.ts";
 export { ringConfig } from "./create-ring/ring-settings.ts";
 export { withScaledWindow } from "./create-ring/scaled-window.ts";
 export { warningOfUnlisted } from "./create-ring/sender-warnings.ts";
+export { takeUnstartedRing, type UnstartedRing } from "./create-ring/unstarted-ring.ts";
 export { type EventLoop, SYSTEM_LOOP } from "./driver/event-loop.ts";
 export type { RingIdStore } from "./driver/ring-id-pause.ts";
 export { type OpenTotemOptions, openTotem, TotemDriver, type TotemDriverOptions } from "./driver.ts";

@@ -124,7 +124,11 @@ describe("live changes to a ring from createRing", () => {
 
 describe("reconfigure", () => {
   /** Opens node 1 alone. `applied` resolves with the configuration that its protocol got last. */
-  async function openWith(settings: TotemSettings, listed = [1], transport = createMemoryNetwork().transport) {
+  async function openWith(
+    settings: TotemSettings,
+    listed = [1],
+    transport = createMemoryNetwork().transport,
+  ) {
     const spy = vi.spyOn(Totem.prototype, "reconfigure");
     onTestFinished(() => spy.mockRestore());
     const ring = await open(1, listed, transport, { settings });

@@ -16,7 +16,7 @@ import {
   STRING,
 } from "@corosync/support";
 import { type JoinedRing, type Logger, RingError } from "@corosync/totem";
-import { LOGGER, subsystemLogs, takeUnstartedRing } from "@corosync/totem/internal";
+import { LOGGER, subsystemLogs, takeUnstartedRing, type UnstartedRing } from "@corosync/totem/internal";
 import { type AccessPolicy, accessPolicy } from "../access-policy.ts";
 import { createExecutive, type Executive, type ExecutiveOptions, type Listen } from "../executive.ts";
 import { LEAVE_TIMEOUT_MS, serviceEnvironment, stopServices } from "../node/host-services.ts";
@@ -98,7 +98,7 @@ export async function startExecutive(options: StartExecutiveOptions): Promise<St
     // Without a listener, the ring would queue its events for a reader that never comes.
     ring.on("membership", () => undefined);
     executive = createExecutive({
-      totem: unstarted.driver.totem.groups,
+      totem: unstarted.groups,
       services,
       map: map ?? mapWithNodelist(unstarted),
       access: options.access ?? accessPolicy({ daemonUid: process.geteuid?.() ?? 0, unidentified: "refuse" }),
@@ -108,7 +108,6 @@ export async function startExecutive(options: StartExecutiveOptions): Promise<St
     await ring.close();
     throw error;
   }
-  unstarted.onStalled = () => executive.ringStalled();
 
   const ringEnded = new AbortController();
   const closed = ring.closed.then(async (error) => {
@@ -127,7 +126,7 @@ export async function startExecutive(options: StartExecutiveOptions): Promise<St
   try {
     await executive.serve(await socketListener(options.socketDirectory, log));
     ringEnded.signal.throwIfAborted();
-    unstarted.driver.start();
+    unstarted.start(() => executive.ringStalled());
     const readyOrEnded = abortable(executive.ready, ringEnded.signal);
     await abortable(readyOrEnded, signal);
   } catch (error) {
@@ -159,15 +158,13 @@ function storageIn(
 }
 
 /** Returns a map whose nodelist follows the ring's member list, because services count their votes by it. */
-function mapWithNodelist(ring: ReturnType<typeof takeUnstartedRing>): Icmap {
+function mapWithNodelist(ring: UnstartedRing): Icmap {
   const map = new Icmap();
   const idKey = (position: number) => nodeKey(position, "nodeid");
-  ring.onMemberList = () => {
-    const { members } = ring.driver;
+  ring.followMemberList((members) => {
     for (const [position, { nodeId }] of members.entries()) map.setNumber(idKey(position), "u32", nodeId);
     for (let position = members.length; map.has(idKey(position)); position++) map.delete(idKey(position));
-  };
-  ring.onMemberList();
+  });
   return map;
 }
 

@@ -8,11 +8,12 @@ const ALONE_MS = 30_000;
  * Warns once whenever a node that lists others has been in a ring of its own for a long time. A node that the others do
  * not list gets no answer, so it cannot tell that from their being down. Returns a function that stops watching.
  */
-export function warnWhileAlone(ring: TotemDriver, warn: (text: string) => void): () => void {
+export function warnWhileAlone(driver: TotemDriver, warn: (text: string) => void): () => void {
   let aloneMs = 0;
   const timer = setInterval(() => {
-    const [nodeId, ...others] = ring.totem.members;
-    const isAlone = nodeId !== undefined && others.length === 0 && ring.members.length > 1;
+    const [nodeId, ...othersInRing] = driver.totem.members;
+    const listsOthers = driver.members.length > 1;
+    const isAlone = nodeId !== undefined && othersInRing.length === 0 && listsOthers;
     const hasWarned = aloneMs >= ALONE_MS;
     aloneMs = isAlone ? aloneMs + CHECK_MS : 0;
     if (hasWarned || aloneMs < ALONE_MS) return;

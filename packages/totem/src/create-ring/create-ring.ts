@@ -1,3 +1,4 @@
+import { EventEmitter } from "node:events";
 import type { CryptoLibrary } from "@corosync/crypto";
 import {
   BOOLEAN,
@@ -25,29 +26,17 @@ import { JoinedRing } from "./joined-ring.ts";
 import { LOGGER, MEMBERS, TRANSPORT } from "./option-schemas.ts";
 import { protectedTransport } from "./protected-transport.ts";
 import { RingError } from "./ring-error.ts";
+import type { RingNotices } from "./ring-notices.ts";
 import { isSetting, ringConfig } from "./ring-settings.ts";
 import { withScaledWindow } from "./scaled-window.ts";
-import { emitClusterWarning, warningOfUnlisted } from "./sender-warnings.ts";
+import { emitClusterWarning, warningOfUnlisted, wrongSecretWarner } from "./sender-warnings.ts";
+import { offerUnstartedRing, UnstartedRing } from "./unstarted-ring.ts";
 
 /** A packet of this length fits one Ethernet frame, with the headers of IPv6, UDP and knet and with encryption. */
-const UNFRAGMENTED_BYTES = 1360;
+const KNET_UNFRAGMENTED_BYTES = 1360;
 
 /** Stores nothing. Each run begins at the time of day in milliseconds, which grows faster than a ring sequence does. */
 const FROM_THE_CLOCK: RingIdStore = { load: () => Date.now(), store: () => undefined };
-
-/** What an executive needs of its ring, and users of the ring do not see. */
-interface UnstartedRing {
-  readonly driver: TotemDriver;
-  /** The option `ringIdDirectory`, in which services keep their files too. */
-  readonly directory: string | undefined;
-  /** Replaced by the executive. See `TotemDriverOptions.onStalled`. */
-  onStalled: () => void;
-  /** Replaced by the executive. Called after `setMemberList`; the driver has the list. */
-  onMemberList: () => void;
-}
-
-/** The rings that wait for an executive. They are kept here so that `JoinedRing` need not expose its driver. */
-const UNSTARTED_RINGS = new WeakMap<JoinedRing, UnstartedRing>();
 
 /** Options of `createRing`. */
 export interface CreateRingOptions {
@@ -117,6 +106,9 @@ const OPTIONS: OptionSchemas<CreateRingOptions> = {
  * processes. Resolves when the first ring, perhaps of this node alone, is formed; see `waitForMembers`.
  * All members must use `createRing`: nothing here answers the services of a Corosync daemon.
  *
+ * With `forExecutive` it resolves as soon as the transport is open. The ring then has no members and no events until it
+ * is passed to `startExecutive`.
+ *
  * @throws TypeError or RangeError for an invalid option, RingIdFileError, CipherSuiteError, the transport's error when
  *   it cannot be opened, or the signal's reason
  */
@@ -129,10 +121,9 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
   signal?.throwIfAborted();
   if (options.maxQueuedBytes !== undefined) checkQueuedBytes(options.maxQueuedBytes);
   requireDistinctAddresses(members);
-  // The transport is opened before the driver exists, which from then on has the present member list.
-  let listed = () => members;
+  const notices: RingNotices = new EventEmitter();
   const open = warningOfUnlisted(
-    protectedTransport(options, () => listed()),
+    protectedTransport(options, (address) => notices.emit("undecryptable", address)),
     emitClusterWarning,
   );
   const logs = subsystemLogs(options.logger);
@@ -151,38 +142,36 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
     log,
   };
   const transport = await open(input);
-  const packetBytes = Math.max(netMtuBytes, transport.packetBytes);
+  const windowPacketBytes = Math.max(netMtuBytes, transport.packetBytes);
   const driverOptions: TotemDriverOptions = {
     ...input,
-    config: ringConfig(members.length, withScaledWindow(settings, packetBytes)),
-    packetBytes: longestPacketBytes(transport, settings),
+    config: ringConfig(members.length, withScaledWindow(settings, windowPacketBytes)),
+    packetBytes: fullPacketBytes(transport, settings),
     transitions: forExecutive ? "synchronized" : "immediate",
     ringIds,
-    onFatal: (error) => ring.fail(new RingError("CS_ERR_LIBRARY", error.message, { cause: error })),
-    onStalled: () => handover.onStalled(),
+    onFatal: (error) => notices.emit("fatal", error),
+    onStalled: () => notices.emit("stalled"),
     onQuarantine: (event) => {
       if (event.event === "began") emitClusterWarning(describeQuarantine(event));
     },
   };
   const driver = new TotemDriver(driverOptions, transport);
-  listed = () => driver.members;
   const ring = new JoinedRing(driver, {
     settings,
-    packetBytes,
+    windowPacketBytes,
     maxQueuedBytes: options.maxQueuedBytes,
     forExecutive,
-    onMemberList: () => handover.onMemberList(),
+    onMemberList: () => notices.emit("memberList"),
   });
+  notices.on("fatal", (error) => ring.fail(new RingError("CS_ERR_LIBRARY", error.message, { cause: error })));
+  notices.on(
+    "undecryptable",
+    wrongSecretWarner(() => driver.members),
+  );
   const stopWatching = warnWhileAlone(driver, emitClusterWarning);
   void ring.closed.then(stopWatching);
-  const handover: UnstartedRing = {
-    driver,
-    directory: ringIdDirectory,
-    onStalled: () => undefined,
-    onMemberList: () => undefined,
-  };
   if (forExecutive) {
-    UNSTARTED_RINGS.set(ring, handover);
+    offerUnstartedRing(ring, new UnstartedRing(driver, notices, ringIdDirectory));
     return ring;
   }
   try {
@@ -195,24 +184,13 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
   return ring;
 }
 
-/** Knet adds its headers to `netMtuBytes`, so with Corosync's default it would send each full packet as two datagrams. */
-function longestPacketBytes(transport: Transport, { netMtuBytes }: TotemSettings): number {
-  return transport instanceof KnetTransport && netMtuBytes === undefined
-    ? UNFRAGMENTED_BYTES
-    : transport.packetBytes;
-}
-
 /**
- * Takes over a ring that was opened for an executive. The caller starts its driver.
- * @throws TypeError for any other ring, and for one that was taken before
+ * The length to which the ring fills its packets. Knet adds its headers to `netMtuBytes`, so with Corosync's default it
+ * would send each full packet as two datagrams. The shorter length is derived from knet's headers and so suits no other
+ * transport. `fragmentBytes` cannot replace it, because that changes with the path while the ring's length is fixed.
  */
-export function takeUnstartedRing(ring: JoinedRing): UnstartedRing {
-  const unstarted = UNSTARTED_RINGS.get(ring);
-  if (unstarted === undefined) {
-    throw new TypeError(
-      "ring: must come from createRing with forExecutive: true, and can serve only one executive",
-    );
-  }
-  UNSTARTED_RINGS.delete(ring);
-  return unstarted;
+function fullPacketBytes(transport: Transport, { netMtuBytes }: TotemSettings): number {
+  return transport instanceof KnetTransport && netMtuBytes === undefined
+    ? KNET_UNFRAGMENTED_BYTES
+    : transport.packetBytes;
 }

@@ -54,9 +54,11 @@ export class EventQueue {
   /** The number of events at the start of the list that have been read. */
   #taken = 0;
   #bytes = 0;
+  /** Null while the queue is open. */
   #end: { readonly error: RingError | null } | null = null;
   /** The call of `next` that waits for an event. */
   #waiting: { readonly signal: AbortSignal | undefined } | null = null;
+  /** Wakes that call. */
   #arrival: Deferred<void> | null = null;
 
   constructor(readonly maxBytes: number) {}
@@ -96,6 +98,7 @@ export class EventQueue {
    */
   async next(signal: AbortSignal | undefined): Promise<RingEvent | null> {
     signal?.throwIfAborted();
+    // An aborted call clears `#waiting` only some microtasks later, and must not block its successor meanwhile.
     if (this.#waiting !== null && this.#waiting.signal?.aborted !== true) {
       throw new RingError("CS_ERR_BUSY", "another iterator is already waiting for the next event");
     }

@@ -30,8 +30,12 @@ const DEFAULT_QUEUED_BYTES = 64 * 1024 * 1024;
 /** How long `leave` waits by default. A few nodes with Corosync's defaults recover from a lost token in this time. */
 const LEAVE_TIMEOUT_MS = 5000;
 
-/** A node either leaves, which notifies the others, or stops as if its process had died. */
-type Ending = "leave" | "stop";
+/**
+ * - "leave": the node notifies the others at once
+ * - "leaveLater": it does so in a microtask, because the protocol is in the middle of a call, such as a token visit
+ * - "stop": it notifies nobody, as if its process had died
+ */
+type Ending = "leave" | "leaveLater" | "stop";
 
 /**
  * This node's membership in a ring. Iterate it, or add listeners, to get messages and memberships in the one order that
@@ -62,7 +66,8 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   readonly #changes = new Waiters();
   readonly #whenClosed = deferred<RingError | null>();
 
-  readonly #packetBytes: number;
+  /** The packet length by which the default window is scaled. */
+  readonly #windowPacketBytes: number;
   #settings: TotemSettings;
   #config: TotemConfig;
 
@@ -71,7 +76,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     driver: TotemDriver,
     options: {
       settings: TotemSettings;
-      packetBytes: number;
+      windowPacketBytes: number;
       maxQueuedBytes: number | undefined;
       forExecutive: boolean;
       onMemberList: () => void;
@@ -83,7 +88,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     this.#driver = driver;
     this.#onMemberList = options.onMemberList;
     this.#settings = { ...settings };
-    this.#packetBytes = options.packetBytes;
+    this.#windowPacketBytes = options.windowPacketBytes;
     this.#config = this.#configOf(settings);
     this.#dispatcher = new EventDispatcher(maxQueuedBytes, () => {
       const { tokenTimeoutMs, failureTimeoutMs } = this.#config;
@@ -255,7 +260,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   }
 
   #configOf(settings: TotemSettings, memberCount = this.#driver.members.length): TotemConfig {
-    return ringConfig(memberCount, withScaledWindow(settings, this.#packetBytes));
+    return ringConfig(memberCount, withScaledWindow(settings, this.#windowPacketBytes));
   }
 
   /** Drops packets from and to these nodes, to test partitions. Each call replaces the previous list. */
@@ -290,9 +295,12 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     return this.leave();
   }
 
-  /** Leaves the ring because of a fatal error. Used by `createRing`. */
+  /**
+   * Leaves the ring because of a fatal error, without waiting for queued messages. `closed` resolves with the error, and
+   * listeners or the iteration get it. It may be called during a delivery, and does nothing if the ring has ended.
+   */
   fail(error: RingError): void {
-    void this.#end(error, "leave");
+    void this.#end(error, "leaveLater");
   }
 
   #end(error: RingError | null, ending: Ending): Promise<void> {
@@ -305,9 +313,8 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     this.#dispatcher.end(error);
     this.#changes.resolve();
     for (const resolve of this.#safeWaits) resolve(false);
-    // Failures are detected during a token visit, so let the visit finish first.
-    if (error !== null) await Promise.resolve();
-    if (ending === "leave") this.#driver.totem.leave();
+    if (ending === "leaveLater") await Promise.resolve();
+    if (ending !== "stop") this.#driver.totem.leave();
     await this.#driver.close();
     this.#whenClosed.resolve(error);
   }

@@ -2,8 +2,7 @@ import { isIP } from "node:net";
 import type { CryptoLibrary } from "@corosync/crypto";
 import { CRYPTO_LIBRARIES, checkSecrets, secretEnvelope } from "@corosync/crypto/internal";
 import { SYSTEM_DEFAULTS } from "@corosync/support/defaults";
-import type { Member, OpenTransport } from "../transport/transport.ts";
-import { wrongSecretWarner } from "./sender-warnings.ts";
+import type { OpenTransport } from "../transport/transport.ts";
 
 /** The options of `createRing` that decide how packets are protected. */
 interface ProtectionOptions {
@@ -16,19 +15,20 @@ interface ProtectionOptions {
 /**
  * Gives the transport an envelope for the secret. Opening fails if the transport does not take it, or if it would send
  * unprotected packets to other machines without `insecure`.
- * @param members returns the present member list
+ * @param undecryptable as in `TransportInput`
  * @throws TypeError or RangeError for an invalid option
  */
 export function protectedTransport(
   options: ProtectionOptions,
-  members: () => readonly Member[],
+  undecryptable: (address: string) => void,
 ): OpenTransport {
   const { transport: open, secret, insecure, cryptoLibrary = SYSTEM_DEFAULTS.crypto_library } = options;
-  const undecryptable = wrongSecretWarner(members);
   if (insecure === true) {
+    // This throws if there is a secret as well.
     checkSecrets(secret, insecure);
     return (input) => open({ ...input, undecryptable });
   }
+  // A secret that is present but undefined, as from an unset environment variable, must go on to be refused.
   if (!("secret" in options)) return (input) => open({ ...input, undecryptable, checkUnprotected });
   if (!Object.hasOwn(CRYPTO_LIBRARIES, cryptoLibrary))
     throw new RangeError(`cryptoLibrary must be "openssl" or "noble", but is "${cryptoLibrary}"`);

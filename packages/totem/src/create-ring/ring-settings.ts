@@ -83,7 +83,7 @@ export function ringConfig(memberCount: number, settings: TotemSettings): TotemC
     if (!isSetting(name)) throw new RangeError(`settings: unknown setting "${name}"`);
   }
   const config = totemConfig(memberCount, settings);
-  // The token timeout that was given may have been raised to the failure timeout.
+  // Check the values as given: `totemConfig` may raise the token timeout, which would hide one that is too low.
   checkLimits({ ...config, ...settings });
   for (const name of Object.keys(SWITCHES)) {
     const value = config[name as Switch];

@@ -1,12 +1,13 @@
 import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { type TotemSettings, UNSCALED } from "../ring/totem-config.ts";
 
+/** The most bytes in a default window, so that a whole window fits a receiver's socket. */
+const DEFAULT_WINDOW_BYTES = 225_000;
 /**
- * The default window, as a scale and in bytes. Where `net.core.rmem_max` has its usual value of 212,992, a socket holds
- * about 180 full datagrams. Shorter ones can take as much room, so they do not get a larger scale.
+ * The largest default scale. Where `net.core.rmem_max` has its usual value of 212,992, a socket holds about 180 full
+ * datagrams. Shorter ones can take as much room there, so they do not get a larger scale.
  */
 const DEFAULT_SCALE_MAX = 3;
-const DEFAULT_WINDOW_BYTES = 225_000;
 
 /**
  * Adds the default `windowScale` of a ring that has no daemons in it (spec totem 10.9), unless a window is given.
