@@ -44,7 +44,10 @@ export interface TotemDriverOptions {
   readonly onFatal: (error: Error) => void;
   /** Called for each packet from a numeric address that no member has. It must be cheap, since anyone can send one. */
   readonly onUnlisted?: (address: string) => void;
-  /** Called with the source address of each packet that cannot be decrypted. It must be cheap, too. */
+  /**
+   * Called with the source address of each packet that cannot be decrypted. It must be cheap, too. The driver does not
+   * see such packets, so whoever opens the transport passes this to it, as `openTotem` does.
+   */
   readonly onUndecryptable?: (address: string) => void;
   /** Called when a listed node's host answers "port unreachable", whether or not the ring trusts that. */
   readonly onPortClosed?: (nodeId: number) => void;
@@ -103,6 +106,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   #listed: readonly Member[];
   /** The ids of the other listed nodes, which the ring asks for at each join. */
   #peerIds: ReadonlySet<number>;
+  /** When the timer expires; infinite while none is set. */
   #wakeAtMs = Number.POSITIVE_INFINITY;
   #cancelWake: () => void = () => undefined;
   #toSelf: Uint8Array[] = [];
@@ -129,6 +133,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
       sleep: options.sleep,
       isCongested: () => transport.congested,
       couldSendMore: () => this.totem.couldSendMore,
+      // The ring id is stored only for a new ring, so a pause means that the old one is over.
       hasLeftRing: () => this.#pause.isPaused,
       visit: (token, from) => this.handOver(token, from),
     });
@@ -178,7 +183,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
    * node still receives what this node sends; it should stop, or remove this node too. Timeouts that depend on the
    * number of members change by `totem.reconfigure`.
    *
-   * Resolves when the new members can be sent to.
+   * Resolves when the new members can be sent to. If the transport fails, the ring keeps the new list all the same.
    * @throws RangeError for an invalid list; the system's error when a socket cannot be opened
    */
   async setMemberList(members: readonly Member[]): Promise<void> {
@@ -353,6 +358,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   }
 
   wakeAt(deadlineMs: number): void {
+    // An earlier timer will do, because the ring asks for its next deadline after each wake.
     if (this.#wakeAtMs <= deadlineMs) return;
     this.#cancelWake();
     this.#wakeAtMs = deadlineMs;

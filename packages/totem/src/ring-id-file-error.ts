@@ -1,6 +1,6 @@
 // A separate entry point, so that a program whose node runs in a worker can import this class without loading the ring.
 
-/** The ring sequence could not be read from or written to stable storage; the process must end with exit code 21. */
+/** The file of the ring sequence could not be created or written, so the ring cannot run. The daemon exits with 21. */
 export class RingIdFileError extends Error {
   override readonly name = "RingIdFileError";
 }

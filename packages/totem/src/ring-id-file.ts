@@ -43,7 +43,8 @@ export class RingIdFile {
   }
 
   /**
-   * Returns the stored sequence. If there is none yet, stores and returns 0.
+   * Returns the stored sequence, or with `mustGrow` that of the clock if it is higher. A file that is missing,
+   * unreadable, too short or out of range is written anew with the sequence 0.
    * @throws RingIdFileError when the file cannot be created
    */
   load(): number {

@@ -36,6 +36,7 @@ export class Totem extends Ring {
   ) {
     const groups = new TotemGroups(nodeId, transitions);
     super(nodeId, config, environment, groups, packetBytes, behaviour);
+    // Each layer calls the other, and `this` does not exist until `super` has been given the groups.
     groups.ring = this;
     this.groups = groups;
   }

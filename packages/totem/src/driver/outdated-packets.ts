@@ -28,17 +28,19 @@ export class OutdatedPackets {
     return this.#transport.isProven?.(sender) === true && !this.#restarted.has(sender);
   }
 
+  /** Records the transport's proof that a node has a new process, whose packets must reach the ring. */
   restarted(nodeId: number): void {
     this.#restarted.add(nodeId);
   }
 
+  /** Records that this node has agreed to a new ring, which it has yet to install. */
   committed(): void {
     this.#state = "committed";
     // A packet that this node has missed could end the new ring, if someone delivered it later.
     this.#transport.dropOvertaken?.();
   }
 
-  /** Call it after each packet, since any may have installed a ring. */
+  /** Notices the installation of a ring. Any packet may cause one, so the driver calls this after each. */
   packetHandled(): void {
     if (this.#state !== "committed" || this.#totem.state !== "operational") return;
     this.#state = "installed";

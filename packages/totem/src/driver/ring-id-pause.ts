@@ -23,8 +23,11 @@ interface PauseHost {
   /** The time after which the other nodes could exclude this one. */
   silenceLimitMs(): number;
   hasPeers(): boolean;
+  /** Reports that a write has taken longer than `silenceLimitMs`. The pause continues. */
   stalled(): void;
+  /** Reports that the sequence could not be stored. A pause then never ends, so the host must stop the ring. */
   failed(error: Error): void;
+  /** These three end a pause: they send the held packets, run the timers that are due, and take the received packets. */
   send(nodeId: number, token: Uint8Array): void;
   wake(): void;
   receive(packet: ByteSpan, from: string): void;

@@ -15,13 +15,13 @@ export class BlockedSenders {
   #peers: readonly Peer[];
   #blocked: readonly number[] = [];
   /** The addresses of former members. */
-  readonly #removed = new Set<string>();
+  readonly #removedAddresses = new Set<string>();
   /** The last address of each former member. */
   readonly #removedNodes = new Map<number, string>();
   /** All packets from these addresses are dropped. */
-  #addresses: ReadonlySet<string> = new Set();
+  #droppedAddresses: ReadonlySet<string> = new Set();
   /** Blocked and removed nodes that share their address with an accepted member, and so are recognized by node id. */
-  #nodes: ReadonlyMap<number, string> = new Map();
+  #droppedNodes: ReadonlyMap<number, string> = new Map();
 
   /** @param blocksRemoved whether former members are blocked */
   constructor(peers: readonly Peer[], blocksRemoved: boolean) {
@@ -30,18 +30,18 @@ export class BlockedSenders {
   }
 
   hasAddress(address: string): boolean {
-    return this.#addresses.size > 0 && this.#addresses.has(address);
+    return this.#droppedAddresses.size > 0 && this.#droppedAddresses.has(address);
   }
 
   /** Whether the address is that of a former member. */
   wasRemoved(address: string): boolean {
-    return this.#removed.has(address);
+    return this.#removedAddresses.has(address);
   }
 
   /** Whether the header of an opened packet names a blocked node that shares the address `from` with a member. */
   hasSenderOf(packet: ByteSpan, from: string): boolean {
-    if (this.#nodes.size === 0 || packet.length < HEADER_BYTES) return false;
-    return this.#nodes.get(packet.u32(NODE_ID_AT)) === from;
+    if (this.#droppedNodes.size === 0 || packet.length < HEADER_BYTES) return false;
+    return this.#droppedNodes.get(packet.u32(NODE_ID_AT)) === from;
   }
 
   /** Drops packets from these nodes. Each call replaces the previous list. */
@@ -54,22 +54,22 @@ export class BlockedSenders {
   setPeers(peers: readonly Peer[]): void {
     if (this.#blocksRemoved) {
       for (const { nodeId, address } of this.#peers) {
-        this.#removed.add(address);
+        this.#removedAddresses.add(address);
         this.#removedNodes.set(nodeId, address);
       }
     }
     for (const { nodeId, address } of peers) {
-      this.#removed.delete(address);
+      this.#removedAddresses.delete(address);
       this.#removedNodes.delete(nodeId);
     }
-    forgetOldest(this.#removed);
+    forgetOldest(this.#removedAddresses);
     forgetOldest(this.#removedNodes);
     this.#peers = peers;
     this.#refilter();
   }
 
   #refilter(): void {
-    const addresses = new Set(this.#removed);
+    const addresses = new Set(this.#removedAddresses);
     const nodes = new Map(this.#removedNodes);
     const accepted = new Set<string>();
     for (const { nodeId, address } of this.#peers) {
@@ -84,8 +84,8 @@ export class BlockedSenders {
     for (const [nodeId, address] of nodes) {
       if (!accepted.has(address)) nodes.delete(nodeId);
     }
-    this.#addresses = addresses;
-    this.#nodes = nodes;
+    this.#droppedAddresses = addresses;
+    this.#droppedNodes = nodes;
   }
 }
 

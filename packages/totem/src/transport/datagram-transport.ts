@@ -17,7 +17,10 @@ export abstract class DatagramTransport<Sockets extends { close(): Promise<void>
   protected readonly packets: PacketReceiver;
   protected readonly seal: PacketSeal;
   protected readonly discard = new PendingDiscard();
-  /** Null while it is being opened, and after `close`. */
+  /**
+   * Null while the transport is being opened, and after `close`. The subclass's `open` sets it before anyone else sees
+   * the transport. The constructor cannot take it, because the sockets are opened with the transport's callbacks.
+   */
   protected binding: AddressBinding<Sockets> | null = null;
   protected peers: readonly Peer[];
   protected blocked: readonly number[] = [];

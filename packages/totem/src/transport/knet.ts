@@ -85,7 +85,7 @@ export class KnetTransport implements Transport {
   readonly packetBytes: number;
   /** The links under the ring, with their counters. */
   readonly knet: Knet;
-  /** Called when members or links have changed. */
+  /** Called when members or links have changed. It is for one observer, such as the daemon's link status. */
   changed: () => void = () => undefined;
   #links: KnetLinks;
   #members: readonly Member[];
@@ -260,7 +260,10 @@ export class KnetTransport implements Transport {
     this.changed();
   }
 
-  /** Replaces the links. The change takes effect at the next `setMemberList`. */
+  /**
+   * Replaces the links. The change takes effect at the next `setMemberList`, because a new link is usable only together
+   * with the members' addresses on it.
+   */
   setLinks(links: KnetLinks): void {
     this.#links = links;
   }

@@ -33,8 +33,6 @@ export function packetSeal(guard: ReplayGuard | null, capacity: number, packetBy
 class SealedSender implements PacketSeal {
   readonly #buffers: PacketBatch[];
   #next = 0;
-  /** The room for one sealed packet. It changes with the cipher or hash. */
-  #slotBytes: number;
   readonly #guard: ReplayGuard;
   readonly #packetBytes: number;
 
@@ -45,30 +43,25 @@ class SealedSender implements PacketSeal {
   constructor(guard: ReplayGuard, capacity: number, packetBytes: number) {
     this.#guard = guard;
     this.#packetBytes = packetBytes;
-    this.#slotBytes = guard.sealedLength(packetBytes);
-    this.#buffers = Array.from({ length: BUFFER_COUNT }, () => this.#newBuffer(capacity));
-  }
-
-  #newBuffer(capacity: number): PacketBatch {
-    const batch = new PacketBatch(capacity);
-    batch.bytes = new Uint8Array(capacity * this.#slotBytes);
-    return batch;
+    const slotBytes = guard.sealedLength(packetBytes);
+    this.#buffers = Array.from({ length: BUFFER_COUNT }, () => newBuffer(capacity, slotBytes));
   }
 
   sealBatch(plain: PacketBatch): PacketBatch {
-    this.#slotBytes = this.#guard.sealedLength(this.#packetBytes);
+    // The room for one sealed packet changes with the cipher or hash.
+    const slotBytes = this.#guard.sealedLength(this.#packetBytes);
     let sealed = this.#buffers[this.#next]!;
     const capacity = sealed.offsets.length;
-    if (plain.count > capacity || sealed.bytes.length < capacity * this.#slotBytes) {
+    if (plain.count > capacity || sealed.bytes.length < capacity * slotBytes) {
       // The ring's max_messages was raised while it runs, or its cipher or hash takes more room.
-      sealed = this.#newBuffer(Math.max(plain.count, capacity));
+      sealed = newBuffer(Math.max(plain.count, capacity), slotBytes);
       this.#buffers[this.#next] = sealed;
     }
     this.#next = (this.#next + 1) % this.#buffers.length;
-    const slots = plain.count === 1 ? this.#roomFor(plain.lengths[0]!, sealed) : sealed;
+    const slots = plain.count === 1 ? this.#roomFor(plain.lengths[0]!, sealed, slotBytes) : sealed;
     slots.count = 0;
     for (let i = 0; i < plain.count; i++) {
-      const at = i * this.#slotBytes;
+      const at = i * slotBytes;
       const length = this.#guard.seal(
         plain.bytes,
         plain.offsets[i]!,
@@ -83,12 +76,9 @@ class SealedSender implements PacketSeal {
   }
 
   /** Makes room for a packet from a peer with a larger netmtu. Retransmission and recovery send those singly. */
-  #roomFor(plainLength: number, sealed: PacketBatch): PacketBatch {
+  #roomFor(plainLength: number, sealed: PacketBatch, slotBytes: number): PacketBatch {
     const length = this.#guard.sealedLength(plainLength);
-    if (length <= this.#slotBytes) return sealed;
-    const batch = new PacketBatch(1);
-    batch.bytes = new Uint8Array(length);
-    return batch;
+    return length <= slotBytes ? sealed : newBuffer(1, length);
   }
 
   seal(packet: Uint8Array, length: number, receiver = ALL_RECEIVERS): Uint8Array {
@@ -96,4 +86,10 @@ class SealedSender implements PacketSeal {
     const sealedLength = this.#guard.seal(packet, 0, length, sealed, 0, receiver);
     return sealed.subarray(0, sealedLength);
   }
+}
+
+function newBuffer(capacity: number, slotBytes: number): PacketBatch {
+  const batch = new PacketBatch(capacity);
+  batch.bytes = new Uint8Array(capacity * slotBytes);
+  return batch;
 }

@@ -38,8 +38,10 @@ export interface TransportInput {
    */
   readonly envelope?: (format: PacketFormat) => PacketEnvelope;
   /**
-   * A transport that has no envelope calls it before it opens its sockets, with their addresses. It throws if packets
-   * must be protected there.
+   * Present if the ring has no secret and `insecure` is not set. A transport that has no envelope must then call it
+   * before it opens its sockets, with their addresses. It throws unless all are loopback addresses. Only the transport
+   * knows where it binds, so the ring cannot check this itself: without the call, a user who has forgotten the secret
+   * gets a ring that sends clear text over the network.
    */
   readonly checkUnprotected?: (addresses: readonly (string | null)[]) => void;
   /** The transport calls it with the source address of each packet that its envelope cannot open. */
@@ -95,11 +97,52 @@ export interface LinkStatus {
 }
 
 /**
+ * The part of a transport that refuses replayed packets (spec replay 2). A transport without that protection omits all
+ * of it. Each member is optional only so that the ring can run without them; they are not independent. Once `isProven`
+ * returns true for a node, the ring ignores the packets that would otherwise show that the node has restarted, so the
+ * transport must report each restart to `TransportReceiver.suspect`.
+ */
+interface ReplayProtection {
+  /** Counts the packets that have been refused. */
+  readonly replays?: { packets: number } | undefined;
+  /** Whether the process that now runs on a node is known, so that its restart will be reported for certain. */
+  isProven?(nodeId: number): boolean;
+  /**
+   * Refuses from now on the packets that have not arrived although a later one of their sender has, because a new ring
+   * has been agreed on.
+   */
+  dropOvertaken?(): void;
+  /**
+   * Makes all nodes but the members of a new ring prove again that their packets are fresh. A transport that drops the
+   * packets of a node whose links are down needs no such proof, and omits this method.
+   */
+  doubtOthers?(members: readonly number[]): void;
+}
+
+/**
+ * The part of a transport that watches its links with traffic of its own. A transport that carries only the ring's
+ * packets omits all of it. The ring uses each method by itself, so any subset will do.
+ */
+interface LinkMonitoring {
+  /** The links to a member, by number. */
+  links?(nodeId: number): readonly LinkStatus[];
+  /** Whether the transport's own traffic shows that a node is heard but does not hear this one. */
+  isOneWay?(nodeId: number): boolean;
+  /** Tests the links to a node now, because packets to it seem to be lost. It may be called very often. */
+  checkLinks?(nodeId: number): void;
+  /**
+   * Sends a node a ping that C Corosync answers too, and returns whether an earlier one has been answered since the last
+   * call.
+   */
+  ping?(nodeId: number): boolean;
+}
+
+/**
  * Carries packets to other nodes; a node's packets to itself bypass it. Packets are sent at once or queued in order,
  * and one that cannot be sent is lost, as on any network. Settings specific to a transport, such as its keys, are
  * changed through that transport's own objects.
  */
-export interface Transport {
+export interface Transport extends ReplayProtection, LinkMonitoring {
   /** The UDP port of the members without a `port` of their own, if there is one. Used in log messages. */
   readonly port?: number | undefined;
   /** The longest packet that the transport accepts, in bytes. The ring fills its packets up to this length, or 64 KiB. */
@@ -108,8 +151,6 @@ export interface Transport {
   readonly fragmentBytes?: number;
   /** Whether sent packets are still waiting for the kernel to accept them. */
   readonly congested: boolean;
-  /** Counts the packets that replay protection has refused. A transport without that protection omits it. */
-  readonly replays?: { packets: number } | undefined;
   /** Starts passing packets to `receiver`. Packets that arrived earlier are lost. */
   start(receiver: TransportReceiver): void;
   /**
@@ -119,7 +160,11 @@ export interface Transport {
   multicast(batch: PacketBatch): void;
   /** Sends one packet to every other member. The caller does not modify it afterwards. */
   multicastControl(packet: Uint8Array): void;
-  /** Sends a token or probe, valid only during the call, to another member. Returns false if that node is not configured. */
+  /**
+   * Sends one packet to one other member. Despite its name this is the transport's only unicast, and carries packets of
+   * every type, up to `packetBytes` long. Returns false if that node is not in the member list.
+   * @param token the packet is its first `length` bytes, which are valid only during the call
+   */
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean;
   /**
    * Replaces the member list; this node's own entry must not change. Traffic to and from removed nodes stops at once.
@@ -133,35 +178,6 @@ export interface Transport {
   setDowncheckMs?(intervalMs: number): void;
   /** The error code, such as `EPERM`, if this machine has lately refused to send to a member. Used in log messages. */
   sendError?(nodeId: number): string | null;
-  /** The links to a member, by number. A transport with a single, unmonitored link omits this method. */
-  links?(nodeId: number): readonly LinkStatus[];
-  /**
-   * Whether the transport's own traffic shows that a node is heard but does not hear this one. A transport that carries
-   * only the ring's packets omits this method.
-   */
-  isOneWay?(nodeId: number): boolean;
-  /**
-   * Tests the links to a node now, because packets to it seem to be lost. It may be called very often. A transport
-   * with a single, unmonitored link omits this method.
-   */
-  checkLinks?(nodeId: number): void;
-  /**
-   * Sends a node a ping that C Corosync answers too, and returns whether an earlier one has been answered since the last
-   * call. A transport without pings omits this method.
-   */
-  ping?(nodeId: number): boolean;
-  /**
-   * Refuses from now on the packets that have not arrived although a later one of their sender has, because a new ring
-   * has been agreed on. A transport without replay protection omits this method.
-   */
-  dropOvertaken?(): void;
-  /**
-   * Makes all nodes but the members of a new ring prove again that their packets are fresh. A transport omits this
-   * method if it has no replay protection, or drops the packets of a node whose links are down.
-   */
-  doubtOthers?(members: readonly number[]): void;
-  /** Whether replay protection knows the process of a node, so that `suspect` reports its restart for certain. */
-  isProven?(nodeId: number): boolean;
   /** Drops packets from and to these nodes, to test partitions. Each call replaces the previous list. */
   block(nodeIds: readonly number[]): void;
   /** Discards the packets in the receive buffers (spec totem 13.3). */
