@@ -19,7 +19,7 @@ import {
 } from "@corosync/support";
 import { Votequorum } from "@corosync/votequorum";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
-import { Cmap, Pload } from "./cmap.ts";
+import { Cmap } from "./cmap.ts";
 import { type ClusterEvent, Connections, type OpenConnection } from "./connections.ts";
 import { Cpg } from "./cpg.ts";
 import { findExecutive, isRunning, waitForExecutive } from "./find-executive.ts";
@@ -33,6 +33,7 @@ import {
   type ReadinessCheck,
 } from "./monitoring/health.ts";
 import { OptionalServices } from "./monitoring/optional-services.ts";
+import { Pload } from "./pload.ts";
 
 /** Services that every executive has: the first answer from one of them proves that it runs. */
 const SERVICES = ["cpg", "cmap", "cfg", "quorum"] as const;

@@ -84,7 +84,7 @@ export type {
   VoterState,
 } from "@corosync/votequorum/internal";
 export type { ReconnectOptions } from "./back-off.ts";
-export type { Cmap, Pload } from "./cmap.ts";
+export type { Cmap } from "./cmap.ts";
 export { type Cluster, type ConnectOptions, connect } from "./connect.ts";
 export type { ClusterEvent } from "./connections.ts";
 export type { Cpg, CpgJoinOptions, GroupListOptions } from "./cpg.ts";
@@ -92,3 +92,4 @@ export type { MembershipEvent } from "./membership/event-order.ts";
 export type { Membership, MembershipOptions } from "./membership/membership.ts";
 export type { Health, HealthOptions, ReadinessCheck, Unready } from "./monitoring/health.ts";
 export { type MetricsRegistry, registerMetrics } from "./monitoring/register-metrics.ts";
+export type { Pload } from "./pload.ts";

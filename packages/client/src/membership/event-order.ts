@@ -93,6 +93,7 @@ export async function* positionGroupEvents(
       } else if (ring === null || held.length > 0 || isNodeChange(event)) {
         held.push(event);
         if (held.length > MAX_HELD) {
+          // These events are dropped, because the `catch` below would pass them on at a position that may be wrong.
           held = [];
           throw new Error(
             "cannot order the events of a group without its configuration: join it with initialConfiguration, and do not iterate over it before calling membership()",

@@ -34,14 +34,14 @@ class Input {
     this.#input = input;
   }
 
-  /** Starts to read the next event. Returns false if there is nothing to wait for. */
+  /** Reads the next event, unless a read is under way. Returns false if the input has a `head` already, or has ended. */
   pull(): boolean {
     if (this.head !== null || this.state === "ended") return false;
     if (!this.#isReading) void this.#next();
     return true;
   }
 
-  /** Passes on the input's `head`. */
+  /** Passes on the input's `head`, which the caller has found to be set and hands in. */
   take({ position, event }: PositionedEvent): MembershipEvent {
     this.#last = position;
     this.head = null;
@@ -56,9 +56,10 @@ class Input {
     if (this.#last === null) return false;
     if (this.#last.ring !== position.ring) return this.#last.ring > position.ring;
     const { steps } = this.#input;
+    const reportedStep = this.#last.step;
     // The input must have reported each of its steps that precede the position, and at least its first step.
-    const needed = steps.findLast((step) => step < position.step) ?? steps[0]!;
-    return this.#last.step >= needed;
+    const isNeeded = (step: number) => step < position.step || step === steps[0];
+    return !steps.some((step) => step > reportedStep && isNeeded(step));
   }
 
   async #next(): Promise<void> {

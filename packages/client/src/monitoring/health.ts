@@ -1,10 +1,13 @@
 import type { ServiceStatus } from "@corosync/cmap/internal";
 import { abortable, whenAborted } from "@corosync/service";
-import { deferred } from "@corosync/support";
-import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
-import type { Cpg } from "../cpg.ts";
-import type { OptionalServices } from "./optional-services.ts";
-import { readDefinedServices, readNodes, readQuarantines, type StatusServices } from "./read-status.ts";
+import {
+  type CheckedServices,
+  isQuorate,
+  noQuorumReason,
+  quarantineNotice,
+  ringReason,
+} from "./node-checks.ts";
+import { readDefinedServices } from "./read-status.ts";
 
 /** The result of `health`. */
 export interface Health {
@@ -45,17 +48,9 @@ export type Unready =
  */
 export type ReadinessCheck = (signal: AbortSignal) => Unready | null | Promise<Unready | null>;
 
-type Services = Pick<StatusServices, "cmap" | "quorum"> & {
-  readonly cpg: Cpg;
-  readonly optional: OptionalServices;
-};
-
 const TIMEOUT_MS = 800;
 /** How long a node may fail to answer and still count as live, since it may merely be short of processor time. */
 const SILENCE_MS = 10_000;
-/** Programs in containers can share a process id, so a check joins under a random one above all that Linux gives out. */
-const FIRST_PID = 2 ** 22;
-const PID_COUNT = 2 ** 30;
 /** All services synchronize in each new ring. A rollout that adds or removes one must continue while it is inactive. */
 const READY_STATES: readonly ServiceStatus["state"][] = ["serving", "synchronizing", "inactive"];
 
@@ -70,7 +65,7 @@ interface MonitoredCluster {
 
 /** Decides whether a program is live and ready. It does nothing between checks. */
 export class HealthMonitor {
-  readonly #services: Services;
+  readonly #services: CheckedServices;
   readonly #cluster: MonitoredCluster;
   readonly #checks = new Set<ReadinessCheck>();
   /** The checks in progress, by their timeout. */
@@ -78,7 +73,7 @@ export class HealthMonitor {
   /** When the node first failed to answer a check, unless it has answered since. */
   #silentSinceMs: number | null = null;
 
-  constructor(services: Services, cluster: MonitoredCluster) {
+  constructor(services: CheckedServices, cluster: MonitoredCluster) {
     this.#services = services;
     this.#cluster = cluster;
   }
@@ -135,7 +130,7 @@ interface DefinedServices {
   readonly error: string | null;
 }
 
-function definedServices({ cmap, optional }: Services, signal: AbortSignal): Promise<DefinedServices> {
+function definedServices({ cmap, optional }: CheckedServices, signal: AbortSignal): Promise<DefinedServices> {
   const reading = optional.ask("cmap", readDefinedServices(cmap, signal), signal);
   return abortable(reading, signal).then(
     (services) => ({ services: services ?? [], error: null }),
@@ -153,11 +148,6 @@ function healthOf(outcomes: readonly (Unready | null)[], { services, error }: De
   if (error !== null && reasons.length === 0)
     reasons.push(`the status of the services could not be read: ${error}`);
   return { live, ready: reasons.length === 0, reasons, services, ...(warnings.length > 0 && { warnings }) };
-}
-
-/** A node without the quorum service counts as quorate, as a daemon without a quorum provider does. */
-async function isQuorate({ quorum, optional }: Services, signal: AbortSignal): Promise<boolean> {
-  return (await optional.ask("quorum", quorum.isQuorate(signal), signal)) ?? true;
 }
 
 function summarize(
@@ -193,70 +183,9 @@ async function runCheck(check: ReadinessCheck, signal: AbortSignal): Promise<Unr
   }
 }
 
-/**
- * The quorum flag stays set until a failure has been detected and a new ring has formed, so it does not prove that the
- * ring works now. Two messages in succession do: a join, and a multicast after it. A node delivers the first by itself
- * if it holds the token, but the second needs the token to pass every member. Both wait during a synchronization.
- */
-async function ringReason(
-  services: Services,
-  signal: AbortSignal,
-  timeoutMs: number,
-): Promise<string | null> {
-  const { cpg, optional } = services;
-  const pid = FIRST_PID + Math.floor(Math.random() * PID_COUNT);
-  const delivery = deferred();
-  const probe = async () => {
-    const joining = cpg.join(`health:${pid}`, {
-      pid,
-      signal,
-      receiver: { message: () => delivery.resolve() },
-    });
-    const group = await optional.ask("cpg", joining, signal);
-    if (group === null) return null;
-    const failure = new Promise((_, reject) => group.on("error", reject));
-    try {
-      const delivered = group.multicast(new Uint8Array(1), { signal }).then(() => delivery.promise);
-      await abortable(Promise.race([delivered, failure]), signal);
-    } finally {
-      void group.close();
-    }
-    // The messages may have been delivered by a new ring, without the majority.
-    const isStillQuorate = await isQuorate(services, signal);
-    return isStillQuorate ? null : await noQuorumReason(services, signal);
-  };
-  try {
-    return await abortable(probe(), signal);
-  } catch (error) {
-    if (!signal.aborted) throw error;
-    return `the ring did not deliver a message within ${timeoutMs} ms: its members are changing, or it is overloaded`;
-  }
-}
-
 function describeService({ name, state, reason }: ServiceStatus): string {
   const text = `the service "${name}" is ${state}`;
   return reason ? `${text}: ${reason}` : text;
-}
-
-async function noQuorumReason({ cmap }: Services, signal: AbortSignal): Promise<string> {
-  const nodes = await abortable(readNodes(cmap, signal), signal).catch(() => []);
-  const absent = nodes
-    .filter(({ isMember }) => !isMember)
-    .map(({ nodeId, name }) => name || `node ${nodeId}`)
-    .sort();
-  return absent.length === 0 ? "there is no quorum" : `there is no quorum; waiting for ${absent.join(", ")}`;
-}
-
-/** A quarantine explains a lack of quorum, and is otherwise a warning. The other checks report a node that does not answer. */
-async function quarantineNotice(
-  { cmap }: Services,
-  quorate: boolean,
-  signal: AbortSignal,
-): Promise<Unready | null> {
-  const reports = await abortable(readQuarantines(cmap, signal), signal).catch(() => []);
-  if (reports.length === 0) return null;
-  const text = reports.map((report) => describeQuarantine(report)).join(" ");
-  return quorate ? { warning: text } : text;
 }
 
 function notReady(reason: string, { live }: Pick<Health, "live">): Health {

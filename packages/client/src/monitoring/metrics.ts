@@ -13,15 +13,21 @@ export interface MetricDefinition {
   readonly type: "gauge" | "counter";
   readonly name: string;
   readonly help: string;
-  /** Computes the samples, of which there may be none. `state` is null when the node does not answer. */
-  samples(state: NodeStatus | null): MetricSample[];
+  /** Computes the samples, of which there may be none. `status` is null when the node does not answer. */
+  samples(status: NodeStatus | null): MetricSample[];
 }
 
 type Labels = MetricSample["labels"];
 
+type Link = NodeStatus["links"][number];
+/** The fields of a link that can be the value of a sample. */
+type LinkStatistic = keyof {
+  [Key in keyof Link as NonNullable<Link[Key]> extends number | boolean ? Key : never]: Link[Key];
+};
+
 /** A metric that has samples only while the node answers. */
 interface Metric extends Omit<MetricDefinition, "samples"> {
-  read(state: NodeStatus): MetricSample[];
+  read(status: NodeStatus): MetricSample[];
 }
 
 const MS_PER_SECOND = 1000;
@@ -37,14 +43,14 @@ const METRICS: readonly Metric[] = [
     type: "gauge",
     name: "ha_cluster_corosync_quorate",
     help: "Whether this node is quorate",
-    read: (state) => [sample(flag(state.quorate))],
+    read: (status) => [sample(flag(status.quorate))],
   },
   {
     type: "gauge",
     name: "ha_cluster_corosync_quorum_votes",
     help: "Cluster votes by type: expected_votes, highest_expected, total_votes, and quorum (the votes needed)",
-    read: (state) => {
-      const own = ownNode(state)?.votes;
+    read: (status) => {
+      const own = ownNode(status)?.votes;
       if (!own) return [];
       return [
         sample(own.expectedVotes, { type: "expected_votes" }),
@@ -58,11 +64,11 @@ const METRICS: readonly Metric[] = [
     type: "gauge",
     name: "ha_cluster_corosync_member_votes",
     help: "Votes of each member; node 0 is the quorum device",
-    read: (state) => {
+    read: (status) => {
       const samples: MetricSample[] = [];
-      for (const node of state.nodes) {
+      for (const node of status.nodes) {
         const { isMember, votes } = node;
-        const isLocal = node.nodeId === state.nodeId;
+        const isLocal = node.nodeId === status.nodeId;
         if (!isMember || votes === null) continue;
         samples.push(sample(votes.votes, { ...nodeLabels(node), local: String(isLocal) }));
         const { registered, castsVote, votes: deviceVotes } = votes.device;
@@ -82,11 +88,11 @@ const METRICS: readonly Metric[] = [
     type: "gauge",
     name: "ha_cluster_corosync_rings",
     help: "Whether all members are reachable on each link of this node",
-    read: (state) =>
-      ownLinks(state).map(({ number, address, isHealthy }) =>
+    read: (status) =>
+      ownLinks(status).map(({ number, address, isHealthy }) =>
         sample(flag(isHealthy), {
-          ring_id: `${state.ringId?.representative}/${state.ringId?.sequence.toString(16)}`,
-          node_id: state.nodeId,
+          ring_id: `${status.ringId?.representative}/${status.ringId?.sequence.toString(16)}`,
+          node_id: status.nodeId,
           number,
           address,
         }),
@@ -96,8 +102,8 @@ const METRICS: readonly Metric[] = [
     type: "gauge",
     name: "ha_cluster_corosync_ring_errors",
     help: "Number of links on which a member is unreachable",
-    read: (state) => {
-      const faulty = ownLinks(state).filter(({ isHealthy }) => !isHealthy);
+    read: (status) => {
+      const faulty = ownLinks(status).filter(({ isHealthy }) => !isHealthy);
       return [sample(faulty.length)];
     },
   },
@@ -153,61 +159,61 @@ const METRICS: readonly Metric[] = [
     type: "gauge",
     name: "corosync_link_connected",
     help: "Whether a link to a node is connected (knet)",
-    read: (state) => linkSamples(state, "connected"),
+    read: (status) => linkSamples(status, "connected"),
   },
   {
     type: "gauge",
     name: "corosync_link_mtu_bytes",
     help: "Largest payload of a packet on a link (knet)",
-    read: (state) => linkSamples(state, "mtuBytes"),
+    read: (status) => linkSamples(status, "mtuBytes"),
   },
   {
     type: "gauge",
     name: "corosync_link_latency_seconds",
     help: "Mean time from ping to pong on a link (knet)",
-    read: (state) => linkSamples(state, "latencyMs", MS_PER_SECOND),
+    read: (status) => linkSamples(status, "latencyMs", MS_PER_SECOND),
   },
   {
     type: "gauge",
     name: "corosync_link_round_trip_seconds",
     help: "Round-trip time of the latest answered ping on a link (knet; not on a C daemon)",
-    read: (state) => linkSamples(state, "roundTripMs", MS_PER_SECOND),
+    read: (status) => linkSamples(status, "roundTripMs", MS_PER_SECOND),
   },
   {
     type: "gauge",
     name: "corosync_link_loss_ratio",
     help: "Fraction of the last 64 pings on a link that were lost (knet; not on a C daemon)",
-    read: (state) => linkSamples(state, "lossPercent", PERCENT_PER_WHOLE),
+    read: (status) => linkSamples(status, "lossPercent", PERCENT_PER_WHOLE),
   },
   {
     type: "gauge",
     name: "corosync_link_queue_delay_seconds",
     help: "Delay of a link that counts as slow, otherwise 0 (knet; not on a C daemon)",
-    read: (state) => linkSamples(state, "queueDelayMs", MS_PER_SECOND),
+    read: (status) => linkSamples(status, "queueDelayMs", MS_PER_SECOND),
   },
   {
     type: "counter",
     name: "corosync_link_downs_total",
     help: "Times that a link went down (knet)",
-    read: (state) => linkSamples(state, "downs"),
+    read: (status) => linkSamples(status, "downs"),
   },
   {
     type: "counter",
     name: "corosync_link_sent_bytes_total",
     help: "Bytes sent on a link (knet)",
-    read: (state) => linkSamples(state, "sentBytes"),
+    read: (status) => linkSamples(status, "sentBytes"),
   },
   {
     type: "counter",
     name: "corosync_link_received_bytes_total",
     help: "Bytes received on a link (knet)",
-    read: (state) => linkSamples(state, "receivedBytes"),
+    read: (status) => linkSamples(status, "receivedBytes"),
   },
   {
     type: "counter",
     name: "corosync_link_send_errors_total",
     help: "Packets that could not be sent on a link (knet)",
-    read: (state) => linkSamples(state, "sendErrors"),
+    read: (status) => linkSamples(status, "sendErrors"),
   },
 
   {
@@ -359,12 +365,12 @@ export const CLUSTER_METRICS: readonly MetricDefinition[] = [
     type: "gauge",
     name: "corosync_up",
     help: "Whether this node's daemon responds",
-    samples: (state) => [{ value: flag(state !== null), labels: {} }],
+    samples: (status) => [{ value: flag(status !== null), labels: {} }],
   },
   ...METRICS.map(
     ({ read, ...metric }): MetricDefinition => ({
       ...metric,
-      samples: (state) => (state === null ? [] : read(state)),
+      samples: (status) => (status === null ? [] : read(status)),
     }),
   ),
 ];
@@ -373,7 +379,10 @@ function sample(value: number, labels: Labels = {}): MetricSample {
   return { value, labels };
 }
 
-/** Reads a metric from a statistics key. It has no sample if the daemon lacks the key. */
+/**
+ * Reads a metric from a statistics key. It has no sample if the daemon lacks the key.
+ * @param divisor converts the unit of the statistic to that of the metric
+ */
 function statistic(key: keyof NodeStatus["statistics"], divisor = 1): Metric["read"] {
   return ({ statistics }) => {
     const value = statistics[key];
@@ -405,11 +414,7 @@ function quarantineSamples({ nodeId, nodes, quarantines = [] }: NodeStatus): Met
 }
 
 /** Returns one sample of a statistic for each link to another node. */
-function linkSamples(
-  { nodes, links }: NodeStatus,
-  key: keyof NodeStatus["links"][number],
-  divisor = 1,
-): MetricSample[] {
+function linkSamples({ nodes, links }: NodeStatus, key: LinkStatistic, divisor = 1): MetricSample[] {
   const samples: MetricSample[] = [];
   for (const node of nodes) {
     for (const link of links) {
@@ -422,10 +427,10 @@ function linkSamples(
 }
 
 /** The links of this node. A link is healthy when all members answer there; other nodes need not. */
-function ownLinks(state: NodeStatus) {
-  const isMember = (id: number) => state.nodes.some((node) => node.nodeId === id && node.isMember);
-  const broken = state.links.filter(({ connected, nodeId }) => !connected && isMember(nodeId));
-  const addresses = ownNode(state)?.addresses ?? [];
+function ownLinks(status: NodeStatus) {
+  const isMember = (id: number) => status.nodes.some((node) => node.nodeId === id && node.isMember);
+  const broken = status.links.filter(({ connected, nodeId }) => !connected && isMember(nodeId));
+  const addresses = ownNode(status)?.addresses ?? [];
   return addresses.map(({ link, used, configured }) => ({
     number: link,
     address: used ?? configured,

@@ -31,7 +31,7 @@ export function registerMetrics(
   let reading: Promise<NodeStatus | null> | null = null;
   // A registry asks all its metrics at once, so they share one reading.
   const read = () => {
-    reading ??= readState(cluster).finally(() => {
+    reading ??= statusOrNull(cluster).finally(() => {
       reading = null;
     });
     return reading;
@@ -58,7 +58,7 @@ export function registerMetrics(
 }
 
 /** Never rejects, because that would fail the scrape of the program's own metrics too. */
-function readState(cluster: Cluster): Promise<NodeStatus | null> {
+function statusOrNull(cluster: Cluster): Promise<NodeStatus | null> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   return abortable(readNodeStatus(cluster, signal), signal).catch(() => null);
 }
