@@ -1,7 +1,7 @@
 // For the other packages of this project. Any release may change these.
 export { accessPolicy, type IdSet } from "./access-policy.ts";
 export { type ClusterNode, createNode } from "./node/create-node.ts";
-export type { KnetControl } from "./node/link-status.ts";
+export type { KnetControl } from "./node/knet-control.ts";
 export { knetCompression, type NodeConfiguration, nodeConfiguration } from "./node/node-configuration.ts";
 export { nodeMap, sectionKeys } from "./node/node-map.ts";
 export type {

@@ -27,6 +27,16 @@ function keyWord(name: string): string {
   return name.replace(/^corosync_/, "").replace(/[^a-zA-Z0-9._/:-]/g, "-");
 }
 
+/** Shows the new addresses of a member that has moved. A node that has never joined has no keys, and gets none. */
+export function updateMemberAddresses(map: Icmap, nodeId: number, interfaces: string): void {
+  const key = `${memberPrefix(nodeId)}ip`;
+  if (map.has(key)) map.setString(key, interfaces);
+}
+
+function memberPrefix(nodeId: number): string {
+  return `runtime.members.${nodeId}.`;
+}
+
 /** Maintains the map keys for each member of the ring (spec quorum 5.1): its status, join count and addresses. */
 export class MemberKeys {
   readonly #map: Icmap;
@@ -44,12 +54,12 @@ export class MemberKeys {
   }
 
   #left(nodeId: number): void {
-    const key = `runtime.members.${nodeId}.status`;
+    const key = `${memberPrefix(nodeId)}status`;
     if (this.#map.has(key)) this.#map.setString(key, "left");
   }
 
   #joined(nodeId: number): void {
-    const prefix = `runtime.members.${nodeId}.`;
+    const prefix = memberPrefix(nodeId);
     const known = this.#map.has(`${prefix}ip`);
     if (!known) this.#map.setString(`${prefix}ip`, this.#interfaces(nodeId));
     const joins = known ? (this.#map.number(`${prefix}join_count`, "u32") ?? 0) : 0;

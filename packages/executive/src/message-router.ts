@@ -3,10 +3,11 @@ import { unreadableFormat, writeStamp } from "@corosync/codec/internal";
 import type { Icmap } from "@corosync/icmap";
 import { messageId, requestHeader, type ServiceEngine } from "@corosync/service";
 import { functionOf, STAMP_AT, serviceOf } from "@corosync/service/internal";
+import { type Deferred, deferred } from "@corosync/support";
 import type { ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import { ServiceKeys } from "./map-keys.ts";
 import type { RareLog } from "./rare-log.ts";
-import { MAX_SERVICES, SERVICES_OF_C } from "./service-ids.ts";
+import { FIRST_ADDED_SERVICE_ID, MAX_SERVICES } from "./service-ids.ts";
 
 /** The most ids of absent services to remember. Only a peer that invents ids can exceed it. */
 const MAX_ABSENT = 64;
@@ -23,7 +24,8 @@ export class MessageRouter {
   /** The number of messages that this node has multicast, and how many of them have been delivered here. */
   #sent = 0;
   #returned = 0;
-  #whenReturned: (() => void) | null = null;
+  /** Set while somebody waits for the two counts to be equal. */
+  #whenReturned: Deferred<void> | null = null;
 
   constructor(
     readonly totem: ProcessGroups,
@@ -110,7 +112,7 @@ export class MessageRouter {
   #logAbsent(nodeId: number, service: number): void {
     const wasHere = (this.#keys[service] ?? null) !== null;
     // Which of C's services a node has depends on its configuration.
-    if (service < SERVICES_OF_C || wasHere || this.#absent.has(service)) return;
+    if (service < FIRST_ADDED_SERVICE_ID || wasHere || this.#absent.has(service)) return;
     if (this.#absent.size >= MAX_ABSENT) return;
     this.#absent.add(service);
     const level = service < MAX_SERVICES ? "debug" : "warning";
@@ -121,15 +123,14 @@ export class MessageRouter {
   /** Resolves when everything multicast so far has come back, so that all members have it or will. */
   returned(): Promise<void> {
     if (this.#returned >= this.#sent) return Promise.resolve();
-    return new Promise((resolve) => {
-      this.#whenReturned = resolve;
-    });
+    this.#whenReturned ??= deferred();
+    return this.#whenReturned.promise;
   }
 
   #countReturned(): void {
     this.#returned++;
     if (this.#whenReturned !== null && this.#returned >= this.#sent) {
-      this.#whenReturned();
+      this.#whenReturned.resolve();
       this.#whenReturned = null;
     }
   }

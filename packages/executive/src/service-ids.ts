@@ -1,4 +1,4 @@
 /** Services have ids from 0 to 63 (spec services-cpg-sam 1.1). */
 export const MAX_SERVICES = 64;
 /** Ids below this belong to C Corosync's services. */
-export const SERVICES_OF_C = 8;
+export const FIRST_ADDED_SERVICE_ID = 8;

@@ -17,13 +17,15 @@ import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import type { VotequorumServiceEngine } from "@corosync/votequorum/internal";
 import { createExecutive, type Executive } from "../executive.ts";
+import { updateMemberAddresses } from "../map-keys.ts";
 import { ServiceLoadError } from "../service-load-error.ts";
 import { cfgEnvironment } from "./cfg-environment.ts";
 import { createRollout } from "./create-rollout.ts";
 import { HistoryRecorder } from "./history-recorder.ts";
 import { serviceEnvironment, stopServices } from "./host-services.ts";
+import { isKnet } from "./knet-control.ts";
 import { KnetStatistics } from "./knet-statistics.ts";
-import { interfacesText, isKnet } from "./link-status.ts";
+import { interfacesText } from "./link-status.ts";
 import { MemberNames } from "./member-names.ts";
 import type { NodeConfiguration } from "./node-configuration.ts";
 import type { HostObserver, NodePlatform } from "./platform.ts";
@@ -88,6 +90,10 @@ export async function createNode(
   }
 }
 
+/**
+ * The parts of a node get the node itself, through narrow interfaces, before it is complete. They may keep its readonly
+ * fields, but must read the others each time that they need them.
+ */
 class RunningNode implements ClusterNode {
   /**
    * The ring's options depend on the services, which in turn use the ring and the executive. So these two are null until
@@ -189,7 +195,9 @@ class RunningNode implements ClusterNode {
       },
       this.crypto?.envelope ?? null,
     );
-    this.#names = new MemberNames(nodeId, this.ring, platform, (moved) => this.#publishAddresses(moved));
+    this.#names = new MemberNames(nodeId, this.ring, platform, (moved) =>
+      updateMemberAddresses(this.map, moved, interfacesText(moved, this.ring)),
+    );
     this.#addRingStatistics();
     this.#executive = this.#createExecutive(services);
     const { quorum } = this.executive;
@@ -197,7 +205,7 @@ class RunningNode implements ClusterNode {
     await this.executive.serve(platform.listen);
     this.#watchKeys();
     this.host = platform.observeHost?.(this.history) ?? null;
-    this.#stopSurveys = serveSurveys(nodeId, this, this.#statistics, platform, this.reloader);
+    this.#stopSurveys = serveSurveys(nodeId, this, this.#statistics, platform);
     this.ring.start();
     this.#names.start();
   }
@@ -205,12 +213,6 @@ class RunningNode implements ClusterNode {
   setMemberList(members: readonly Member[]): Promise<void> {
     const names = this.#names ?? invariantViolated("the member list is set before the node has started");
     return names.setMemberList(members);
-  }
-
-  #publishAddresses(nodeId: number): void {
-    // Only an existing key is updated, because the key must not appear before the node has first joined.
-    const key = `runtime.members.${nodeId}.ip`;
-    if (this.map.has(key)) this.map.setString(key, interfacesText(nodeId, this.ring));
   }
 
   async leave(signal?: AbortSignal): Promise<Error | null> {

@@ -49,7 +49,10 @@ export interface RecordedNode {
 
 type Platform = Pick<NodePlatform, "loop" | "time" | "log" | "history">;
 
-/** `lost` lasts until a node joins. After that, the new ring is the reason if quorum returns. */
+/**
+ * Quorum is `lost` if the node has had it, and no node has joined since. Only then is its return recorded, because after
+ * a join the new ring explains it. Otherwise a node without quorum is in the state `absent`.
+ */
 type QuorumState = "absent" | "held" | "lost";
 
 /**
@@ -125,6 +128,7 @@ export class HistoryRecorder implements HostListener {
     this.#save();
   }
 
+  /** Notes a "port unreachable" from the host of a node, which shows that the host runs but the node does not. */
   portClosed(nodeId: number): void {
     const nowMs = this.#platform.loop.now();
     const earlier = this.#closedPorts.get(nodeId);
@@ -223,12 +227,14 @@ export class HistoryRecorder implements HostListener {
       this.#cancelDelayCheck = loop.setTimer(DELAY_CHECK_MS, () => this.#checkDelay(lost, sinceMs, endMs));
   }
 
+  /** Adds observations to the record of the current ring. */
   #amend(seen: readonly MembershipObservation[]): void {
     this.#history.addObservations(seen);
     this.#logLinkFaults(seen);
     this.#save();
   }
 
+  /** Logs the observations that concern a link. They are made only after members were lost. */
   #logLinkFaults(seen: readonly MembershipObservation[]): void {
     for (const one of seen)
       if ("link" in one)

@@ -9,7 +9,7 @@ import {
   type Traffic,
   type WorkTimes,
 } from "@corosync/knet/internal";
-import { LOOPBACK_MTU_BYTES } from "./link-status.ts";
+import { LOOPBACK_MTU_BYTES } from "./knet-control.ts";
 
 /** The largest values of the types. As in C, a minimum has this value until the first sample. */
 const U32_MAX = 0xffff_ffff;

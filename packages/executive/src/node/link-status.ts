@@ -2,22 +2,10 @@ import type { CfgNodeStatus, NodeAddresses, NodeLinkStatus, RingStatusEntry } fr
 import type { Configuration } from "@corosync/config";
 import { parseIpAddress } from "@corosync/config/internal";
 import type { CsErrorName } from "@corosync/service";
-import type { Transport } from "@corosync/totem";
-import type { KnetTransport, TotemDriver } from "@corosync/totem/internal";
-
-/** What a node needs of a knet transport. The simulator has one of its own. */
-export interface KnetControl extends Pick<KnetTransport, "setLinks" | "changed"> {
-  readonly knet: Pick<KnetTransport["knet"], "core" | "prepareCompression">;
-}
-
-/** Whether a transport has knet's links, compression and statistics. */
-export function isKnet(transport: Transport): transport is Transport & KnetControl {
-  return "knet" in transport;
-}
+import type { TotemDriver } from "@corosync/totem/internal";
+import { isKnet, LOOPBACK_MTU_BYTES } from "./knet-control.ts";
 
 const HOST_NAME_LENGTH_MAX = 253;
-/** The MTU that knet reports for the link of a node to itself. */
-export const LOOPBACK_MTU_BYTES = 65_535;
 /** How the responses of cfg show a link without an address. */
 const NO_ADDRESS = "";
 

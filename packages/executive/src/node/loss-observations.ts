@@ -2,7 +2,7 @@ import type { Link } from "@corosync/knet/internal";
 import { invariantViolated } from "@corosync/support";
 import type { TotemDriver } from "@corosync/totem/internal";
 import type { MembershipObservation } from "@corosync/virtual-synchrony";
-import { isKnet } from "./link-status.ts";
+import { isKnet } from "./knet-control.ts";
 import type { HostObserver } from "./platform.ts";
 
 /** A pause or a delay is noted if it takes this part of the time for which the ring tolerates silence. */
@@ -26,6 +26,7 @@ export function interfaceObservations(
   return host.measure(addresses).interfaces.flatMap(({ link, name, fault, device = null }) => {
     const address =
       addresses[link] ?? invariantViolated("an interface was measured for a link without an address");
+    // Only an interface that works has a `name`. For a faulty one, `device` has the name, if there is a device.
     if (name === null) return { kind: kindOfFault(fault), link, address, device };
     const loss = carrierLosses.find((one) => one.address === address && one.device === name);
     return loss === undefined ? [] : { kind: "carrierLost", link, device: name, ms: loss.agoMs };
@@ -61,7 +62,10 @@ export function packetLossObservations(
   }).map(({ least, ...where }) => ({ kind: "lossy", ...where, percent: least }));
 }
 
-/** Groups the links to these nodes by their number, and leaves out those for which `measure` returns null. */
+/**
+ * Returns for each link number the nodes whose link has a value, and the least of these values, rounded.
+ * @param measure returns the value of a link, or null to leave the link out
+ */
 function leastOfEachLink(
   { transport }: TotemDriver,
   nodeIds: readonly number[],
@@ -71,8 +75,9 @@ function leastOfEachLink(
   const { hosts } = transport.knet.core;
   const byLink = new Map<number, { nodeIds: number[]; least: number }>();
   for (const link of nodeIds.flatMap((nodeId) => hosts.get(nodeId)?.links ?? [])) {
-    const value = link ? measure(link) : null;
-    if (!link || value === null) continue;
+    if (link === undefined) continue;
+    const value = measure(link);
+    if (value === null) continue;
     const { nodeIds: earlier = [], least = value } = byLink.get(link.number) ?? {};
     byLink.set(link.number, {
       nodeIds: [...earlier, link.hostId],

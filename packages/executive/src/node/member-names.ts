@@ -123,6 +123,10 @@ export class MemberNames {
     this.#cancelCheck?.();
   }
 
+  /**
+   * Chooses the address of each host name. An unchanged name keeps the address in use, which may be newer than the given
+   * one. A new name gets the given address, or else keeps that of its predecessor until it has been looked up.
+   */
   #withKnownAddresses(member: Member): Member {
     const known = this.#member(member.nodeId);
     const addresses = member.addresses.map((given, link) => {
@@ -141,6 +145,7 @@ export class MemberNames {
     for (const name of this.#names) {
       if (this.#isAway(name)) name.awaySinceMs ??= loop.now();
       else name.awaySinceMs = null;
+      // A member that is present stays due, so that its name is looked up as soon as it goes away.
       if (name.awaySinceMs === null || this.#heardUnlisted) name.dueMs = Math.min(name.dueMs, loop.now());
     }
     this.#heardUnlisted = false;
@@ -272,6 +277,7 @@ export class MemberNames {
     const holder = `${who} (${names?.[name.link] ?? address})`;
     const advice = "Correct the name, or give each node its own address or port.";
     this.#report(name, "conflict", `resolves to ${address}, where ${holder} has the same port. ${advice}`);
+    // The warning names both members, so it is not repeated for the other one.
     other?.reported.add("conflict");
   }
 

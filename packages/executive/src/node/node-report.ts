@@ -19,6 +19,7 @@ export interface ReportedNode extends StatusSources {
   readonly crypto: RingCrypto | null;
   readonly host: HostObserver | null;
   readonly history: HistoryRecorder;
+  readonly reloader: Reloader | null;
 }
 
 /** Returns a function that makes this node's report for a survey. A report is a `NodeStatus` in JSON. */
@@ -27,10 +28,9 @@ export function reportMaker(
   node: ReportedNode,
   statistics: StatisticsMap,
   platform: NodePlatform,
-  reloader: Reloader | null,
 ): SurveyHost["report"] {
   const { loop } = platform;
-  const { ring, map, host } = node;
+  const { map, reloader } = node;
   const startedMs = loop.now();
 
   const encode = (ofHost: Partial<NodeStatus>) => {
@@ -41,8 +41,8 @@ export function reportMaker(
     return encodeStatus({ ...status, ...ofHost, uptimeMs: Math.round(nowMs - startedMs) }, REPORT_BYTES_MAX);
   };
   return (done) => {
-    const addresses = ring.members.find((member) => member.nodeId === nodeId)?.addresses ?? [];
-    const measured = host?.measure(addresses) ?? {};
+    const addresses = node.ring.members.find((member) => member.nodeId === nodeId)?.addresses ?? [];
+    const measured = node.host?.measure(addresses) ?? {};
     if (reloader === null || platform.describeFiles === undefined) {
       done(encode(measured));
       return;

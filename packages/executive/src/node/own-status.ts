@@ -4,7 +4,7 @@ import type { Icmap } from "@corosync/icmap";
 import { plainValue } from "@corosync/icmap/internal";
 import type { TotemDriver } from "@corosync/totem/internal";
 import type { MembershipReason } from "@corosync/virtual-synchrony";
-import { isKnet } from "./link-status.ts";
+import { isKnet } from "./knet-control.ts";
 import { parseTime } from "./parse-time.ts";
 
 /** The parts of a node that its status describes. */
@@ -39,17 +39,7 @@ export function ownStatus(
   const status = statusFromMaps(nodeId, values, parseTime(time));
   // An embedded node has no `totem.transport` key, so its transport is inferred from the ring.
   if (!values.has("totem.transport") && knet === null) status.transport = "udpu";
-  const knetLinks = knet === null ? [] : file?.links;
-  for (const node of status.nodes) {
-    const member = ring.members.find((one) => one.nodeId === node.nodeId);
-    node.addresses = (member?.addresses ?? []).flatMap((used, link) => {
-      const configured = node.addresses.find((one) => one.link === link)?.configured ?? used;
-      if (configured === null) return [];
-      const linkPort = knetLinks?.find((one) => one.linkNumber === link)?.port;
-      const port = member?.port ?? linkPort ?? transport.port ?? null;
-      return [{ link, configured, used, port }];
-    });
-  }
+  for (const node of status.nodes) node.addresses = addressesInUse(node, ring, file);
   for (const one of status.links) {
     const host = knet?.hosts.get(one.nodeId);
     // The maps do not show which link is in use, because our knet avoids a connected link that is lossy or slow.
@@ -68,6 +58,23 @@ export function ownStatus(
     excluded: Object.fromEntries([...totem.excluded, ...unproven]),
     refusals: refusals.map(({ peer, reason, atMs }) => ({ from: peer, reason, agoMs: agoMs(atMs) })),
   };
+}
+
+/** Returns a node's addresses by link: as they are configured, as the ring uses them, and their ports. */
+function addressesInUse(
+  node: NodeStatus["nodes"][number],
+  { members, transport }: TotemDriver,
+  file: Configuration | null,
+): NodeStatus["nodes"][number]["addresses"] {
+  const knetLinks = isKnet(transport) ? file?.links : undefined;
+  const member = members.find((one) => one.nodeId === node.nodeId);
+  return (member?.addresses ?? []).flatMap((used, link) => {
+    const configured = node.addresses.find((one) => one.link === link)?.configured ?? used;
+    if (configured === null) return [];
+    const linkPort = knetLinks?.find((one) => one.linkNumber === link)?.port;
+    const port = member?.port ?? linkPort ?? transport.port ?? null;
+    return [{ link, configured, used, port }];
+  });
 }
 
 /** Reads the keys of both maps from which a status is made. */

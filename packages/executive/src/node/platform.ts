@@ -167,7 +167,7 @@ export interface NodePlatform {
   observeHost?(listener: HostListener): HostObserver;
   /**
    * Describes the files on disk for the node's report: how they differ from what the node runs with, and how its
-   * earlier runs ended. It must not reject.
+   * earlier runs ended. It must not reject. It is called only if the node can reload, see `reload`.
    */
   describeFiles?(loaded: LoadedFile, keyFingerprint: number): Promise<Pick<NodeStatus, "file" | "exits">>;
   /** Reopens the log files after a rotation. */

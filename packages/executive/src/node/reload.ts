@@ -20,7 +20,7 @@ import { strerror } from "@corosync/support";
 import type { Member, TotemConfig } from "@corosync/totem";
 import type { TotemDriver } from "@corosync/totem/internal";
 import type { ExecutiveLog } from "../rare-log.ts";
-import { isKnet } from "./link-status.ts";
+import { isKnet } from "./knet-control.ts";
 import { knetCompression, readSuite } from "./node-configuration.ts";
 import type { ReloadPlatform } from "./platform.ts";
 import type { RingCrypto } from "./ring-crypto.ts";
@@ -205,6 +205,7 @@ export class Reloader implements ReloadTarget {
   #applyRing(next: Configuration, failed: (text: string) => void): void {
     const { ring } = this.#node;
     for (const { linkNumber } of next.links) this.log("TOTEM", "info", `Configuring link ${linkNumber}`);
+    // The links come first, because they take effect with the next member list.
     if (isKnet(ring.transport)) ring.transport.setLinks(knetLinks(next));
     // When nodes discover each other, the ring knows more members than the file lists.
     if (next.membersListed) {
@@ -222,6 +223,7 @@ export class Reloader implements ReloadTarget {
     const { ring, map } = this.#node;
     if (!isKnet(ring.transport)) return;
     ring.transport.setLinks(knetLinks(this.running, map));
+    // New links take effect only with the next member list, so the present one is set again.
     ring.transport.setMemberList(ring.members).catch((error: unknown) => {
       this.log("TOTEM", "error", `The MTU settings could not be applied: ${strerror(error)}`);
     });

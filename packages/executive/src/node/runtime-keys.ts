@@ -47,20 +47,24 @@ export function followTotemKeys(map: Icmap, ring: ChangingRing): void {
       return;
     }
     const usable = published.copy();
-    const changes = (key: string) => {
-      const [shown, next] = [map.get(EFFECTIVE + key), usable.get(EFFECTIVE + key)];
-      return shown !== undefined && next !== undefined && !equalValues(shown, next);
-    };
     for (const [key, reason] of unusableKeys(published, ring)) {
-      if (!changes(key)) continue;
+      if (!changesEffectiveValue(map, published, key)) continue;
       usable.delete(EFFECTIVE + key);
       if (key === change.key) ring.log("error", `The change of ${key} in the map has no effect: ${reason}`);
     }
-    const changesMtu = MTU_KEYS.some(changes);
+    // This compares with the old values, so it must come before the new ones are stored.
+    const changesMtu = MTU_KEYS.some((key) => changesEffectiveValue(map, usable, key));
     storeConfiguration(map, usable);
     ring.reconfigure(totem);
     if (changesMtu) ring.applyMtu?.();
   });
+}
+
+/** Whether storing `next` would replace the value that the map shows for a key under `runtime.config`. */
+function changesEffectiveValue(map: Icmap, next: ReadonlyConfigMap, key: string): boolean {
+  const shown = map.get(EFFECTIVE + key);
+  const value = next.get(EFFECTIVE + key);
+  return shown !== undefined && value !== undefined && !equalValues(shown, value);
 }
 
 /** Returns the keys whose written values could not be put into effect, each with the reason. */

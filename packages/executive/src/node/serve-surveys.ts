@@ -3,7 +3,6 @@ import type { IcmapValue } from "@corosync/icmap";
 import { numberValue, stringValue } from "@corosync/icmap/internal";
 import { type ReportedNode, reportMaker } from "./node-report.ts";
 import type { NodePlatform } from "./platform.ts";
-import type { Reloader } from "./reload.ts";
 import { type SurveyedNode, Surveyor } from "./survey.ts";
 import { encodeHistory } from "./survey-encoding.ts";
 
@@ -23,17 +22,16 @@ export function serveSurveys(
   node: ReportedNode,
   statistics: StatisticsMap,
   platform: NodePlatform,
-  reloader: Reloader | null,
 ): () => void {
   const { loop } = platform;
   const { ring, map } = node;
   let cancelRemoval = (): void => undefined;
-  let surveys = 0;
+  let publishedSurveys = 0;
 
   const surveyor = new Surveyor({
     nodeId,
     loop,
-    report: reportMaker(nodeId, node, statistics, platform, reloader),
+    report: reportMaker(nodeId, node, statistics, platform),
     history: (bytesMax) => encodeHistory(node.history.lines, platform.time(), bytesMax),
     peers: () => ring.members.map((member) => member.nodeId).filter((id) => id !== nodeId),
     channel: ring.channel,
@@ -56,11 +54,12 @@ export function serveSurveys(
       const roundTrips = roundTripsMs.map((ms) => ms.toFixed(1)).join(" ");
       add(`node${id}.round_trips`, stringValue(roundTrips));
     }
-    surveys++;
-    add("number", numberValue("u32", surveys));
+    publishedSurveys++;
+    add("number", numberValue("u32", publishedSurveys));
     cancelRemoval = loop.setTimer(RESULTS_KEPT_MS, removeResults);
   };
   const untrack = map.track(SURVEY_TRIGGER, { add: true, modify: true }, () => {
+    // The key is removed again, so that the map keeps the keys of a C node.
     loop.schedule(() => map.delete(SURVEY_TRIGGER));
     surveyor.start(publish);
   });

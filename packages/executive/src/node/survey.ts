@@ -147,7 +147,7 @@ export class Surveyor {
     }
   }
 
-  /** It comes last, so that a long history can neither disturb the measurement nor hold up the report. */
+  /** The history is fetched after the last report, so that a long history can neither disturb the measurement nor hold up the report. */
   #fetchHistory(nodeId: number, { fetches, reports }: Peer): void {
     const fetch = this.#host.channel.fetch(nodeId, "history", (history) => {
       if (history !== null) reports.history = history;
@@ -155,7 +155,8 @@ export class Surveyor {
     fetches.push(fetch);
   }
 
-  #echo(peers: ReadonlyMap<number, Peer>, number: number, left: number, done: () => void): void {
+  /** Sends `remaining` echoes to each node, numbered from `number`, and calls `done` after the wait for late replies. */
+  #echo(peers: ReadonlyMap<number, Peer>, number: number, remaining: number, done: () => void): void {
     const echo = new Uint8Array(ECHO_BYTES);
     new DataView(echo.buffer).setUint32(0, number, true);
     for (const [nodeId, peer] of peers) {
@@ -165,7 +166,8 @@ export class Surveyor {
       peer.sentMs.set(number, this.#host.loop.now());
       this.#host.channel.send(nodeId, "echo", echo);
     }
-    if (left > 1) this.#after(ECHO_INTERVAL_MS, () => this.#echo(peers, number + 1, left - 1, done));
+    if (remaining > 1)
+      this.#after(ECHO_INTERVAL_MS, () => this.#echo(peers, number + 1, remaining - 1, done));
     else this.#after(LATE_REPLIES_MS, done);
   }
 
@@ -180,6 +182,7 @@ export class Surveyor {
     peer.roundTripsMs.push(this.#host.loop.now() - sentMs);
   }
 
+  /** Polls until `endMs`, or until each node that has answered has sent its history, and so also its last report. */
   #awaitReports(peers: ReadonlyMap<number, Peer>, endMs: number, done: () => void): void {
     const isAwaited = (peer: Peer) => hasAnswered(peer) && peer.reports.history === undefined;
     const isAnyAwaited = [...peers.values()].some(isAwaited);

@@ -1,4 +1,5 @@
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
+import { endianness } from "node:os";
 import { join } from "node:path";
 import { replaceFile } from "@corosync/support/system";
 import type { ExpectedVotesStore } from "@corosync/votequorum/internal";
@@ -31,8 +32,8 @@ export class ExpectedVotesFile implements ExpectedVotesStore {
 
   /** Reads the file. A missing or short file is created with the value 0. @throws when it cannot be read or created */
   load(): number {
-    const bytes = this.#read();
-    if (bytes !== null) return new Uint32Array(bytes)[0]!;
+    const stored = this.#read();
+    if (stored !== null) return stored;
     try {
       writeFileSync(this.#path, new Uint8Array(BYTES), { mode: FILE_MODE });
       // The file gets its mode whatever the umask is.
@@ -54,10 +55,12 @@ export class ExpectedVotesFile implements ExpectedVotesStore {
     while (this.#writing !== null) await this.#writing;
   }
 
-  #read(): ArrayBuffer | null {
+  /** Returns null if the file is missing or too short. */
+  #read(): number | null {
     try {
       const bytes = readFileSync(this.#path);
-      return bytes.length < BYTES ? null : new Uint8Array(bytes.subarray(0, BYTES)).buffer;
+      if (bytes.length < BYTES) return null;
+      return endianness() === "LE" ? bytes.readUInt32LE() : bytes.readUInt32BE();
     } catch (error) {
       // Replacing a file that is merely unreadable would lose the expected votes, and so lower the quorum.
       if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;

@@ -52,7 +52,7 @@ export function observeHost(listener: HostListener): HostObserver {
   };
 }
 
-/** Whether an address needs a network device that can fail. */
+/** Whether an address is on a network device that is worth watching. Those in 127.0.0.0/8 are not. */
 function isOnDevice(address: string | null): address is string {
   return address !== null && !address.startsWith("127.");
 }
@@ -63,7 +63,7 @@ function cpuWaitMs(): number {
   return Math.round(Number(waitNs) / NS_PER_MS);
 }
 
-/** Describes the interfaces that have a node's addresses, by link. Loopback addresses are left out. */
+/** Describes the interfaces that have a node's addresses, by link, except for those in 127.0.0.0/8. */
 function interfacesOf(addresses: readonly (string | null)[]): InterfaceStatus[] {
   // A sandbox may forbid listing the interfaces. Nothing can be said about them then.
   const canList = findLocalAddress("127.0.0.1") !== null;
