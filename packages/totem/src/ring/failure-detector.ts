@@ -23,7 +23,7 @@ import {
   type WatchedNode,
 } from "./failure-detector/node-records.ts";
 import { type Probe, ProbeSchedule } from "./failure-detector/probe-schedule.ts";
-import { LONG_AGO, NEVER } from "./times.ts";
+import { LONG_AGO } from "./times.ts";
 import { NO_FAILURE_TIMEOUT } from "./totem-config.ts";
 
 /** How long a restarted daemon is waited for. It usually joins by then, which takes one new ring instead of two. */
@@ -35,6 +35,10 @@ const ALONE_PART = 0.95;
 /** The part of the failure timeout for which a silent node must have been probed while this process was running. */
 const PROBED_PART = 1 / 3;
 const WHOLE_TIMEOUT = 1;
+/** A node that was still heard while it left probes unanswered must then be quiet for this many times as long. */
+const HEARD_WAIT_FACTOR = 3;
+/** The silence that is reported for a node that has already been excluded. It exceeds every timeout. */
+const EXCLUDED_SILENCE_MS = Number.POSITIVE_INFINITY;
 
 /** A node that is to be excluded. */
 export interface Failure {
@@ -175,16 +179,19 @@ export class FailureDetector {
   poll(nowMs: number): readonly Probe[] {
     this.#schedule.polled(nowMs);
     if (this.hasEvidence) this.#schedule.probeAll();
-    const { suspects, dissenters } = this.#verdict(nowMs);
+    const { suspects, dissenters } = this.#suspectsAndDissenters(nowMs);
     return this.#schedule.takeProbes(suspects, dissenters, nowMs);
   }
 
-  /** Returns the nodes to exclude now. Call it after a poll, and after a report that names a node. */
+  /**
+   * Returns the nodes to exclude now. Call it after a poll, and after a report that names a node. While a poll is late
+   * it returns none, because only the poll discounts the time for which this process was not running.
+   */
   failures(nowMs: number): readonly Failure[] {
     if (this.#schedule.isPollLate(nowMs)) return [];
     const lost = this.#lostMajority(nowMs);
     if (lost.length > 0) return lost;
-    const { suspects, dissenters } = this.#verdict(nowMs);
+    const { suspects, dissenters } = this.#suspectsAndDissenters(nowMs);
     if (dissenters.length > 0) return [];
     return suspects.map((record) => this.#failureOf(record, nowMs)).filter((failure) => failure !== null);
   }
@@ -201,7 +208,7 @@ export class FailureDetector {
   }
 
   /** The nodes that have failed according to this node, and the other nodes that have not yet confirmed all of them. */
-  #verdict(nowMs: number) {
+  #suspectsAndDissenters(nowMs: number) {
     const suspects = this.#records.watched.filter((record) => this.#failureOf(record, nowMs) !== null);
     const dissenters = this.#records.watched.filter((witness) => {
       // A node of unknown kind is one of ours if it has sent a probe or an answer.
@@ -219,7 +226,10 @@ export class FailureDetector {
     // That does not apply after a restart: the last packets then came from the new daemon, not from the suspect.
     const hasRestarted = record.evidence === "restarted";
     const heardForMs = hasRestarted ? 0 : record.heardMs - record.unansweredSinceMs;
-    return nowMs - this.#schedule.quietSinceMs(record) >= Math.max(this.#schedule.verifyMs, 3 * heardForMs);
+    return (
+      nowMs - this.#schedule.quietSinceMs(record) >=
+      Math.max(this.#schedule.verifyMs, HEARD_WAIT_FACTOR * heardForMs)
+    );
   }
 
   /** Whether a node has been silent for this part of its timeout, and was probed for long enough. */
@@ -279,7 +289,7 @@ export class FailureDetector {
     const watched = new Set(this.#records.watched);
     for (const record of this.#records.byId.values()) {
       const hasFailed = !watched.has(record);
-      if (hasFailed) report.set(record.nodeId, NEVER);
+      if (hasFailed) report.set(record.nodeId, EXCLUDED_SILENCE_MS);
       else if (this.#isUnresponsive(record, nowMs) || this.#isSilent(record, WHOLE_TIMEOUT, nowMs))
         report.set(record.nodeId, nowMs - record.heardMs);
     }

@@ -26,7 +26,7 @@ export class NodeRecord implements WatchedNode {
   probedMs = LONG_AGO;
   /** How long the last answer took. */
   rttMs = 0;
-  /** When the first probe since the last answer was sent. */
+  /** When the first probe since the last answer was sent, or `NEVER` if there has been none. */
   unansweredSinceMs = NEVER;
   #evidence: Evidence | null = null;
   #evidenceMs = LONG_AGO;
@@ -34,7 +34,7 @@ export class NodeRecord implements WatchedNode {
   timeoutMs: number | null = null;
   /** Whether the node has yet to confirm this node's failure timeout. */
   needsTimeout = false;
-  /** The nodes that it last reported as unresponsive, and when. */
+  /** The nodes that it last reported as unresponsive, each with its milliseconds of silence, and when it did. */
   report: ReadonlyMap<number, number> = new Map();
   reportMs = LONG_AGO;
 
@@ -44,6 +44,11 @@ export class NodeRecord implements WatchedNode {
     public heardMs: number,
   ) {
     this.confirmedMs = heardMs;
+  }
+
+  /** Whether a probe has been sent since the node last answered or passed the token on. */
+  get owesAnswer(): boolean {
+    return this.unansweredSinceMs < NEVER;
   }
 
   /** The evidence that the node's daemon has ended, unless it has been heard since. */

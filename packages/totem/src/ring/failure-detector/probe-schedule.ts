@@ -31,12 +31,14 @@ export interface Probe {
 export class ProbeSchedule {
   readonly #records: NodeRecords;
   readonly #failureTimeoutMs: () => number;
+  /** The time from which the token is overdue. */
   #overdueMs = NEVER;
   /** How late the token must be to be overdue, and how long a node is probed. Both grow with a rotation's time. */
   #graceMs = OVERDUE_MIN_MS;
   #verifyMs = VERIFY_MIN_MS;
   /** Until when a node may assume that the token is held, and so have no reason to send anything. */
   #idleUntilMs = LONG_AGO;
+  /** That time as it was given for the latest visit alone. */
   #lastIdleUntilMs = LONG_AGO;
   /** When this node began to announce its failure timeout, or `NEVER` once all nodes have confirmed it. */
   #announcesSinceMs = NEVER;
@@ -100,7 +102,7 @@ export class ProbeSchedule {
 
   /** Records the answer to the probe that was sent at `sentMs`. */
   answered(record: NodeRecord, sentMs: number, nowMs: number): void {
-    // Any other time is forged, or was sent by an earlier process.
+    // A time after the last probe is forged, or was sent by an earlier process. The negation also rejects NaN.
     if (!(sentMs <= record.probedMs)) return;
     record.confirmedMs = Math.max(record.confirmedMs, sentMs);
     record.rttMs = nowMs - sentMs;
@@ -140,8 +142,7 @@ export class ProbeSchedule {
   #excusePause(nowMs: number): void {
     const lateMs = nowMs - this.#pollMs;
     for (const record of this.#records.watched)
-      if (record.unansweredSinceMs < NEVER)
-        record.unansweredSinceMs = Math.min(nowMs, record.unansweredSinceMs + lateMs);
+      if (record.owesAnswer) record.unansweredSinceMs = Math.min(nowMs, record.unansweredSinceMs + lateMs);
   }
 
   /**
@@ -160,7 +161,7 @@ export class ProbeSchedule {
         (dissenters.includes(record) && this.#mayRepeat(record, suspectedMs, nowMs)),
     );
     return due.map((record) => {
-      const isRepeat = record.unansweredSinceMs < NEVER;
+      const isRepeat = record.owesAnswer;
       record.probedMs = nowMs;
       record.unansweredSinceMs = Math.min(record.unansweredSinceMs, nowMs);
       return { nodeId: record.nodeId, isRepeat };
@@ -168,7 +169,7 @@ export class ProbeSchedule {
   }
 
   #isProbeDue(record: NodeRecord, nowMs: number): boolean {
-    if (record.unansweredSinceMs < NEVER) return this.#mayRepeat(record, record.unansweredSinceMs, nowMs);
+    if (record.owesAnswer) return this.#mayRepeat(record, record.unansweredSinceMs, nowMs);
     if (record.needsTimeout) return true;
     const timeoutMs = this.#failureTimeoutMs();
     if (timeoutMs !== NO_FAILURE_TIMEOUT && nowMs - record.confirmedMs >= RENEW_PART * timeoutMs)
