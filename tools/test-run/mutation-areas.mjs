@@ -24,7 +24,7 @@ export const AREAS = {
   "token-visit": ringArea("token-visit"),
   delivery: ringArea("delivery"),
   "reachability-adapters": {
-    files: ["packages/totem/src/ring/{admission,stability}.ts"],
+    files: ["packages/totem/src/ring/{admission,ring-situation,stability}.ts"],
     tests: [
       "packages/totem/test/{admission,stability,slow-nodes,protocol/installation,protocol/timers}.test.ts",
     ],

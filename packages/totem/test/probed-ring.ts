@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
-import { situation } from "../src/ring/admission.ts";
 import type { Situation } from "../src/ring/reachability/situation.ts";
+import { situation } from "../src/ring/ring-situation.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { decodeJoin, type Join } from "../src/wire/join.ts";
 import {

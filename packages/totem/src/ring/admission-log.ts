@@ -36,6 +36,7 @@ export class AdmissionLog {
   readonly #warnings = new Map<number, { kind: Warning["kind"]; sinceMs: number; isLogged: boolean }>();
   /** The quarantines whose end has not been logged, by subject, with the harms that have been. */
   readonly #quarantines = new Map<string, { report: QuarantineReport; harms: Set<string> }>();
+  /** The nodes that this one ignores, as `separationsChanged` last reported them. */
   #separations: ReadonlyMap<number, Separation> = new Map();
 
   constructor(nodeId: number, reachability: Reachability, environment: LogEnvironment) {
@@ -48,7 +49,10 @@ export class AdmissionLog {
     this.#warn(`Node ${nodeId} cannot join: it is not in the nodelist of this node. Add it here and reload.`);
   }
 
-  /** Logs the nodes that the sender of a join has newly found to be unlisted. Call it before the join is recorded. */
+  /**
+   * Logs the nodes that the sender of a join has newly found to be unlisted. Call it before `Reachability` records the
+   * join, because that replaces the sender's earlier report, which shows what is new.
+   */
   joinReceived({ systemFrom, unlisted }: Join, now: Situation): void {
     const { report } = this.#reachability.observe(systemFrom);
     for (const id of unlisted ?? [])
@@ -58,7 +62,7 @@ export class AdmissionLog {
         );
   }
 
-  /** Logs the end of a one-way path, if the packet that was just recorded shows it. */
+  /** Logs the end of a one-way path, if the packet that `Reachability` has just recorded counted as an answer. */
   answered(nodeId: number, now: Situation): void {
     const warning = this.#warnings.get(nodeId);
     if (warning?.kind !== "oneWay" || this.#reachability.observe(nodeId).answeredMs < now.nowMs) return;

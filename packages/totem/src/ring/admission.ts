@@ -4,78 +4,17 @@ import { encodeMergeDetect, type MergeDetect, type Report } from "../wire/merge-
 import { sameRing } from "../wire/ring-id-field.ts";
 import { encodeStabilityProbe } from "../wire/stability-probe.ts";
 import { Timer } from "./deadlines.ts";
-import { joinSpacingMs } from "./join-pacing.ts";
 import { addAll, without } from "./node-set.ts";
-import { PROBES_KEPT } from "./reachability/probe-history.ts";
-import { isMajority, type Situation } from "./reachability/situation.ts";
+import type { Situation } from "./reachability/situation.ts";
 import type { RingCore } from "./ring-core.ts";
+import { helloIntervalMs, isListed, isRecorded, situation } from "./ring-situation.ts";
 
 /** Connects `Reachability` to the ring: passes on the evidence, sends the hellos, and logs (spec totem 6.7). */
 
-/** The number of a candidate's joins that may be lost before it counts as gone. */
-const JOINS_LOST_MAX = 4;
-/** What each member adds to the interval of hellos. A node then receives at most 50 a second from its ring. */
-const HELLO_SPACING_PER_NODE_MS = 20;
-/** The part of the interval after which a hello with news may follow the last one. */
+/** The part of the hello interval after which a hello with news may follow the last one. */
 const NEWS_PART = 1 / 20;
-/** The least number of hellos within a lifetime, so that random loss does not end a verdict. */
-const HELLOS_PER_LIFETIME = 6;
-/** Stability probes need this time to tell a bad path from chance, however short Totem's timeouts are. */
-const FAILOVER_MIN_MS = 4000;
 /** One probe of so many is as long as a full datagram, because a path with a wrong MTU drops only long packets. */
 const PADDED_EVERY = 4;
-
-function helloIntervalMs({ config, members }: RingCore): number {
-  return Math.max(config.mergeMs, HELLO_SPACING_PER_NODE_MS * members.length);
-}
-
-/** Describes the present state of the ring for `Reachability` and `Quarantine`. */
-export function situation(core: RingCore): Situation {
-  const { nowMs, config, gather, environment, detector } = core;
-  const { blame } = core.quarantine;
-  const peers = environment.peers();
-  const lostJoinsMs = (spacingMs: number) => JOINS_LOST_MAX * (config.joinMs + spacingMs) + config.sendJoinMs;
-  // An idle C ring is heard only once in this time.
-  const mergeDetectIntervalMs = config.holdMs + config.mergeMs;
-  return {
-    nowMs,
-    state: core.state,
-    members: core.members,
-    ringSequence: core.ringId.sequence,
-    gather,
-    lifetimeMs: Math.max(
-      config.consensusMs,
-      2 * mergeDetectIntervalMs,
-      HELLOS_PER_LIFETIME * helloIntervalMs(core),
-    ),
-    joinsSinceMs: nowMs - lostJoinsMs(joinSpacingMs(core)),
-    // The first join of a GATHER goes to all without spacing.
-    isGatherNew: nowMs - gather.enteredMs < lostJoinsMs(0),
-    defersJudgement: core.health.defersJudgement(nowMs),
-    isOverloaded: core.health.isOverloaded(nowMs),
-    isListed: (nodeId) => isListed(core, nodeId),
-    peers,
-    wouldBeQuorate: (nodeIds) =>
-      environment.wouldBeQuorate?.(nodeIds) ?? isMajority(nodeIds.length, { peers }),
-    // With a failure timeout, the first exclusion may be due before many probes have been sent.
-    instabilityOf: (nodeId) =>
-      detector.isSilent(nodeId, nowMs) ? PROBES_KEPT : core.quarantine.instabilityOf(nodeId, peers),
-    isBadPath: (one, other) => core.quarantine.isBadPath(one, other),
-    // The failure detector has no answers from a C member, which also sends no joins while it waits in COMMIT.
-    isAnswering: (nodeId) =>
-      core.members.includes(nodeId) && core.stall.measuredBy.get(nodeId) !== "pings"
-        ? detector.isAnswering(nodeId, nowMs) && !blame.probesOf(nodeId).hasMissedLast
-        : blame.probesOf(nodeId).hasRecovered,
-    failoverMs: Math.max(FAILOVER_MIN_MS, config.tokenTimeoutMs + config.consensusMs),
-    allowedPauseMs: core.silenceLimitMs,
-    quarantineMs: config.quarantineMs,
-  };
-}
-
-/** Whether evidence about a node is recorded. Without any, every node is admitted and none is excluded, as in C. */
-function isRecorded({ behaviour, nodeId }: RingCore, id: number): boolean {
-  return behaviour.handlePartialPartitions && id !== nodeId;
-}
 
 /** Records a packet of another ring. */
 export function noteForeign(core: RingCore, nodeId: number, ringSequence: number): void {
@@ -84,6 +23,7 @@ export function noteForeign(core: RingCore, nodeId: number, ringSequence: number
   scheduleHello(core);
 }
 
+/** Records a join. The log compares it with the old evidence first, and then looks at the new. */
 export function noteJoin(core: RingCore, join: Join): void {
   const { reachability } = core;
   if (!isRecorded(core, join.systemFrom)) return;
@@ -94,6 +34,7 @@ export function noteJoin(core: RingCore, join: Join): void {
   scheduleHello(core);
 }
 
+/** Records a merge detect or a hello, of this ring or another. */
 export function noteMergeDetect(core: RingCore, { systemFrom, ringId, report }: MergeDetect): void {
   const { reachability } = core;
   if (!isRecorded(core, systemFrom)) return;
@@ -215,7 +156,9 @@ export function helloTimerExpired(core: RingCore): void {
   if (hasNews || nowMs >= hello.dueMs) {
     sendMergeDetect(core, report);
     // A proposal is a unicast, and would bring back a node that receives no multicasts.
-    const proposed = reachability.needProposal.filter((id) => !core.quarantine.blame.probesOf(id).isDown);
+    const proposed = reachability.peersNeedingProposal.filter(
+      (id) => !core.quarantine.blame.probesOf(id).isDown,
+    );
     if (!hasNews) for (const id of proposed) sendJoinOutsideRing(core, id, []);
     for (const id of report.keys()) continueProbation(core, id, now);
     hello.report = report;
@@ -260,9 +203,4 @@ function sendMergeDetect(core: RingCore, report: Report): void {
  */
 export function isRemoved(core: RingCore, id: number): boolean {
   return !isListed(core, id) && (core.config.trustPortUnreachable || !core.members.includes(id));
-}
-
-/** Whether a node is in the member list. C does not look, and waits for an unlisted node as for any other. */
-export function isListed(core: RingCore, id: number): boolean {
-  return !isRecorded(core, id) || core.environment.isListed(id);
 }

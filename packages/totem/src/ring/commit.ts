@@ -45,6 +45,7 @@ export function receiveCommitToken(core: RingCore, packet: ByteSpan): void {
     case "recovery":
       // A copy from the first rotation must not start the ring: the ORF token would replace the commit token
       // that this node may still have to send again.
+      // Each member adds 1 to token_seq, so it exceeds their number only in the second rotation.
       if (core.behaviour.measureRotation && token.tokenSeq <= token.members.length) return;
       if (core.isRepresentative && sameRing(token.ringId, core.ringId)) sendInitialToken(core);
       return;
@@ -86,7 +87,10 @@ export function forwardCommitToken(core: RingCore, token: CommitToken): void {
   awaitToken(core);
 }
 
-/** Fills this node's entry, and clears the received flag of members whose aru lags in the same old ring. */
+/**
+ * Fills this node's entry, and advances `memberIndex` to the successor. It also clears the received flag of members
+ * whose aru lags in the same old ring.
+ */
 function fillEntry(core: RingCore, token: CommitToken): void {
   const { id, aru, highSeqReceived } = core.oldRing;
   const own: CommitEntry = {

@@ -5,7 +5,7 @@ import { Encapsulated, Mcast, mcastFault } from "../wire/mcast.ts";
 import { OrfToken } from "../wire/orf-token.ts";
 import { isRingIdAt, readRingId, sameRing } from "../wire/ring-id-field.ts";
 import { noteForeign } from "./admission.ts";
-import { foreignTraffic } from "./gather.ts";
+import { handleForeignTraffic } from "./gather.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { noteRecovered } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
@@ -49,7 +49,7 @@ function heardForeign(core: RingCore, { view, offset }: ByteSpan): void {
   const { sequence } = readRingId(view, offset + Mcast.ringIdAt, "mcast");
   if (core.ignores(systemFrom)) return;
   noteForeign(core, systemFrom, sequence);
-  foreignTraffic(core, systemFrom, sequence, "mcast");
+  handleForeignTraffic(core, systemFrom, sequence, "mcast");
 }
 
 /**
@@ -103,6 +103,7 @@ export function deliverAfterHoles(core: RingCore): void {
   const { messages } = core;
   const { regular } = messages;
   const range = sequenceDistance(messages.highDelivered, core.oldRing.highSeqReceived);
+  // The store cannot hold packets that far ahead, so the distance can only have wrapped around.
   if (range >= SORT_QUEUE_SLOTS) return;
   for (let i = 0; i < range; i++) {
     const seq = sequenceAfter(messages.highDelivered);
@@ -114,7 +115,10 @@ export function deliverAfterHoles(core: RingCore): void {
   }
 }
 
-/** Frees the messages that all members have, as two consecutive tokens show (spec totem 11.4). */
+/**
+ * Frees the messages that all members have, as two consecutive tokens show (spec totem 11.4). It must run before the
+ * visit, which replaces `rotation.lastAru` by the aru of the token that has just arrived.
+ */
 export function freeMessages(core: RingCore, tokenAru: number): void {
   const { messages, rotation } = core;
   let releaseTo = tokenAru;

@@ -51,8 +51,11 @@ export interface RingEnvironment {
   multicast(batch: PacketBatch): void;
   /** Sends a join, leave, merge detect or, in a ring with C nodes, hold cancel to all members, this node included. */
   multicastControl(packet: Uint8Array): void;
-  /** Sends a token or any other control packet to one node, possibly this one. False if it is not configured. */
-  sendToken(nodeId: number, token: Uint8Array, length: number): boolean;
+  /**
+   * Sends the first `length` bytes of any unicast to one node, possibly this one: a token, a join, a hold cancel or a
+   * probe. It is named after `Transport.sendToken`. Returns false if the node is not configured.
+   */
+  sendToken(nodeId: number, packet: Uint8Array, length: number): boolean;
   /** Milliseconds of a monotonic clock. */
   now(): number;
   /** The UDP port of a member, if it has one. Used in log messages. */

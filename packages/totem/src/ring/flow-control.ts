@@ -52,7 +52,9 @@ export function allowedPackets(core: RingCore, token: DataView, backlog: number,
   const fcc = token.getUint32(OrfToken.fccAt, true);
   // A member with a larger window may have overdrawn this node's (spec totem Q12).
   let allowed = Math.min(maxMessagesPackets, Math.max(0, windowPackets - scale * fcc));
+  // A visit that falls back to the unscaled window also falls back to Corosync's limit for one visit.
   if (scale < windowScale) allowed = Math.min(allowed, TOTEM_DEFAULTS.max_messages);
+  // Each member gets a share of the window in proportion to its backlog.
   const ringBacklog = toUint32(token.getUint32(OrfToken.backlogAt, true) + backlog - flow.previousBacklog);
   if (ringBacklog > 0) {
     const share = Math.floor((windowPackets * flow.previousBacklog) / ringBacklog);
@@ -61,11 +63,14 @@ export function allowedPackets(core: RingCore, token: DataView, backlog: number,
   return allowed;
 }
 
-/** Returns `allowed`, or 0 when too many packets are not yet freed for new ones to be stored (step 11). */
-export function guardWindow(core: RingCore, tokenSeq: number, allowed: number): number {
+/**
+ * Returns `allowed`, or 0 when too many packets are not yet freed for new ones to be stored (spec totem 10, step 11).
+ * @param highestSeq the token's seq, which is the last sequence number in use
+ */
+export function guardWindow(core: RingCore, highestSeq: number, allowed: number): number {
   const lastStorableSeq = core.messages.lastReleased + SORT_QUEUE_SLOTS;
   const limit = sequenceBefore(lastStorableSeq, allowed + core.config.windowSizePackets);
-  return sequenceLessThan(limit, tokenSeq) ? 0 : allowed;
+  return sequenceLessThan(limit, highestSeq) ? 0 : allowed;
 }
 
 /**

@@ -11,7 +11,6 @@ import {
   noteJoin,
   noteTimedOut,
   recordJoinReport,
-  situation,
   tellExcluded,
 } from "./admission.ts";
 import { Timer } from "./deadlines.ts";
@@ -22,6 +21,7 @@ import { addAll, ascending, proposedMembers, sameNodes, without } from "./node-s
 import { discardIfPaused } from "./pause.ts";
 import { causeOf, unlistedCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
+import { situation } from "./ring-situation.ts";
 import { noteJoinIfFromC, proposeNeeded } from "./stability.ts";
 import { LONG_AGO } from "./times.ts";
 import { noteJoinDuringHold } from "./token-timing.ts";
@@ -32,7 +32,11 @@ import { noteJoinDuringHold } from "./token-timing.ts";
  * is new evidence about the candidates. The `note` functions pass that evidence on.
  */
 
-/** Enters GATHER (spec totem 6.1). */
+/**
+ * Enters GATHER, or enters it again because the lists have changed (spec totem 6.1). The state changes only after the
+ * lists are updated and the join is sent, because those steps depend on the state that is being left.
+ * @param by the node that caused it
+ */
 export function enterGather(core: RingCore, reason: GatherReason, by: number): void {
   const { deadlines, config, nowMs, gather } = core;
   core.hold.isEarly = false;
@@ -43,7 +47,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   }
   gather.changedMs = nowMs;
   core.health.proposed(gather.processors.length, nowMs);
-  if (core.state === "operational") endRing(core, reason, by);
+  if (core.state === "operational") recordRingEnd(core, reason, by);
   proposeNeeded(core);
   // An exclusion may cost the quorum, so that more of the nodes that are kept out are needed.
   if (excludeCandidates(core)) proposeNeeded(core);
@@ -57,8 +61,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   deadlines.cancel(Timer.tokenRetransmit);
   deadlines.cancel(Timer.merge);
   deadlines.cancel(Timer.hello);
-  gather.consensus.clear();
-  gather.consensus.add(core.nodeId);
+  gather.restartConsensus(core.nodeId);
   core.log("debug", `Now in GATHER, reason ${reason.number}: ${reason.text}`);
   core.becomeGather();
   core.counters.gather_entered++;
@@ -68,8 +71,12 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   core.upper.ringProposed?.({ candidates: ascending(candidates), tokenTimeoutMs: config.tokenTimeoutMs });
 }
 
-/** Records why and when the ring ends, before the state changes. @param by the node that caused it */
-function endRing(core: RingCore, reason: GatherReason, by: number): void {
+/**
+ * Records why and when the ring ends, before the state changes. A cause that a caller has already recorded is more
+ * specific, and stays.
+ * @param by the node that caused it
+ */
+function recordRingEnd(core: RingCore, reason: GatherReason, by: number): void {
   const { gather } = core;
   gather.startedMs = core.nowMs;
   gather.cause ??= causeOf(core, reason, by);
@@ -117,8 +124,7 @@ export function consensusExpired(core: RingCore): void {
   gather.heardSequences.clear();
   if (gather.isAgreed) {
     // Another node has to create the commit token, so wait one token timeout for it.
-    gather.consensus.clear();
-    gather.consensus.add(core.nodeId);
+    gather.restartConsensus(core.nodeId);
     core.armTokenTimers();
     return;
   }
@@ -222,7 +228,7 @@ function processJoin(core: RingCore, join: Join): void {
   if (sameNodes(processors, gather.processors) && sameNodes(failed, gather.failed)) {
     if (!leave) gather.consensus.add(systemFrom);
     // In COMMIT and RECOVERY a return to GATHER follows whatever is agreed here.
-    if (before === "operational") endRing(core, GatherReason.joinInOperational, systemFrom);
+    if (before === "operational") recordRingEnd(core, GatherReason.joinInOperational, systemFrom);
     if (before === "gather" || before === "operational") formRingIfAgreed(core);
   } else if (!isOutdated(core, join) && !gather.failed.includes(systemFrom)) {
     const listsChanged = mergeLists(core, join);
@@ -296,7 +302,7 @@ export function dropUnlisted(core: RingCore): void {
 }
 
 /** Handles a mcast or merge detect of another ring (spec totem 6.6), whose sender may become a member. */
-export function foreignTraffic(
+export function handleForeignTraffic(
   core: RingCore,
   systemFrom: number,
   ringSequence: number,

@@ -124,7 +124,7 @@ function separateFromUnanswering(core: RingCore): void {
   if (unanswering.length === 0) return;
   const asSilent = (nodeIds: readonly number[]) =>
     nodeIds.map((nodeId) => ({ nodeId, kind: "silent" }) as const);
-  if (core.state === "operational") endRing(core, asSilent(unanswering));
+  if (core.state === "operational") gatherAfterFailures(core, asSilent(unanswering));
   else if (nowMs - gather.startedMs >= GATHER_PART * detector.timeoutMs) {
     const failing = without(core.members, unanswering).filter(
       (id) => core.quarantine.blame.probesOf(id).isFailing,
@@ -135,7 +135,7 @@ function separateFromUnanswering(core: RingCore): void {
   }
 }
 
-function endRing(core: RingCore, failures: readonly Failure[]): void {
+function gatherAfterFailures(core: RingCore, failures: readonly Failure[]): void {
   const cause = failureCause(failures);
   core.log("notice", `A processor failed, forming new configuration: ${cause.text}.`);
   core.gather.cause ??= cause;
@@ -149,7 +149,7 @@ function exclude(core: RingCore, failures: readonly Failure[]): void {
   // The first join must name them as unheard, or a node that still hears this one would keep proposing a ring with it.
   if (core.state === "operational") core.gather.startedMs = core.nowMs;
   noteTimedOut(core, nodeIds);
-  endRing(core, failures);
+  gatherAfterFailures(core, failures);
   // The first join only makes the others adopt the failed list. Agreement takes a second one.
   const agreeMs = Math.min(core.rtt.ptoMs(core.members.length), core.config.joinMs);
   core.deadlines.arm(Timer.join, core.nowMs + agreeMs);

@@ -1,6 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import { Encapsulated, Mcast, writeMcastHeader } from "../wire/mcast.ts";
 import { LEAST_BYTES } from "./congestion-window.ts";
+import type { PacketBatch } from "./environment.ts";
 import type { PacketStore } from "./packet-store.ts";
 import { encapsulateNext } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
@@ -8,11 +9,14 @@ import { sequenceAfter } from "./sequence.ts";
 
 /** Gives mcasts their sequence numbers, which define the total order, and sends them (spec totem 10.4). */
 
-/** Packs, numbers and sends at most `maxPackets` new packets, and returns how many it sent. */
+/**
+ * Packs, numbers and sends at most `maxPackets` new packets, and returns how many it sent.
+ * @param highestSeq the token's seq, which is the last sequence number in use
+ */
 export function multicastNew(
   core: RingCore,
   store: PacketStore,
-  tokenSeq: number,
+  highestSeq: number,
   maxPackets: number,
 ): number {
   const roomBytes = core.congestion.roomBytes;
@@ -22,15 +26,14 @@ export function multicastNew(
   const roomPackets = Math.max(1, Math.floor(roomBytes / limitBytes));
   const allowed = Math.min(maxPackets, roomPackets);
   if (allowed === 0) return 0;
-  const hasSlots = store.ensure(sequenceAfter(tokenSeq, allowed));
+  const hasSlots = store.ensure(sequenceAfter(highestSeq, allowed));
   if (!hasSlots) return 0;
-  const { batch, upper, messages, nodeId, ringId } = core;
+  const { upper, messages, nodeId, ringId } = core;
   const { slab, view } = store;
-  batch.bytes = slab;
-  batch.count = 0;
+  const batch = beginBatch(core, slab, 1);
   upper.beginVisit(allowed);
   while (batch.count < allowed) {
-    const seq = sequenceAfter(tokenSeq, batch.count + 1);
+    const seq = sequenceAfter(highestSeq, batch.count + 1);
     const at = store.slotOffset(seq);
     const payloadBytes = upper.nextPacket(slab, view, at + Mcast.payloadAt, limitBytes);
     if (payloadBytes === 0) break;
@@ -44,17 +47,16 @@ export function multicastNew(
   if (count === 0) return 0;
   multicastBatch(core);
   core.counters.mcast_tx += count;
-  messages.unsafeSeq = sequenceAfter(tokenSeq, count);
+  messages.unsafeSeq = sequenceAfter(highestSeq, count);
   return count;
 }
 
 /** Sends at most `allowed` old-ring packets encapsulated, and returns how many it sent (spec totem 8.1, 8.3). */
-export function multicastRecovered(core: RingCore, tokenSeq: number, allowed: number): number {
+export function multicastRecovered(core: RingCore, highestSeq: number, allowed: number): number {
   let count = 0;
   while (count < allowed && core.congestion.roomBytes > 0) {
-    const packet = encapsulateNext(core, sequenceAfter(tokenSeq, count + 1));
+    const packet = encapsulateNext(core, sequenceAfter(highestSeq, count + 1));
     if (packet === null) break;
-    core.messages.countMcast();
     multicastStored(core, packet);
     count++;
   }
@@ -66,14 +68,18 @@ export function multicastRecovered(core: RingCore, tokenSeq: number, allowed: nu
  * @param fragmentCopies as in `PacketBatch`
  */
 export function multicastStored(core: RingCore, packet: ByteSpan, fragmentCopies = 1): void {
-  const { batch } = core;
-  batch.bytes = packet.bytes;
-  batch.count = 0;
+  const batch = beginBatch(core, packet.bytes, fragmentCopies);
   batch.add(packet.offset, packet.length);
-  batch.fragmentCopies = fragmentCopies;
   multicastBatch(core);
-  batch.fragmentCopies = 1;
   core.congestion.sent(packet.length, core.nowMs);
+}
+
+/** Empties the ring's one batch, for packets that lie in `bytes`. */
+function beginBatch({ batch }: RingCore, bytes: Uint8Array, fragmentCopies: number): PacketBatch {
+  batch.bytes = bytes;
+  batch.count = 0;
+  batch.fragmentCopies = fragmentCopies;
+  return batch;
 }
 
 /**

@@ -1,4 +1,4 @@
-/** Sets of up to 384 node ids, stored as lists that keep their order. Each operation takes linear time. */
+/** Sets of up to 384 node ids, stored as lists that keep their order. Set operations take linear time. */
 
 export function isSubset(inner: readonly number[], outer: readonly number[]): boolean {
   const known = new Set(outer);

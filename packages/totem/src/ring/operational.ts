@@ -1,16 +1,17 @@
 import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { ENCAPSULATED_AT } from "../wire/header.ts";
 import { Encapsulated, Mcast } from "../wire/mcast.ts";
-import { formatRingId, isRingIdAt } from "../wire/ring-id-field.ts";
+import { formatRingId } from "../wire/ring-id-field.ts";
 import { noteInstalled, noteTimedOut, scheduleHello } from "./admission.ts";
 import { deliverAfterHoles, deliverReceived } from "./delivery.ts";
 import { watchNodes } from "./liveness.ts";
 import { without } from "./node-set.ts";
 import { watchForPause } from "./pause.ts";
 import { membershipReason, reasonLine } from "./reasons.ts";
+import { encapsulatedSeq } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceDistance, sequenceLessThan } from "./sequence.ts";
-import { decide } from "./stability.ts";
+import { decideSeparations } from "./stability.ts";
 import { logFailureTimeout } from "./timeout-mismatch.ts";
 
 /**
@@ -21,17 +22,16 @@ export function enterOperational(core: RingCore): void {
   const { upper, messages } = core;
   takeRecoveredMessages(core);
 
-  // Until the regular configuration, the counters of `messages` describe the old ring again.
-  const recoveredAru = messages.aru;
-  const recoveredHigh = messages.highSeqReceived;
+  // Delivery continues in the old ring until `recoveryBecomesRegular`. That sets the counters for the new one.
   messages.highSeqReceived = core.oldRing.highSeqReceived;
   deliverReceived(core);
 
   if (!core.health.defersJudgement(core.nowMs))
     noteTimedOut(core, without(core.gather.processors, core.newMembers));
-  const left = without(core.members, core.recovery.transitionalMembers);
-  const joined = without(core.newMembers, core.recovery.transitionalMembers);
   const transitional = core.recovery.transitionalMembers;
+  const left = without(core.members, transitional);
+  const joined = without(core.newMembers, transitional);
+  // The reason is derived from the evidence that `noteInstalled` resets, and both need the old members.
   const reason = membershipReason(core, left, joined);
   noteInstalled(core);
   core.members = [...core.newMembers];
@@ -55,29 +55,34 @@ export function enterOperational(core: RingCore): void {
     reason,
   });
 
-  messages.aru = recoveredAru;
-  messages.highSeqReceived = recoveredHigh;
   recoveryBecomesRegular(core);
   core.rotation.lastAru = messages.origin;
-  // A new ring counts as busy from this moment, whatever the traffic was before.
-  core.hold.noteActivity(Number.POSITIVE_INFINITY);
+  core.hold.noteNewRing();
   core.rotation.installedTokenSeq = core.rotation.tokenSeq;
   core.rotation.installedMs = core.nowMs;
   logMembership(core, joined, left);
   core.log("notice", reasonLine(reason));
-  core.hold.isEarly =
-    core.behaviour.holdEarly &&
-    core.config.seqnoUnchangedConst === TOTEM_DEFAULTS.seqno_unchanged_const &&
-    core.members.every((id) => core.reachability.observe(id).kind !== "c");
+  core.hold.isEarly = allowsEarlyHold(core);
+
+  // This drops `gather`, `oldRing` and `recovery`, so whatever reads them comes before it.
   core.becomeOperational();
   watchNodes(core, core.members);
   core.detector.installed(core.nowMs);
   logFailureTimeout(core);
   scheduleHello(core);
-  decide(core);
+  decideSeparations(core);
   core.counters.operational_entered++;
   core.counters.continuous_gather = 0;
   watchForPause(core);
+}
+
+/** Whether the ring holds its token early. C members do not expect that, and a configured idle count takes precedence. */
+function allowsEarlyHold({ behaviour, config, members, reachability }: RingCore): boolean {
+  return (
+    behaviour.holdEarly &&
+    config.seqnoUnchangedConst === TOTEM_DEFAULTS.seqno_unchanged_const &&
+    members.every((id) => reachability.observe(id).kind !== "c")
+  );
 }
 
 /** Moves old-ring packets that arrived encapsulated into the old ring's queue (step 2). */
@@ -91,13 +96,9 @@ function takeRecoveredMessages(core: RingCore): void {
     if (packet === null) continue;
     const { bytes, view, offset, length } = packet;
     if (view.getInt8(offset + ENCAPSULATED_AT) !== Encapsulated.recovery) continue;
-    const inner = offset + Mcast.payloadAt;
-    const innerLength = length - Mcast.payloadAt;
-    // The malformed packet was reported when it arrived.
-    if (innerLength < Mcast.payloadAt) continue;
-    if (!isRingIdAt(view, inner + Mcast.ringIdAt, oldRing.id)) continue;
-    const oldSeq = view.getUint32(inner + Mcast.seqAt, true);
-    const isNew = regular.add(oldSeq, bytes, inner, innerLength);
+    const oldSeq = encapsulatedSeq(packet, oldRing.id);
+    if (oldSeq === null) continue;
+    const isNew = regular.add(oldSeq, bytes, offset + Mcast.payloadAt, length - Mcast.payloadAt);
     if (isNew && sequenceLessThan(oldRing.highSeqReceived, oldSeq)) {
       oldRing.highSeqReceived = oldSeq;
     }
@@ -120,6 +121,7 @@ function recoveryBecomesRegular(core: RingCore): void {
   messages.highSeqReceived = messages.aru;
   messages.highDelivered = messages.aru;
   messages.release(messages.aru);
+  // Packets of the old ring that were not yet safe are safe once all members have everything that was recovered.
   if (messages.unsafeSeq !== null) messages.unsafeSeq = messages.aru;
 }
 

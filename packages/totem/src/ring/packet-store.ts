@@ -16,6 +16,9 @@ const MISSES_MAX = 0xffff;
  * The sort queue, which holds the packets of one ring by sequence number. Packets lie in fixed-size slots of one slab,
  * and parallel arrays hold their metadata. It grows by doubling, up to `SORT_QUEUE_SLOTS`. A packet that exceeds a slot
  * (a peer may use a larger netmtu) is allocated separately.
+ *
+ * `add` stores a copy of a packet. To avoid that copy, a sender writes its packet in place: it calls `ensure`, writes
+ * to `slab` at `slotOffset`, and then calls `occupy`.
  */
 export class PacketStore {
   /** The span that `locate` returns. It is reused, so that delivering a packet allocates nothing. */
@@ -179,7 +182,10 @@ export class PacketStore {
     for (const large of this.#oversize.keys()) if (isAfter(large)) this.#oversize.delete(large);
   }
 
-  /** Counts one more token visit that missed `seq`, and returns the count. */
+  /**
+   * Counts one more token visit that missed `seq`, and returns the count. Sequences that are `slotCount` apart share a
+   * counter, and reset each other's count.
+   */
   countMiss(seq: number): number {
     const slot = this.#slotOf(seq);
     if (this.#missSeqColumn[slot] !== seq) {

@@ -9,11 +9,11 @@ import type {
 } from "@corosync/virtual-synchrony";
 import { describeCause, describeLeft } from "@corosync/virtual-synchrony/internal";
 import { formatRingId } from "../wire/ring-id-field.ts";
-import { isListed } from "./admission.ts";
 import type { Failure } from "./failure-detector.ts";
 import { ascending } from "./node-set.ts";
 import { pauseSinceTokenMs } from "./pause.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
+import { isListed } from "./ring-situation.ts";
 import { LONG_AGO } from "./times.ts";
 
 /**
@@ -38,6 +38,7 @@ export function causeOf(core: RingCore, reason: GatherReason, by: number): Reaso
     case GatherReason.interfaceChange:
       return cause("interfaceChanged");
   }
+  // For all other reasons, a packet of another node has ended the ring.
   if (core.gather.leavers.has(by)) return cause("shutDown", [by]);
   return core.members.includes(by) ? cause("joinReceived", [by], silentMs) : cause("foreignNode", [by]);
 }
@@ -118,6 +119,10 @@ function groupByKind<Kind extends string>(
   return [...groups.values()].map((group) => ({ ...group, text: describe(group) }));
 }
 
+/**
+ * Returns the best explanation of why a member is not in the new ring. What is known for certain comes first, such as
+ * a leave message or a quarantine. What is inferred from silence comes last.
+ */
 function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   const { gather, config, nowMs, newMembers } = core;
   const because = (kind: LeftKind, by: readonly number[] = [], ms = 0) => ({ kind, by, ms });
@@ -125,6 +130,7 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   if (gather.leavers.has(id)) return because("shutDown");
   if (!isListed(core, id)) return because("unlisted");
   const { separations } = core.quarantine;
+  // If this node is the one in quarantine, that explains the loss of every member, even of those that have not said so.
   const separation =
     separations.get(id) ?? [...separations.values()].find(({ kind }) => kind === "quarantinedBy");
   if (separation?.harm === "partition") return because("partialPartition");

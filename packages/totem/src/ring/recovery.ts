@@ -1,4 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
+import type { RingId } from "@corosync/virtual-synchrony";
 import type { CommitToken } from "../wire/commit-token.ts";
 import { Encapsulated, Mcast, writeMcastHeader } from "../wire/mcast.ts";
 import { hasRequests, isAruComplete, OrfToken, RetransFlg, writeInitialOrfToken } from "../wire/orf-token.ts";
@@ -20,7 +21,10 @@ import { awaitToken, tokenReturned } from "./token-timing.ts";
 /** Rotations without a message after which no member of a ring in RECOVERY has one left to send. */
 const IDLE_ROTATIONS = 10;
 
-/** Enters RECOVERY with a full commit token, which it first passes to `forward` (spec totem 8.1). */
+/**
+ * Enters RECOVERY with a full commit token (spec totem 8.1).
+ * @param forward sends the commit token on. It is a parameter because commit.ts imports this module.
+ */
 export function enterRecovery(
   core: RingCore,
   token: CommitToken,
@@ -40,6 +44,7 @@ export function enterRecovery(
   forward(token);
   logPositions(core, token);
   queueOldMessages(core, token);
+  // From here on these count in the new ring. `core.oldRing` keeps what is needed if the attempt fails.
   messages.aru = origin;
   messages.highSeqReceived = origin;
   messages.lastReleased = origin;
@@ -124,11 +129,20 @@ export function dropRecovered({ recovery }: RingCore): void {
 }
 
 /** Records which old message a newly received recovery packet carries. */
-export function noteRecovered(core: RingCore, { view, offset, length }: ByteSpan): void {
+export function noteRecovered(core: RingCore, packet: ByteSpan): void {
   if (!core.behaviour.skipRecoveredMessages || core.recovery.queueLength === 0) return;
+  const oldSeq = encapsulatedSeq(packet, core.oldRing.id);
+  if (oldSeq !== null) core.recovery.recoveredSeqs.add(oldSeq);
+}
+
+/**
+ * The sequence of the mcast inside a recovery packet. It is null if that mcast is of another ring, or is too short,
+ * which is reported when the packet arrives.
+ */
+export function encapsulatedSeq({ view, offset, length }: ByteSpan, ringId: RingId): number | null {
   const inner = offset + Mcast.payloadAt;
-  if (length < 2 * Mcast.payloadAt || !isRingIdAt(view, inner + Mcast.ringIdAt, core.oldRing.id)) return;
-  core.recovery.recoveredSeqs.add(view.getUint32(inner + Mcast.seqAt, true));
+  if (length < 2 * Mcast.payloadAt || !isRingIdAt(view, inner + Mcast.ringIdAt, ringId)) return null;
+  return view.getUint32(inner + Mcast.seqAt, true);
 }
 
 /** Removes the next old-ring packet from the recovery queue and returns it, or null when none is left. */
@@ -163,7 +177,9 @@ export function encapsulateNext(core: RingCore, seq: number): ByteSpan | null {
   );
   packet.set(bytes.subarray(offset, offset + length), Mcast.payloadAt);
   const isStored = messages.recovery.add(seq, packet, 0, packet.length);
-  return isStored ? messages.recovery.locate(seq) : null;
+  if (!isStored) return null;
+  messages.countMcast();
+  return messages.recovery.locate(seq);
 }
 
 /**

@@ -32,7 +32,7 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
   let sent = 0;
   let copies = 1;
   for (let i = 0; i < entries; i++) {
-    const at = OrfToken.rtrListAt + i * RTR_ENTRY_BYTES;
+    const at = entryAt(i);
     const seq = requestedSeq(token, i);
     if (!isOpen(core, token, at, seq)) continue;
     const hasRoom = sent < allowed && core.congestion.roomBytes > 0;
@@ -44,7 +44,7 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
       // A request that keeps failing stays in the token, because the next member may have a better path to the requester.
       if (copies === 1) continue;
     }
-    moveEntry(token, at, OrfToken.rtrListAt + kept * RTR_ENTRY_BYTES);
+    moveEntry(token, at, entryAt(kept));
     kept++;
   }
   token.setInt32(OrfToken.rtrEntriesAt, kept, true);
@@ -136,7 +136,7 @@ export function requestMissing(core: RingCore, token: DataView, store: PacketSto
     const misses = store.countMiss(seq);
     const isLost = misses >= config.missCountConst || isOverdue(core, seq);
     if (!isLost || isRequested(token, entries, seq)) continue;
-    const at = OrfToken.rtrListAt + entries * RTR_ENTRY_BYTES;
+    const at = entryAt(entries);
     writeRingId(token, at, core.ringId);
     token.setUint32(at + RING_ID_BYTES, seq, true);
     entries++;
@@ -148,9 +148,13 @@ function isOverdue({ behaviour, repair }: RingCore, seq: number): boolean {
   return behaviour.repairEarly && sequenceAtMost(seq, repair.overdueSeq);
 }
 
+/** The offset of a request in the token. A request consists of a ring id and a sequence number. */
+function entryAt(index: number): number {
+  return OrfToken.rtrListAt + index * RTR_ENTRY_BYTES;
+}
+
 function requestedSeq(token: DataView, index: number): number {
-  const at = OrfToken.rtrListAt + index * RTR_ENTRY_BYTES;
-  return token.getUint32(at + RING_ID_BYTES, true);
+  return token.getUint32(entryAt(index) + RING_ID_BYTES, true);
 }
 
 function isRequested(token: DataView, entries: number, seq: number): boolean {

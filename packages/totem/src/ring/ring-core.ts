@@ -35,8 +35,10 @@ import { NO_FAILURE_TIMEOUT, NO_QUARANTINE, type TotemConfig, UNSCALED } from ".
 
 /** The reasons for entering GATHER, each with its number and text for the log (spec totem 4.3). */
 export const GatherReason = {
+  /** The consensus timer has expired, and the nodes that did not agree are now on the failed list. */
   consensusTimeout: { number: 0, text: "consensus timeout" },
   tokenLostInOperational: { number: 2, text: "token timeout in OPERATIONAL" },
+  /** The token counts as lost in GATHER, usually because the nodes had agreed but no commit token has come. */
   consensusTimeoutExpired: { number: 3, text: "no consensus in time" },
   tokenLostInCommit: { number: 4, text: "token timeout in COMMIT" },
   tokenLostInRecovery: { number: 5, text: "token timeout in RECOVERY" },
@@ -77,15 +79,19 @@ const NEXT_STATES: Readonly<Record<MembershipState, readonly MembershipState[]>>
   recovery: ["gather", "operational"],
 };
 
-/** One ring member. The modules beside this file work on it, each for one state or one concern. */
+/**
+ * The variables of one ring member. The modules beside this file work on it, each for one state or one concern. They
+ * change the state through `transitions`, whose functions do the work of entering it and call the `become` methods.
+ */
 export class RingCore {
   /** Whether the ring runs. It ignores its inputs before it is started and after it is stopped. */
   started = false;
   /** Time of the input being handled, in milliseconds of a monotonic clock. */
   nowMs = 0;
 
-  /** The ring that is installed or, from COMMIT on, being formed, and its members in ascending order. */
+  /** The ring that is installed or, from COMMIT on, being formed. */
   ringId: RingId = NO_RING;
+  /** The members of `ringId`, ascending. In OPERATIONAL they are the same as `members`. */
   newMembers: readonly number[] = [];
   /** Members of the last installed ring, ascending. */
   members: readonly number[] = [];
@@ -116,7 +122,7 @@ export class RingCore {
   /** When this process last showed that it runs, and the length and end time of its latest pause (spec totem 13.3). */
   readonly pause = { checkedMs: 0, ms: 0, endMs: 0 };
   readonly health = new LocalHealth();
-  /** A request may stay in the token for thousands of rotations. */
+  /** Limits the log of retransmission requests, because one may stay in the token for thousands of rotations. */
   readonly requestLog = new LogLimiter();
   readonly timeoutWarnings = new TimeoutWarnings();
 
@@ -127,7 +133,7 @@ export class RingCore {
   /** Largest totempg packet (net_mtu of spec totem 2.9). */
   readonly netMtuBytes: number;
   /** Callbacks that run after each token visit, newest first (spec totem 14.4). */
-  readonly tokenSent: (() => void)[] = [];
+  readonly tokenCallbacks: (() => void)[] = [];
 
   constructor(
     readonly nodeId: number,
@@ -196,7 +202,7 @@ export class RingCore {
     this.repair = new RepairState(this.messages.origin);
   }
 
-  /** Drops all data of the membership change. */
+  /** Drops all data of the membership change. The next search starts from `members`, which must be the new ring's. */
   becomeOperational(): void {
     this.#become("operational");
     this.gather = new GatherState(this.members);
@@ -238,9 +244,11 @@ export class RingCore {
     if (this.started) this.armProbe();
     this.batch = packetBatch(config);
     this.congestion.isScaled = isScaled(config);
-    if (config.quarantineMs !== NO_QUARANTINE) return;
-    this.quarantine = this.#newQuarantine();
-    this.stall = new StallState();
+    if (config.quarantineMs === NO_QUARANTINE) {
+      // No further decision is made, so the present separations would otherwise last forever.
+      this.quarantine = this.#newQuarantine();
+      this.stall = new StallState();
+    }
   }
 
   #newQuarantine(): Quarantine {

@@ -89,6 +89,6 @@ function ringSizes(core: RingCore): RingSizes {
       consensus.size,
       leavers.size,
     ),
-    callbacks: core.tokenSent.length,
+    callbacks: core.tokenCallbacks.length,
   };
 }

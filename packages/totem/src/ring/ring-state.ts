@@ -40,11 +40,17 @@ export class GatherState {
   enteredMs = 0;
   /** When it last entered GATHER from any state, as it does whenever its lists change. */
   changedMs = 0;
-  /** When a join last went to all nodes, unless that was before `enteredMs`. */
+  /** When a join last went to all nodes. It is reset together with `enteredMs`, so that the first join goes to all. */
   joinToAllMs = LONG_AGO;
 
   constructor(members: readonly number[]) {
     this.processors = [...members];
+  }
+
+  /** Forgets which other nodes agree, so that each has to send its join again. */
+  restartConsensus(ownNodeId: number): void {
+    this.consensus.clear();
+    this.consensus.add(ownNodeId);
   }
 
   /** Whether every node that has not failed wants the same ring as this one. */
@@ -190,6 +196,7 @@ export class RotationState {
 export class SavedToken {
   bytes = new Uint8Array(ORF_TOKEN_BYTES_MAX);
   view = new DataView(this.bytes.buffer);
+  /** The length of the token in bytes. It is 0 until this node has had its first token. */
   length = 0;
   /** The successor in the ring that is being formed or is installed. */
   target = NO_NODE;
@@ -229,8 +236,9 @@ export class RepairState {
 
 /** How much this node sends in a visit (spec totem 10.1). */
 export class FlowState {
-  /** Packets sent in the last visit (my_trc), previous and current backlog (my_pbl, my_cbl). */
+  /** This node's share of the token's `fcc` (my_trc): the packets of its last visit, divided by that visit's scale. */
   transmitCount = 0;
+  /** The packets that were waiting at the previous visit, and at this one (my_pbl, my_cbl). */
   previousBacklog = 0;
   currentBacklog = 0;
   /** Consecutive visits at which `fcc` was not 0, although nothing was new, missing or requested. */

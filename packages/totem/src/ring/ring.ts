@@ -11,12 +11,11 @@ import {
   NODE_ID_AT,
   PacketType,
 } from "../wire/header.ts";
-import { decodeHoldCancel } from "../wire/hold-cancel.ts";
 import { isLivenessProbe } from "../wire/liveness-probe.ts";
 import { decodeMergeDetect } from "../wire/merge-detect.ts";
 import { sameRing } from "../wire/ring-id-field.ts";
 import { isStabilityProbe } from "../wire/stability-probe.ts";
-import { noteMergeDetect, situation } from "./admission.ts";
+import { noteMergeDetect } from "./admission.ts";
 import { enterCommit, forwardCommitToken, receiveCommitToken } from "./commit.ts";
 import type { RingCounters } from "./counters.ts";
 import { Timer } from "./deadlines.ts";
@@ -27,7 +26,7 @@ import {
   dropUnlisted,
   enterGather,
   excludeThisNode,
-  foreignTraffic,
+  handleForeignTraffic,
   receiveJoin,
   sendLeave,
 } from "./gather.ts";
@@ -40,12 +39,13 @@ import { FORCED, RESTORED } from "./reasons.ts";
 import { enterRecovery } from "./recovery.ts";
 import { GatherReason, RingCore } from "./ring-core.ts";
 import { type RingObservation, RingView } from "./ring-observation.ts";
+import { situation } from "./ring-situation.ts";
 import type { MembershipState } from "./ring-state.ts";
 import { expectProgress, receiveStabilityProbe } from "./stability.ts";
 import { clearCounters, STATISTICS_INTERVAL_MS } from "./statistics.ts";
 import { timerExpired, tokenLost } from "./timer-expiry.ts";
-import { expectReleasedToken, pathChanged, requestToken, tokenMissed } from "./token-timing.ts";
-import { receiveOrfToken, releaseToken } from "./token-visit.ts";
+import { pathChanged, requestToken } from "./token-timing.ts";
+import { receiveHoldCancel, receiveOrfToken } from "./token-visit.ts";
 import type { TotemConfig } from "./totem-config.ts";
 
 const DELAY_LOG_INTERVAL_MS = 60_000;
@@ -105,6 +105,7 @@ export class Ring {
   get audience(): readonly number[] | null {
     const { core, separations } = this;
     if (separations.size === 0) return null;
+    // A node of unknown kind may be a C node.
     const ignoresC = [...separations.keys()].some((id) => core.reachability.observe(id).kind !== "ours");
     return ignoresC ? core.environment.peers().filter((id) => !separations.has(id)) : null;
   }
@@ -225,7 +226,7 @@ export class Ring {
   /**
    * Replaces the configuration of a live ring, except for `netMtuBytes`. Each timer uses the new values when it is next
    * armed, and the next token visit uses the new window (spec totem section 5). Do not call this from within `receive`
-   * or `wake`.
+   * or `wake`: it replaces the packet batch and the limits that a token visit may be using.
    */
   reconfigure(config: TotemConfig): void {
     const { core } = this;
@@ -313,6 +314,8 @@ export class Ring {
   /** Passes a packet to its handler. Returns a description of the fault, or null. */
   #dispatch(type: PacketType, packet: ByteSpan): string | null {
     const { core } = this;
+    // Both kinds of probe are sent as hold cancels, which a C node ignores. Stability probes are handled even if their
+    // sender is ignored, because they are what ends a quarantine.
     if (type === PacketType.holdCancel && isStabilityProbe(packet)) {
       receiveStabilityProbe(core, packet);
       return null;
@@ -332,7 +335,8 @@ export class Ring {
         const mergeDetect = decodeMergeDetect(packet);
         const { systemFrom, ringId } = mergeDetect;
         noteMergeDetect(core, mergeDetect);
-        if (!sameRing(ringId, core.ringId)) foreignTraffic(core, systemFrom, ringId.sequence, "mergeDetect");
+        if (!sameRing(ringId, core.ringId))
+          handleForeignTraffic(core, systemFrom, ringId.sequence, "mergeDetect");
         return null;
       }
       case PacketType.join:
@@ -349,7 +353,7 @@ export class Ring {
           return null;
         }
         core.counters.token_hold_cancel_rx++;
-        this.#receiveHoldCancel(decodeHoldCancel(packet));
+        receiveHoldCancel(core, packet);
         return null;
     }
   }
@@ -360,20 +364,7 @@ export class Ring {
     this.malformed(from, describeHeaderFault(fault, packet));
   }
 
-  /** Restarts the idle token, because a member has something to send (spec totem 10.2). */
-  #receiveHoldCancel(ringId: RingId): void {
-    const { core } = this;
-    if (!sameRing(ringId, core.ringId)) return;
-    core.rotation.seqUnchanged = 0;
-    // In C a member asks for the token even if another has just done so.
-    if (core.behaviour.measureRotation) expectReleasedToken(core);
-    // If the token is already circulating, there is no need to resend it, unless it has been lost.
-    if (core.hold.isEarly && !core.hold.isHolding) tokenMissed(core);
-    else if (core.isRepresentative && core.state !== "gather" && core.savedToken.length > 0)
-      releaseToken(core);
-  }
-
-  /** Whether the ring is idle and the representative holds its token. */
+  /** Whether the ring is idle, so that the representative may be holding its token. */
   get tokenHeld(): boolean {
     return this.core.hold.needsRequest;
   }
@@ -394,11 +385,11 @@ export class Ring {
 
   /** Runs `work` after each token visit, newest first, until the returned function is called. */
   onTokenSent(work: () => void): () => void {
-    const { tokenSent } = this.core;
-    tokenSent.push(work);
+    const { tokenCallbacks } = this.core;
+    tokenCallbacks.push(work);
     return () => {
-      const index = tokenSent.indexOf(work);
-      if (index >= 0) tokenSent.splice(index, 1);
+      const index = tokenCallbacks.indexOf(work);
+      if (index >= 0) tokenCallbacks.splice(index, 1);
     };
   }
 

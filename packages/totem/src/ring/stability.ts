@@ -3,12 +3,13 @@ import { isFromC, type Join } from "../wire/join.ts";
 import { Mcast } from "../wire/mcast.ts";
 import { isAruComplete, OrfToken } from "../wire/orf-token.ts";
 import { decodeStabilityProbe, encodeStabilityProbe } from "../wire/stability-probe.ts";
-import { continueProbation, scheduleHello, situation, stabilityProbe } from "./admission.ts";
+import { continueProbation, scheduleHello, stabilityProbe } from "./admission.ts";
 import { Timer } from "./deadlines.ts";
 import { addAll, without } from "./node-set.ts";
 import type { Situation } from "./reachability/situation.ts";
 import { separationCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
+import { situation } from "./ring-situation.ts";
 import { sequenceDistance } from "./sequence.ts";
 import { NO_QUARANTINE } from "./totem-config.ts";
 
@@ -75,7 +76,7 @@ export function stabilityTimerExpired(core: RingCore): void {
   }
   if (probing === null) {
     startProbing(core, now);
-    decide(core);
+    decideSeparations(core);
     return;
   }
 
@@ -86,8 +87,8 @@ export function stabilityTimerExpired(core: RingCore): void {
   const stallMs = nowMs - stall.sinceMs;
   const isStalled = isStall(core, stallMs);
   if (!wasPaused) endInterval(core, elapsedMs, stallMs, now);
-  decide(core);
-  enforce(core);
+  decideSeparations(core);
+  enforceSeparations(core);
 
   if (isStalled || quarantine.needsProbes(situation(core))) probing.neededMs = nowMs;
   if (nowMs - probing.neededMs < now.failoverMs) {
@@ -125,7 +126,7 @@ function stopProbing(core: RingCore, nextCheckMs: number): void {
   core.stall.probing = null;
   core.stall.measuredBy.clear();
   core.quarantine.blame.forgetProbes();
-  decide(core);
+  decideSeparations(core);
   core.deadlines.arm(Timer.stability, nextCheckMs);
 }
 
@@ -147,6 +148,11 @@ function sendProbes(core: RingCore, now: Situation): void {
   core.deadlines.arm(Timer.stability, core.nowMs + intervalMs(core, now));
 }
 
+/**
+ * Sends these nodes an answer, which carries this node's opinions.
+ * @param sentMs the time in the probe that is answered, or `ANSWERS_NO_PROBE`
+ * @param paddedBytes the length of that probe, so that a padded probe tests the way back too
+ */
 function answer(core: RingCore, nodeIds: readonly number[], sentMs: number, paddedBytes = 0): void {
   const probe = { sender: core.nodeId, isAnswer: true, sentMs, opinions: core.quarantine.opinions };
   const bytes = encodeStabilityProbe(probe, Math.min(paddedBytes, core.netMtuBytes + Mcast.payloadAt));
@@ -181,11 +187,12 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
       scheduleHello(core);
     } else if (isAnswer && sentMs <= nowMs && nowMs - sentMs < stallLimitMs(core))
       quarantine.blame.answered(sender);
-    // Padded probes would keep a narrow line full, so none is sent while answers wait in a queue.
+    // Padded probes would keep a narrow line full. Restarting the count postpones the next one while answers wait in a
+    // queue.
     if (isAnswer && nowMs - sentMs > QUEUED_MS) core.stall.probeCount = 0;
     if (quarantine.opinionsReceived(sender, opinions, nowMs)) {
-      decide(core);
-      enforce(core);
+      decideSeparations(core);
+      enforceSeparations(core);
     }
   }
   if (!isAnswer) answer(core, [sender], sentMs, packet.length);
@@ -201,17 +208,17 @@ export function noteJoinIfFromC(core: RingCore, join: Join): void {
   // The silence cannot wait for the next probe, or this node would end the ring that is forming without it.
   if (!core.ignores(join.systemFrom) && !withdrawal.isSilent(now)) return;
   core.reachability.foundToRunC(join.systemFrom, now);
-  decide(core);
+  decideSeparations(core);
 }
 
 /** Records that this node has entered COMMIT. */
 export function noteCommitted(core: RingCore): void {
   core.quarantine.committed(core.newMembers);
-  decide(core);
+  decideSeparations(core);
 }
 
 /** Decides again whom to ignore, and tells the others and the log. */
-export function decide(core: RingCore, now = situation(core)): void {
+export function decideSeparations(core: RingCore, now = situation(core)): void {
   if (!isEnabled(core)) return;
   const { quarantine, stall } = core;
   if (quarantine.decide(now)) answer(core, now.peers, ANSWERS_NO_PROBE);
@@ -230,7 +237,8 @@ export function proposeNeeded(core: RingCore): void {
     kind === "quarantined" && core.reachability.observe(id).kind !== "c" ? id : [],
   );
   if (quarantined.length === 0) return;
-  decide(core, { ...situation(core), state: "gather" });
+  // The ring is about to enter GATHER, where opponents that are down no longer count. That may end a quarantine.
+  decideSeparations(core, { ...situation(core), state: "gather" });
   // A node that is down may be back in a moment. But after a timeout, this node may be the one that is cut off, and must
   // not keep its quorum for another one.
   const mayWait = gather.failed.every((id) => gather.leavers.has(id));
@@ -241,7 +249,7 @@ export function proposeNeeded(core: RingCore): void {
 }
 
 /** Enters GATHER if the last decision excludes a candidate. */
-function enforce(core: RingCore): void {
+function enforceSeparations(core: RingCore): void {
   const excluded = core.quarantine.exclusions(situation(core));
   if (excluded.length === 0) return;
   core.gather.cause ??= separationCause(core);

@@ -58,6 +58,7 @@ export function timerExpired(core: RingCore, timer: TimerId): void {
       break;
     case Timer.statistics:
       statisticsTimerExpired(core);
+      // That warning is delayed, and no liveness probe may arrive to trigger it once it is due.
       if (core.state === "operational") logFailureTimeout(core);
       break;
     case Timer.pause:

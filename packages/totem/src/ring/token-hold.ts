@@ -13,6 +13,10 @@ const WAIT_FACTOR = 1.25;
 const EARLIER_WEIGHT = 2 / 3;
 /** With more delay per hop the token is not held early, because asking for it would delay a message too much. */
 const HOP_MAX_MS = 3;
+/** Two holds count as equally long if they differ by less than the hold divided by this. */
+const SAME_HOLD_DIVISOR = 10;
+/** How many holds must fit into the time after which a C member gives up on the token. */
+const HOLDS_PER_FOREIGN_TIMEOUT = 5;
 
 /**
  * What a member knows of the token since its last visit:
@@ -35,7 +39,7 @@ interface Member {
   readonly flow: FlowState;
   readonly messages: MessageState;
   readonly rtt: RttEstimator;
-  readonly tokenSent: readonly unknown[];
+  readonly tokenCallbacks: readonly unknown[];
   readonly detector: { readonly timeoutMs: number };
 }
 
@@ -47,7 +51,7 @@ interface Member {
  */
 export class TokenHold {
   #state: HoldState = "circulating";
-  /** Whether the token is held early, which requires that no member is a C node. */
+  /** Whether the token is held early. That is decided when a ring is installed, and ends with that ring. */
   isEarly = false;
   /** When the state last became `requested` or `releasing`. */
   requestedMs = 0;
@@ -89,6 +93,11 @@ export class TokenHold {
     this.#activeMs += (this.core.nowMs - this.#activeMs) * newWeight;
   }
 
+  /** Makes a ring that was just installed count as busy from this moment, whatever the traffic was before. */
+  noteNewRing(): void {
+    this.noteActivity(Number.POSITIVE_INFINITY);
+  }
+
   /**
    * Decides at the end of a visit whether the token is held, idle or circulating.
    * @param isRepairing whether `cancel_token_hold_on_retransmit` applies
@@ -113,11 +122,11 @@ export class TokenHold {
 
   /** Whether the whole last rotation was quiet too, and nothing waits for the token. */
   #mayHoldEarly(token: DataView): boolean {
-    const { rotation, tokenSent, rtt } = this.core;
+    const { rotation, tokenCallbacks, rtt } = this.core;
     const wasQuiet = this.#state === "idle" && rotation.seqUnchanged > 0;
     const ringHasWork =
       token.getUint32(OrfToken.fccAt, true) > 0 || token.getUint32(OrfToken.backlogAt, true) > 0;
-    return wasQuiet && !ringHasWork && tokenSent.length === 0 && rtt.smoothedMs(1) < HOP_MAX_MS;
+    return wasQuiet && !ringHasWork && tokenCallbacks.length === 0 && rtt.smoothedMs(1) < HOP_MAX_MS;
   }
 
   /** Updates the state even for a token that may not be accepted, as C does (spec totem Q11). */
@@ -132,13 +141,14 @@ export class TokenHold {
     this.requestedMs = this.core.nowMs;
   }
 
-  /** Records that this node has sent the saved token. */
+  /** Records that this node has sent the saved token. If nobody had asked for it, the ring is still idle. */
   released(): void {
     if (this.isHolding) this.#state = this.#state === "holding" ? "idle" : "circulating";
   }
 
   get #isLongIdle(): boolean {
     const { rotation, config, isRepresentative } = this.core;
+    // The representative waits one rotation longer, so that all members already expect the hold.
     const extraRotations = isRepresentative ? 1 : 0;
     return rotation.seqUnchanged >= config.seqnoUnchangedConst + extraRotations;
   }
@@ -185,10 +195,10 @@ export class TokenHold {
   abandoned(): number | null {
     if (!this.isHolding) return null;
     const heldMs = this.core.nowMs - this.core.rotation.lastReceivedMs;
-    const isRepeat = Math.abs(heldMs - this.#abandonedMs) < heldMs / 10;
+    const isRepeat = Math.abs(heldMs - this.#abandonedMs) < heldMs / SAME_HOLD_DIVISOR;
     this.#abandonedMs = heldMs;
     if (!isRepeat || heldMs <= 2 * HOLD_MIN_MS) return null;
-    this.#limitMs = Math.max(HOLD_MIN_MS, heldMs / 5);
+    this.#limitMs = Math.max(HOLD_MIN_MS, heldMs / HOLDS_PER_FOREIGN_TIMEOUT);
     return heldMs;
   }
 }

@@ -17,14 +17,16 @@ const BACK_OFF_MAX_MS = 1000;
 export function tokenReturned(core: RingCore): void {
   const { nowMs, newMembers, hold } = core;
   const { passedMs } = core.savedToken;
-  const isRunning = core.state === "operational";
-  const rotationMs = isRunning && hold.mayBeHeld ? null : nowMs - passedMs;
+  const isOperational = core.state === "operational";
+  // The time since the token was passed on measures the path only if it includes no hold. After a hold, the time since
+  // the request is known instead, which is a part of a rotation.
+  const rotationMs = isOperational && hold.mayBeHeld ? null : nowMs - passedMs;
   if (newMembers.length > 1) core.rtt.returned(rotationMs, newMembers.length);
   const sinceRequestMs = hold.state === "requested" ? nowMs - hold.requestedMs : null;
   const waitedMs = rotationMs ?? sinceRequestMs;
   // Before recovery has sent anything, a rotation includes the members' writes of the ring id.
   const carriesPackets = core.state === "recovery" && core.rotation.lastSentSeq !== core.messages.origin;
-  if ((isRunning || carriesPackets) && waitedMs !== null && core.behaviour.repairEarly)
+  if ((isOperational || carriesPackets) && waitedMs !== null && core.behaviour.repairEarly)
     core.congestion.returned(waitedMs, rotationMs !== null, core.silenceLimitMs, nowMs);
   core.detector.tokenReturned(passedMs, nowMs);
 }
@@ -32,14 +34,14 @@ export function tokenReturned(core: RingCore): void {
 /** Starts to wait for the saved token, which was just sent for the first time or is held by this node. */
 export function awaitToken(core: RingCore): void {
   const { nowMs, config, hold, savedToken } = core;
-  const isRunning = core.state === "operational";
-  const expectsHold = isRunning && hold.mayBeHeld && hold.state !== "requested";
+  const isOperational = core.state === "operational";
+  const expectsHold = isOperational && hold.mayBeHeld && hold.state !== "requested";
   const heldMs = expectsHold ? hold.waitMs : 0;
   savedToken.passedMs = nowMs;
   savedToken.sentMs = nowMs;
   armRetransmit(core, heldMs);
   const ptoMs = Math.min(core.rtt.timeoutMs(core.newMembers.length), config.tokenRetransmitMs);
-  const idleMs = isRunning ? othersWaitMs(core) : 0;
+  const idleMs = isOperational ? othersWaitMs(core) : 0;
   core.detector.tokenPassed(nowMs + heldMs, nowMs + idleMs, ptoMs);
   core.armProbe();
 }
@@ -59,7 +61,10 @@ export function sendTokenAgain(core: RingCore): void {
   if (wasHeld && core.behaviour.measureRotation) awaitToken(core);
 }
 
-/** Arms the retransmit timer. The configured value is the upper limit, and is all that C uses. */
+/**
+ * Arms the retransmit timer. The configured value is the upper limit, and is all that C uses.
+ * @param heldMs how long the representative may hold the token before the rotation continues
+ */
 export function armRetransmit(core: RingCore, heldMs = 0): void {
   const { tokenRetransmitMs } = core.config;
   const hops = core.newMembers.length;

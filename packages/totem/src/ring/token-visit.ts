@@ -1,8 +1,9 @@
 import type { ByteSpan } from "@corosync/codec";
 import { invariantViolated } from "@corosync/support";
 import { NO_NODE, NOT_MCAST, PacketType, writeHeader } from "../wire/header.ts";
+import { decodeHoldCancel } from "../wire/hold-cancel.ts";
 import { hasRequests, isAruComplete, OrfToken, orfTokenFault, orfTokenLength } from "../wire/orf-token.ts";
-import { isRingIdAt } from "../wire/ring-id-field.ts";
+import { isRingIdAt, sameRing } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
 import { deliverReceived, freeMessages, noteSafe } from "./delivery.ts";
 import {
@@ -14,13 +15,21 @@ import {
 } from "./flow-control.ts";
 import { abandonRecovery, excludeThisNode } from "./gather.ts";
 import { multicastNew, multicastRecovered } from "./multicast.ts";
-import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
+import { type PacketStore, SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { dropRecovered, recoveryTokenVisit } from "./recovery.ts";
 import { answerRequests, requestMissing, trackUnansweredRequest } from "./retransmission.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceAtMost, sequenceDistance, sequenceLessThan } from "./sequence.ts";
 import { noteVisit } from "./stability.ts";
-import { armRetransmit, awaitToken, requestToken, sendTokenAgain, tokenReturned } from "./token-timing.ts";
+import {
+  armRetransmit,
+  awaitToken,
+  expectReleasedToken,
+  requestToken,
+  sendTokenAgain,
+  tokenMissed,
+  tokenReturned,
+} from "./token-timing.ts";
 import { NO_FAILURE_TIMEOUT } from "./totem-config.ts";
 
 /** The rotations for which the token's aru must not advance to indicate a loss. A packet that is merely late takes one. */
@@ -29,6 +38,7 @@ const LOSS_ROTATIONS = 2;
 /**
  * Handles a visit of the ORF token; step numbers refer to spec totem section 10. Idle bookkeeping and freeing come
  * after the checks for duplicates and foreign rings, whereas C does them first (spec totem Q11).
+ * @returns a description of the fault if the token is malformed, or else null
  */
 export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null {
   const fault = orfTokenFault(packet.view, packet.offset, packet.length);
@@ -57,6 +67,7 @@ export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null
   }
   if (judgeAcceptedTokensOnly) judgeToken(core, packet);
 
+  // This compares with the aru of the saved token, so it must run before `adoptToken` replaces that.
   if (core.state === "operational") noteSafe(core, packet.u32(OrfToken.aruAt));
   tokenReturned(core);
   // Only a token that arrives restarts the timers. If the end of a hold did, a representative that is cut off would
@@ -67,17 +78,29 @@ export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null
   return null;
 }
 
+/** Handles a hold cancel, with which a member that has something to send restarts the idle token (spec totem 10.2). */
+export function receiveHoldCancel(core: RingCore, packet: ByteSpan): void {
+  if (!sameRing(decodeHoldCancel(packet), core.ringId)) return;
+  core.rotation.seqUnchanged = 0;
+  // In C a member asks for the token even if another has just done so.
+  if (core.behaviour.measureRotation) expectReleasedToken(core);
+  // If the token is already circulating, there is no need to resend it, unless it has been lost.
+  if (core.hold.isEarly && !core.hold.isHolding) tokenMissed(core);
+  else if (core.isRepresentative && core.state !== "gather" && core.savedToken.length > 0) releaseToken(core);
+}
+
 /**
  * Releases the token that the representative holds (spec totem 10.2). If the representative has messages queued, it
  * resumes its visit and sends them first. In C they wait until the token comes back.
  */
-export function releaseToken(core: RingCore): void {
+function releaseToken(core: RingCore): void {
   const { hold, savedToken } = core;
   // Once a copy of the token has been sent, it must not change.
   const isUnsent = core.state === "operational" && hold.isHolding && core.flow.transmitCount === 0;
   // Raising an aru that this visit has lowered would hide what other members lack (spec totem 11.5).
   const mayResume = isUnsent && savedToken.view.getUint32(OrfToken.aruAddrAt, true) !== core.nodeId;
   if (core.behaviour.sendFromHeldToken && mayResume && core.upper.backlogPackets() > 0) {
+    // The visit has already advanced token_seq, and will do so again.
     savedToken.view.setUint32(OrfToken.tokenSeqAt, core.rotation.tokenSeq, true);
     visit(core, savedToken.view);
   } else {
@@ -99,9 +122,17 @@ function visit(core: RingCore, token: DataView): void {
 
   repairFlowControl(core, token);
   const scale = visitScale(core, token);
-  const sent = sendPackets(core, token, scale);
-  const isRepairing = sent.retransmitted > 0 || hasRequests(token);
-  updateFlowControl(core, token, sent.retransmitted + sent.fresh, scale);
+  // Steps 9 to 12: retransmissions first, then new packets, both within the flow control's allowance.
+  const allowed = openWindows(core, token, scale);
+  const store = currentStore(core);
+  const retransmitted = answerRequests(core, token, store, allowed);
+  requestMissing(core, token, store, token.getUint32(OrfToken.seqAt, true));
+  const fresh = sendFresh(core, token, store, allowed - retransmitted);
+  if (retransmitted + fresh > allowed)
+    invariantViolated(`${retransmitted} old and ${fresh} new packets sent, but ${allowed} allowed`);
+  const isRepairing = retransmitted > 0 || hasRequests(token);
+  updateFlowControl(core, token, retransmitted + fresh, scale);
+
   updateAru(core, token, lastAru);
   const lacking = token.getUint32(OrfToken.aruAddrAt, true);
   if (rotation.aruCount > core.config.failRecvConst && lacking === core.nodeId) {
@@ -125,19 +156,24 @@ function visit(core: RingCore, token: DataView): void {
     noteVisit(core, token);
   }
   armAfterVisit(core, token, forward);
+  notifyWaiters(core);
+}
+
+/** Tells the safe waiters and the callbacks that a visit has ended. */
+function notifyWaiters(core: RingCore): void {
   core.upper.safeWaiters?.tokenVisited();
-  if (core.tokenSent.length > 0) runTokenCallbacks(core);
+  if (core.tokenCallbacks.length > 0) runTokenCallbacks(core);
   // Callbacks and safe waiters that remain need further visits. This node therefore asks for the token, which prevents
   // an early hold, until the ring has been idle for so long that C would hold it too. The representative need not ask:
   // it checks its own callbacks before an early hold, and by then all its packets are safe.
   const needsVisit =
-    !core.isRepresentative && (core.tokenSent.length > 0 || core.upper.safeWaiters?.isWaiting);
-  if (needsVisit && rotation.seqUnchanged < core.config.seqnoUnchangedConst) requestToken(core);
+    !core.isRepresentative && (core.tokenCallbacks.length > 0 || core.upper.safeWaiters?.isWaiting);
+  if (needsVisit && core.rotation.seqUnchanged < core.config.seqnoUnchangedConst) requestToken(core);
 }
 
 /** Runs the callbacks, newest first. Each may cancel any other, or add one, which waits for the next visit. */
-function runTokenCallbacks({ tokenSent }: RingCore): void {
-  for (const work of tokenSent.toReversed()) if (tokenSent.includes(work)) work();
+function runTokenCallbacks({ tokenCallbacks }: RingCore): void {
+  for (const work of tokenCallbacks.toReversed()) if (tokenCallbacks.includes(work)) work();
 }
 
 /** Copies the token to the buffer in which it is updated, sent and kept for retransmission. */
@@ -163,35 +199,41 @@ function judgeToken(core: RingCore, packet: ByteSpan): void {
   if (core.state === "operational") freeMessages(core, packet.u32(OrfToken.aruAt));
 }
 
-/** The result of `sendPackets`. One object is reused, so that a visit allocates nothing. */
-const sent = { retransmitted: 0, fresh: 0 };
+/** The sort queue of the ring that the token belongs to. */
+function currentStore({ state, messages }: RingCore): PacketStore {
+  return state === "recovery" ? messages.recovery : messages.regular;
+}
 
-/** Steps 9 to 12: retransmissions first, then new packets, both within the flow control's allowance. */
-function sendPackets(core: RingCore, token: DataView, scale: number): typeof sent {
-  const { messages } = core;
+/**
+ * Records the backlog, and opens the flow control and congestion windows for this visit.
+ * @returns how many packets the visit may send, including retransmissions
+ */
+function openWindows(core: RingCore, token: DataView, scale: number): number {
   const recovering = core.state === "recovery";
   if (recovering) dropRecovered(core);
-  const store = recovering ? messages.recovery : messages.regular;
   const backlog = recovering ? core.recovery.queueLength : core.upper.backlogPackets();
   core.flow.currentBacklog = backlog;
-  const limit = allowedPackets(core, token, backlog, scale);
+  const allowed = allowedPackets(core, token, backlog, scale);
   core.tokenTimes.received(core.nowMs, backlog);
-  const tokenSeq = token.getUint32(OrfToken.seqAt, true);
   core.congestion.open(core.detector.timeoutMs !== NO_FAILURE_TIMEOUT, core.silenceLimitMs, core.nowMs);
-  sent.retransmitted = answerRequests(core, token, store, limit);
-  requestMissing(core, token, store, tokenSeq);
-  const allowed = guardWindow(core, tokenSeq, limit - sent.retransmitted);
-  sent.fresh = recovering
-    ? multicastRecovered(core, tokenSeq, allowed)
-    : multicastNew(core, store, tokenSeq, allowed);
-  if (sent.retransmitted + sent.fresh > limit)
-    invariantViolated(`${sent.retransmitted} old and ${sent.fresh} new packets sent, but ${limit} allowed`);
-  token.setUint32(OrfToken.seqAt, sequenceAfter(tokenSeq, sent.fresh), true);
-  if (sent.fresh > 0) {
-    messages.highSeqReceived = sequenceAfter(tokenSeq, sent.fresh);
+  return allowed;
+}
+
+/** Multicasts at most `maxPackets` packets for the first time, counts them in the token, and returns their number. */
+function sendFresh(core: RingCore, token: DataView, store: PacketStore, maxPackets: number): number {
+  const { messages } = core;
+  const highestSeq = token.getUint32(OrfToken.seqAt, true);
+  const allowed = guardWindow(core, highestSeq, maxPackets);
+  const fresh =
+    core.state === "recovery"
+      ? multicastRecovered(core, highestSeq, allowed)
+      : multicastNew(core, store, highestSeq, allowed);
+  token.setUint32(OrfToken.seqAt, sequenceAfter(highestSeq, fresh), true);
+  if (fresh > 0) {
+    messages.highSeqReceived = sequenceAfter(highestSeq, fresh);
     messages.advanceAru(store);
   }
-  return sent;
+  return fresh;
 }
 
 /**
@@ -242,8 +284,8 @@ function armAfterVisit(core: RingCore, token: DataView, forward: boolean): void 
   const { deadlines, nowMs } = core;
   awaitToken(core);
   if (!forward) {
-    const shortensHold = !isAruComplete(token) && core.behaviour.measureRotation;
-    deadlines.arm(Timer.hold, nowMs + core.hold.durationMs(shortensHold));
+    const isLacking = !isAruComplete(token) && core.behaviour.measureRotation;
+    deadlines.arm(Timer.hold, nowMs + core.hold.durationMs(isLacking));
   }
   armHeartbeat(core, forward);
 }

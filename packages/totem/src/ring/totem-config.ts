@@ -108,6 +108,7 @@ export function totemConfig(nodeCount: number, settings: TotemSettings = {}): To
   );
   const tokenRetransmitMs = settings.tokenRetransmitMs ?? defaultRetransmitMs(token, retransmits);
   const { windowScale = UNSCALED, windowSizePackets = windowScale * TOTEM_DEFAULTS.window_size } = settings;
+  // A setting that is present but undefined must not replace its default.
   const given = Object.entries(settings).filter(([, value]) => value !== undefined);
   return {
     failureTimeoutMs: NO_FAILURE_TIMEOUT,

@@ -59,6 +59,7 @@ export class Blame {
     for (const id of without([...this.#nodes.keys()], now.peers)) this.#nodes.delete(id);
     const peers = now.peers.map((id) => this.#record(id));
     for (const { probes } of peers) probes.endInterval();
+    // The 0 stands for this node, which misses none of its own probes.
     const sorted = [0, ...peers.map(({ probes }) => probes.misses)].sort((a, b) => a - b);
     this.#baseline = sorted[Math.floor(sorted.length / 2)]!;
 
@@ -72,7 +73,7 @@ export class Blame {
 
   /**
    * The suspects to charge for the current stall. A suspect that is down fully explains the stall, so in that case the
-   * suspects that only lose some packets are not charged.
+   * suspects that only lose some packets are not charged. Otherwise those with at least half the misses of the worst are.
    */
   #culprits({ gather }: Situation): readonly number[] {
     const suspects = proposedMembers(gather).filter(

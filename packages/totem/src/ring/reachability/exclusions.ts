@@ -59,6 +59,7 @@ function isFalseAccuser(author: number, evidence: Evidence): boolean {
   const mayHaveLeft = (id: number) =>
     evidence.state === "operational" && !hasGivenUp && !join.unheard.includes(id);
   const isAlive = (id: number) => observe(id).heardMs > joinsSinceMs || (isAnswering(id) && !mayHaveLeft(id));
+  // A node from outside the majority is not defended against a majority member, whose host would be fenced in its place.
   const wronged = join.failed.filter(
     (id) =>
       others.includes(id) && isAlive(id) && (isInMajority(id, evidence) || !isInMajority(author, evidence)),
@@ -162,7 +163,7 @@ function excludeByRank(
     ofOne.rivals.add(other);
     ofOther.rivals.add(one);
   }
-  const losers = [];
+  const losers: ReturnType<typeof rankOf>[] = [];
   for (;;) {
     const ringSizes = new Map<number, number>();
     for (const { ring } of kept.values()) ringSizes.set(ring, (ringSizes.get(ring) ?? 0) + 1);

@@ -21,6 +21,7 @@ type Limits = Pick<Situation, "nowMs" | "failoverMs" | "allowedPauseMs" | "quara
  */
 export class HarmRecord {
   #penaltyMs = 0;
+  /** The most misses that the peer has had since it was accused, and when it was accused or last relapsed. */
   #accusation: { mostMisses: number; faultMs: number } | null = null;
 
   get isAccused(): boolean {
@@ -36,6 +37,7 @@ export class HarmRecord {
     if (!(excessMs >= 0 && deliveredMs >= 0))
       invariantViolated(`an interval has ${excessMs} ms of excess and ${deliveredMs} ms of delivery`);
     this.#penaltyMs = Math.max(0, this.#penaltyMs + excessMs - deliveredMs);
+    // A single stall that lasts for the pause limit reaches the penalty limit, because the allowed pause is not charged.
     if (this.#penaltyMs >= pauseLimitMs(now) - now.allowedPauseMs) {
       this.#accusation = { mostMisses: 0, faultMs: now.nowMs };
       this.#penaltyMs = 0;

@@ -5,6 +5,9 @@ export const BAD_PATH_MISSES = PROBES_KEPT / 4;
 /** A peer is down after `DOWN_PROBES` misses in a row, and up after `UP_PROBES` answers in a row. */
 const DOWN_PROBES = 5;
 const UP_PROBES = 10;
+/** The number of latest probes that show the present state of a path, and how many misses among them are no chance. */
+const LATEST_PROBES = 5;
+const FAILING_MISSES = 2;
 /** The number of answers in a row that end an outage. Two are too few: a very lossy path sometimes delivers two. */
 const REPAIR_PROBES = 3;
 /**
@@ -42,11 +45,11 @@ export class ProbeHistory {
 
   /** The number of misses since the last outage, such as a reboot, ended. It describes the path as it is now. */
   get missesSinceRepair(): number {
-    return this.#results.slice(0, this.#sinceRepair).filter((isAnswered) => !isAnswered).length;
+    return this.#missesAmong(this.#sinceRepair);
   }
 
   get misses(): number {
-    return this.#results.filter((isAnswered) => !isAnswered).length;
+    return this.#missesAmong(PROBES_KEPT);
   }
 
   get hasMissedLast(): boolean {
@@ -55,12 +58,12 @@ export class ProbeHistory {
 
   /** Whether the peer has missed at least two of the last five probes, which rarely happens by chance. */
   get isFailing(): boolean {
-    return this.#results.slice(0, DOWN_PROBES).filter((isAnswered) => !isAnswered).length >= 2;
+    return this.#missesAmong(LATEST_PROBES) >= FAILING_MISSES;
   }
 
   /** Whether the peer has answered the last five probes, so that its earlier misses cannot explain a current stall. */
   get hasRecovered(): boolean {
-    return this.#endsWith(true, DOWN_PROBES);
+    return this.#endsWith(true, LATEST_PROBES);
   }
 
   get isUp(): boolean {
@@ -69,6 +72,11 @@ export class ProbeHistory {
 
   get isDown(): boolean {
     return this.#endsWith(false, DOWN_PROBES);
+  }
+
+  /** The number of misses among the latest `count` probes. */
+  #missesAmong(count: number): number {
+    return this.#results.slice(0, count).filter((isAnswered) => !isAnswered).length;
   }
 
   /** Whether the latest `count` probes all had this result, not counting the `skipped` very latest. */

@@ -61,7 +61,7 @@ export class Quarantine {
   /** The latest opinions of other nodes, and when they arrived. */
   readonly #received = new Map<number, { readonly opinions: Opinions; readonly atMs: number }>();
   #opinions: Opinions = new Map();
-  /** The ratings that follow from all these opinions, or null until they are needed. */
+  /** A cache of the ratings that follow from all these opinions. Each decision and each arrival of opinions clears it. */
   #instability: ReadonlyMap<number, number> | null = null;
   #separations: ReadonlyMap<number, Separation> = new Map();
   /** Since when this node's rings have lacked quorum, or null. */
@@ -92,10 +92,8 @@ export class Quarantine {
     if (this.#isQuarantined(nodeId)) return PROBES_KEPT;
     if (this.#instability === null) {
       const received = new Map([...this.#received].map(([author, { opinions }]) => [author, opinions]));
-      this.#instability = rateInstability(
-        [this.#nodeId, ...peers],
-        received.set(this.#nodeId, this.#opinions),
-      );
+      received.set(this.#nodeId, this.#opinions);
+      this.#instability = rateInstability([this.#nodeId, ...peers], received);
     }
     return this.#instability.get(nodeId) ?? 0;
   }
@@ -137,6 +135,7 @@ export class Quarantine {
    * another node returned, without having done any new harm.
    */
   committed(members: readonly number[]): void {
+    // A ring of one admits nobody, so it must not erase what the others have said about this node.
     if (members.length === 1) return;
     for (const id of members) this.blame.pardon(id);
     for (const [author, { opinions, atMs }] of this.#received)
@@ -301,7 +300,8 @@ export class Quarantine {
 
 /**
  * Whether two sets of opinions differ in a way that calls for a new decision. Misses and suspicions are not compared,
- * because they change often and cause no quarantine by themselves.
+ * because they change often and cause no quarantine by themselves. Of an accusation or a quarantine, only its presence
+ * is compared, and not the kind of harm.
  */
 function differ(one: Opinions, other: Opinions): boolean {
   const fields = ["accusation", "isOpposed", "quarantine", "isIgnored"] as const;

@@ -522,7 +522,7 @@ describe("a node tells the others (spec totem 6.7)", () => {
   it("a proposal, if they are ours, do not answer and send no hellos", () => {
     const node = new Node().join(2).join(3).join(4, FROM_C).join(5).hello(5, { 1: "unheard" });
     node.pass(1).enterGather([1, 2, 3, 4, 5]).timeOut(3, 4, 5);
-    expect(node.reachability.needProposal).toEqual([3]);
+    expect(node.reachability.peersNeedingProposal).toEqual([3]);
   });
 });
 

@@ -61,6 +61,7 @@ const LATE_JOINS_PART = 1 / 8;
  */
 const PROOF_ANSWERS = 20;
 const PROOF_GAPS = 10;
+/** What is known about a node for which there is no record. */
 const STRANGER: Observation = new Peer();
 
 export class Reachability {
@@ -101,8 +102,9 @@ export class Reachability {
   }
 
   /**
-   * The probation that a peer has to pass before it is admitted, or null if there is none. C nodes are exempt, because they answer no probes.
-   * Probation is also waived while this ring lacks quorum or is changing, because the peer may be needed.
+   * The probation that a peer has to pass before it is admitted, or null if there is none. C nodes are exempt, because
+   * they answer no probes. Probation is also waived while this ring lacks quorum or is changing, because the peer may
+   * be needed.
    */
   probationOf(nodeId: number, now: Situation): Probation | null {
     const { probation, kind } = this.observe(nodeId);
@@ -119,6 +121,7 @@ export class Reachability {
     // Propose only peers that were heard recently. If this node is the one that is cut off, it has heard none for the
     // whole allowed pause, and waiting for them would let it keep its quorum for another timeout.
     const sinceMs = now.nowMs - now.allowedPauseMs / 2;
+    // Probation is waived in GATHER, so ask which peers it kept out of the ring that has just ended.
     const waiting = now.peers.filter(
       (id) =>
         this.observe(id).heardMs > sinceMs &&
@@ -154,7 +157,10 @@ export class Reachability {
       peer.judge(now.isListed(nodeId) ? "oneWay" : "unlisted", now);
   }
 
-  /** Records a hello, or a merge detect, whose report is empty. If it is from another ring, call `heard` first. */
+  /**
+   * Records a hello, or a merge detect, whose report is empty. If it is from another ring, call `heard` first: that
+   * turns the verdict `unheard` into `oneWay`, which is the only one that an answer ends.
+   */
   helloReceived(nodeId: number, report: Report, now: Situation): void {
     const peer = this.#record(nodeId, now);
     for (const [id, status] of report) {
@@ -166,6 +172,7 @@ export class Reachability {
     else if (report.size > 0) peer.answeredMs = LONG_AGO;
   }
 
+  /** Records a join or a leave message, which shows whether its sender hears this node and whom it keeps out. */
   joinReceived(join: Join, now: Situation): void {
     const { systemFrom, processors, failed, unheard } = join;
     const peer = this.#record(systemFrom, now);
@@ -295,7 +302,7 @@ export class Reachability {
    * send no hellos. When its path is repaired, such a peer may hear a member's message first and enter GATHER. There it
    * answers no hellos, but it does answer such a join.
    */
-  get needProposal(): readonly number[] {
+  get peersNeedingProposal(): readonly number[] {
     return [...this.#peers]
       .filter(
         ([, { kind, state, report }]) => kind === "ours" && state.name === "oneWay" && report.size === 0,

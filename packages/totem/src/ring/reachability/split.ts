@@ -19,6 +19,7 @@ export class Split {
   readonly #blame: Blame;
   readonly #observe: (nodeId: number) => Observation;
   #otherHalf: readonly number[] = [];
+  /** When the split ends at the latest. It has no effect while `#otherHalf` is empty. */
   #untilMs = 0;
 
   constructor(blame: Blame, observe: (nodeId: number) => Observation) {
