@@ -14,6 +14,7 @@ import {
 import { Authkey, AuthkeyError } from "./authkey.ts";
 
 const SPKI = { format: "der", type: "spki" } as const;
+/** The length of an X25519 key in that encoding. */
 const PUBLIC_KEY_BYTES = 44;
 const TAG_BYTES = 16;
 const CIPHER_KEY_BYTES = 32;
@@ -46,7 +47,10 @@ export class KeyRecipient {
   }
 }
 
-/** Encrypts a key for the `KeyRecipient` with this public key. Returns base64url. */
+/**
+ * Encrypts a key for the `KeyRecipient` with this public key. Returns `sender's public key | ciphertext | tag` in
+ * base64url.
+ */
 export function encryptAuthkey(key: Authkey, recipient: string): string {
   const { publicKey, privateKey } = generateKeyPairSync("x25519");
   const cipher = createCipheriv(

@@ -1,7 +1,10 @@
-import { MAX_PACKET_BYTES } from "./cipher-suite.ts";
 import { OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
+import { MAX_PACKET_BYTES } from "./packet-layout.ts";
 
-/** An envelope without cipher or hash. It leaves packets unchanged and accepts any content. */
+/**
+ * An envelope without cipher or hash. It leaves packets unchanged and accepts any content. It has no key and is shared by
+ * all its users, so unlike other envelopes it keeps working after `wipe`.
+ */
 export const BARE_ENVELOPE: PacketEnvelope = {
   overheadBytes: 0,
   sealedLength: (plainLength) => plainLength,

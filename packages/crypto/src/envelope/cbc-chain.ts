@@ -10,22 +10,24 @@ import { DATA_AT, type PacketScratch, SALT_AT } from "./packet-scratch.ts";
  */
 export class CbcChain {
   readonly #scratch: PacketScratch;
+  readonly #update: (length: number) => void;
+  /** The last block that the object has produced. At first this is its IV, which must therefore be zero. */
   readonly #last: Uint8Array;
 
-  constructor(scratch: PacketScratch, blockBytes: number) {
+  /** @param update encrypts `length` bytes at `DATA_AT` in place, with a cipher object that nothing else uses */
+  constructor(scratch: PacketScratch, blockBytes: number, update: (length: number) => void) {
     this.#scratch = scratch;
+    this.#update = update;
     this.#last = new Uint8Array(blockBytes);
   }
 
-  beforeEncryption(): void {
+  /** As `PacketCipher.encrypt`. */
+  encrypt(length: number): void {
     const scratch = this.#scratch;
     const last = this.#last;
     for (let i = 0; i < last.length; i++) scratch[DATA_AT + i]! ^= scratch[SALT_AT + i]! ^ last[i]!;
-  }
-
-  afterEncryption(length: number): void {
-    const last = this.#last;
-    const at = DATA_AT + length - last.length;
-    for (let i = 0; i < last.length; i++) last[i] = this.#scratch[at + i]!;
+    this.#update(length);
+    const lastAt = DATA_AT + length - last.length;
+    for (let i = 0; i < last.length; i++) last[i] = scratch[lastAt + i]!;
   }
 }

@@ -1,9 +1,7 @@
 import { AuthkeyError, type FillRandom } from "../authkey.ts";
 import { checkBytes } from "../check-bytes.ts";
 import { fillSystemRandom } from "../system-random.ts";
-import { FORMAT_MARK, HEADER_BYTES, Header, MAX_PACKET_BYTES, SALT_BYTES } from "./cipher-suite.ts";
 import type { PacketFormat } from "./envelope-options.ts";
-import { IvPool } from "./iv-pool.ts";
 import type { LabelCipher } from "./label-cipher.ts";
 import {
   DecryptionError,
@@ -12,6 +10,7 @@ import {
   OpenFailure,
   type PacketLabel,
 } from "./packet-envelope.ts";
+import { FORMAT_MARK, HEADER_BYTES, Header, MAX_PACKET_BYTES, SALT_BYTES } from "./packet-layout.ts";
 import {
   DATA_AT,
   type PacketAuthenticator,
@@ -20,11 +19,10 @@ import {
   packetStart,
   SALT_AT,
 } from "./packet-scratch.ts";
+import { SaltPool } from "./salt-pool.ts";
 
 /** The block size when there is no cipher. */
 const NO_BLOCKS = 0;
-/** The length of the header in the format of knet. */
-const NO_HEADER = 0;
 
 /** The two ciphers of an envelope that encrypts: one for the data, and one for the label in the salt. */
 interface Encryption {
@@ -43,10 +41,11 @@ export class CbcEnvelope implements Envelope {
   readonly #scratch: PacketScratch;
   readonly #authenticator: PacketAuthenticator;
   readonly #encryption: Encryption | null;
-  readonly #ivPool: IvPool;
+  readonly #saltPool: SaltPool;
   readonly #digest: Uint8Array;
   /** The offset of a packet in the scratch buffer. */
   readonly #packetAt: number;
+  readonly #hasHeader: boolean;
   readonly #headerBytes: number;
   /** Offset of the data in a packet. */
   readonly #dataOffset: number;
@@ -70,13 +69,15 @@ export class CbcEnvelope implements Envelope {
     this.#authenticator = authenticator;
     this.#encryption = encryption;
     this.carriesLabels = encryption !== null;
-    this.#ivPool = new IvPool(fillRandom ?? fillSystemRandom);
+    this.#saltPool = new SaltPool(fillRandom ?? fillSystemRandom);
     this.#packetAt = packetStart(format);
-    this.#headerBytes = format === "knet" ? NO_HEADER : HEADER_BYTES;
+    this.#hasHeader = format === "corosync2";
+    this.#headerBytes = this.#hasHeader ? HEADER_BYTES : 0;
     this.#dataOffset = this.#headerBytes + (encryption === null ? 0 : SALT_BYTES);
     this.#digestBytes = authenticator.digestBytes;
     this.#digest = new Uint8Array(this.#digestBytes);
     this.#blockBytes = encryption === null ? NO_BLOCKS : encryption.cipher.blockBytes;
+    // Padding adds at most one block, but the MTU formula of C reserves two (spec totem 16).
     this.overheadBytes = this.#dataOffset + 2 * this.#blockBytes + this.#digestBytes;
   }
 
@@ -128,7 +129,7 @@ export class CbcEnvelope implements Envelope {
 
     const scratch = this.#scratch;
     const packetAt = this.#packetAt;
-    if (this.#headerBytes !== NO_HEADER) {
+    if (this.#hasHeader) {
       scratch[packetAt + Header.cipherTypeAt] = FORMAT_MARK;
       scratch[packetAt + Header.hashTypeAt] = FORMAT_MARK;
       scratch[packetAt + Header.firstReservedAt] = 0;
@@ -140,14 +141,14 @@ export class CbcEnvelope implements Envelope {
       const paddedLength = this.#paddedLength(length);
       const padding = paddedLength - length;
       scratch.fill(padding, DATA_AT + length, DATA_AT + paddedLength);
-      if (label === undefined) this.#ivPool.take(scratch, SALT_AT);
+      if (label === undefined) this.#saltPool.take(scratch, SALT_AT);
       else encryption.labels.encrypt(label, scratch, SALT_AT);
       encryption.cipher.encrypt(paddedLength);
     }
-    const authenticLength = sealedLength - this.#digestBytes;
-    this.#authenticator.digest(authenticLength, this.#digest);
-    out.set(scratch.subarray(packetAt, packetAt + authenticLength), outOffset);
-    const digestAt = outOffset + authenticLength;
+    const authenticatedLength = sealedLength - this.#digestBytes;
+    this.#authenticator.digest(authenticatedLength, this.#digest);
+    out.set(scratch.subarray(packetAt, packetAt + authenticatedLength), outOffset);
+    const digestAt = outOffset + authenticatedLength;
     for (let i = 0; i < this.#digestBytes; i++) out[digestAt + i] = this.#digest[i]!;
     return sealedLength;
   }
@@ -161,26 +162,27 @@ export class CbcEnvelope implements Envelope {
     label?: PacketLabel,
   ): number {
     // As in C, the marks are checked before the exact length, so a short packet of another format is reported as such.
-    const marked = this.#headerBytes !== NO_HEADER;
+    const hasHeader = this.#hasHeader;
     if (length <= this.#headerBytes || offset < 0 || offset + length > packet.length)
       return OpenFailure.TooShort;
     if (this.#wiped) return OpenFailure.InvalidDigest;
-    if (marked && packet[offset + Header.cipherTypeAt] !== FORMAT_MARK) return OpenFailure.CipherType;
-    if (marked && packet[offset + Header.hashTypeAt] !== FORMAT_MARK) return OpenFailure.HashType;
-    const authenticLength = length - this.#digestBytes;
-    const dataLength = authenticLength - this.#dataOffset;
+    if (hasHeader && packet[offset + Header.cipherTypeAt] !== FORMAT_MARK) return OpenFailure.CipherType;
+    if (hasHeader && packet[offset + Header.hashTypeAt] !== FORMAT_MARK) return OpenFailure.HashType;
+    const authenticatedLength = length - this.#digestBytes;
+    const dataLength = authenticatedLength - this.#dataOffset;
     const blockBytes = this.#blockBytes;
     if (dataLength < blockBytes) return OpenFailure.TooShort;
     if (blockBytes !== NO_BLOCKS && dataLength % blockBytes !== 0) return OpenFailure.Padding;
     const room = out.length - outOffset;
+    // The exact length of the plaintext is known only after decryption, but padding is at most one block.
     if (outOffset < 0 || length > MAX_PACKET_BYTES || dataLength - blockBytes > room)
       return OpenFailure.TooLong;
 
     const scratch = this.#scratch;
-    scratch.set(packet.subarray(offset, offset + authenticLength), this.#packetAt);
-    this.#authenticator.digest(authenticLength, this.#digest);
-    if (!this.#digestMatches(packet, offset + authenticLength)) return OpenFailure.InvalidDigest;
-    if (marked && usesReservedBytes(packet, offset)) return OpenFailure.ReservedBits;
+    scratch.set(packet.subarray(offset, offset + authenticatedLength), this.#packetAt);
+    this.#authenticator.digest(authenticatedLength, this.#digest);
+    if (!this.#digestMatches(packet, offset + authenticatedLength)) return OpenFailure.InvalidDigest;
+    if (hasHeader && usesReservedBytes(packet, offset)) return OpenFailure.ReservedBits;
 
     let plainLength = dataLength;
     const encryption = this.#encryption;

@@ -23,7 +23,10 @@ export class ChangingEnvelope implements PacketEnvelope {
     this.#other = next;
   }
 
-  /** Starts to seal with the next envelope, if there is one. Packets of the previous envelope still open. */
+  /**
+   * Starts to seal with the accepted envelope, if there is one. Packets of the previous envelope still open. Call this
+   * once for each `accept`: it swaps the two, so a second call would return to the previous envelope.
+   */
   activate(): void {
     if (this.#other === null) return;
     const former = this.#sealing;
@@ -88,7 +91,7 @@ export class ChangingEnvelope implements PacketEnvelope {
     const opened = first.open(packet, offset, length, out, outOffset, label);
     if (!isOpenFailure(opened)) return opened;
     const openedSecond = second.open(packet, offset, length, out, outOffset, label);
-    // When no suite opens a packet, the error is that of the suite in use.
+    // When neither opens a packet, the failure is that of the envelope that was asked first.
     return isOpenFailure(openedSecond) ? opened : openedSecond;
   }
 

@@ -56,13 +56,3 @@ export const HASH_BLOCK_BYTES: Readonly<Record<RealHashName, number>> = {
   sha384: 128,
   sha512: 128,
 };
-
-/** FE FE 00 00 at the start of every packet. */
-export const HEADER_BYTES = 4;
-export const Header = { cipherTypeAt: 0, hashTypeAt: 1, firstReservedAt: 2, secondReservedAt: 3 } as const;
-/** "Cipher type 2.3" and "hash type 2.3": the only types in this format. */
-export const FORMAT_MARK = 0xfe;
-/** Random bytes after the header of an encrypted packet; the IV is their first block. */
-export const SALT_BYTES = 16;
-/** The maximum length of a packet, limited by the UDP length field. */
-export const MAX_PACKET_BYTES = 65_535;

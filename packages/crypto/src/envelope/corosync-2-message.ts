@@ -1,4 +1,4 @@
-import { FORMAT_MARK } from "./cipher-suite.ts";
+import { FORMAT_MARK } from "./packet-layout.ts";
 
 /** Corosync 2.3 and 2.4 send the header of their envelope even without encryption (spec totem 16). */
 const ENVELOPE_HEADER = [FORMAT_MARK, FORMAT_MARK, 0, 0];

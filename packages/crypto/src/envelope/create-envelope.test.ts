@@ -8,17 +8,13 @@ import {
   CIPHER_NAMES,
   CipherSuiteError,
   DIGEST_BYTES,
-  FORMAT_MARK,
   HASH_NAMES,
-  HEADER_BYTES,
-  Header,
   HMAC_KEY_BYTES,
-  MAX_PACKET_BYTES,
-  SALT_BYTES,
 } from "./cipher-suite.ts";
 import { openFailureReason } from "./open-failure-reason.ts";
 import { createEnvelope } from "./openssl-envelope.ts";
 import { DecryptionError, isOpenFailure, OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
+import { FORMAT_MARK, HEADER_BYTES, Header, MAX_PACKET_BYTES, SALT_BYTES } from "./packet-layout.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
 
 const key = new Authkey(new TextEncoder().encode("SECRETKEY".repeat(20)));

@@ -1,6 +1,14 @@
 import { CbcChain } from "./cbc-chain.ts";
-import { DIGEST_BYTES, type RealHashName, SALT_BYTES } from "./cipher-suite.ts";
+import {
+  CIPHER_BLOCK_BYTES,
+  CIPHER_KEY_BYTES,
+  DIGEST_BYTES,
+  OPENSSL_CIPHERS,
+  type RealCipherName,
+  type RealHashName,
+} from "./cipher-suite.ts";
 import type { OpensslCalls, OpensslCipher, OpensslHmac } from "./openssl-calls.ts";
+import { SALT_BYTES } from "./packet-layout.ts";
 import {
   DATA_AT,
   type PacketAuthenticator,
@@ -36,26 +44,34 @@ export class DirectHmac implements PacketAuthenticator {
   }
 }
 
-/** Runs AES-CBC directly on the scratch buffer. */
+/** Runs AES-CBC directly on the scratch buffer. Decryption needs an IV that fills the salt, which rules out 3DES. */
 export class DirectCbc implements PacketCipher {
-  readonly blockBytes = SALT_BYTES;
+  readonly blockBytes: number;
   readonly #chain: CbcChain;
   readonly #encryption: OpensslCipher;
   readonly #decryption: OpensslCipher;
 
-  constructor(openssl: OpensslCalls, name: string, key: Uint8Array, scratch: PacketScratch) {
-    this.#chain = new CbcChain(scratch, SALT_BYTES);
-    this.#encryption = openssl.cbc(name, key, true, scratch);
-    this.#decryption = openssl.cbc(name, key, false, scratch);
+  constructor(
+    openssl: OpensslCalls,
+    name: Exclude<RealCipherName, "3des">,
+    key: Uint8Array,
+    scratch: PacketScratch,
+  ) {
+    this.blockBytes = CIPHER_BLOCK_BYTES[name];
+    const cipherKey = key.subarray(0, CIPHER_KEY_BYTES[name]);
+    this.#encryption = openssl.cbc(OPENSSL_CIPHERS[name], cipherKey, true, scratch);
+    this.#decryption = openssl.cbc(OPENSSL_CIPHERS[name], cipherKey, false, scratch);
+    this.#chain = new CbcChain(scratch, this.blockBytes, (length) =>
+      this.#encryption.update(DATA_AT, length),
+    );
   }
 
   encrypt(length: number): void {
-    this.#chain.beforeEncryption();
-    this.#encryption.update(DATA_AT, length);
-    this.#chain.afterEncryption(length);
+    this.#chain.encrypt(length);
   }
 
   decrypt(length: number): void {
+    // The salt is fed in as a block of ciphertext, which makes it the IV of the data.
     this.#decryption.update(SALT_AT, SALT_BYTES + length);
   }
 

@@ -26,7 +26,10 @@ export interface EnvelopeOptions {
   readonly fillRandom?: FillRandom;
   /** The layout of the packets. The default is "corosync2". */
   readonly format?: PacketFormat;
-  /** Direct calls to OpenSSL, which seal and open in half the time. By default node:crypto is used. */
+  /**
+   * Direct calls to OpenSSL, which seal and open in half the time. By default node:crypto is used.
+   * `createPortableEnvelope` ignores this.
+   */
   readonly openssl?: OpensslCalls | null;
 }
 
@@ -47,6 +50,7 @@ interface CipherSuite {
  *   another invalid option
  */
 export function suiteOf(options: EnvelopeOptions): CipherSuite | null {
+  // A caller in JavaScript may pass anything, so this also checks what the types rule out.
   const { cipher, hash, key, fillRandom, format = "corosync2" } = options ?? {};
   if (!CIPHER_NAMES.includes(cipher))
     throw new CipherSuiteError(

@@ -2,11 +2,12 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Authkey } from "../authkey.ts";
 import { fillSystemRandom } from "../system-random.ts";
-import { CIPHER_NAMES, FORMAT_MARK, HASH_NAMES, Header } from "./cipher-suite.ts";
+import { CIPHER_NAMES, HASH_NAMES } from "./cipher-suite.ts";
 import type { EnvelopeOptions } from "./envelope-options.ts";
 import { openFailureReason } from "./open-failure-reason.ts";
 import { createEnvelope } from "./openssl-envelope.ts";
 import { isOpenFailure, OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
+import { FORMAT_MARK, Header } from "./packet-layout.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
 
 const FILLER = 0xcc;

@@ -8,10 +8,9 @@ import {
   type CipherName,
   DIGEST_BYTES,
   type HashName,
-  HEADER_BYTES,
-  SALT_BYTES,
 } from "./cipher-suite.ts";
 import { createEnvelope } from "./openssl-envelope.ts";
+import { HEADER_BYTES, SALT_BYTES } from "./packet-layout.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
 
 const SALT_AT = HEADER_BYTES;

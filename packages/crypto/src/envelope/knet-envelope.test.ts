@@ -4,9 +4,10 @@ import { type Authkey, authkeyFromBytes, type FillRandom } from "../authkey.ts";
 import { fillSystemRandom } from "../system-random.ts";
 import { BARE_ENVELOPE } from "./bare-envelope.ts";
 import { ChangingEnvelope } from "./changing-envelope.ts";
-import { type CipherName, type HashName, SALT_BYTES } from "./cipher-suite.ts";
+import type { CipherName, HashName } from "./cipher-suite.ts";
 import { createEnvelope } from "./openssl-envelope.ts";
 import { isOpenFailure, OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
+import { SALT_BYTES } from "./packet-layout.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
 
 const FLIPPED_BIT = 0x10;

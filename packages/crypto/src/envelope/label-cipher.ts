@@ -1,8 +1,9 @@
 import { hkdf } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { getUint48, setUint48 } from "../uint48.ts";
-import { CIPHER_KEY_BYTES, SALT_BYTES } from "./cipher-suite.ts";
+import { CIPHER_KEY_BYTES } from "./cipher-suite.ts";
 import type { PacketLabel } from "./packet-envelope.ts";
+import { SALT_BYTES } from "./packet-layout.ts";
 import { DATA_AT, type PacketCipher, type PacketScratch, SALT_AT } from "./packet-scratch.ts";
 
 const RECEIVER_AT = DATA_AT;

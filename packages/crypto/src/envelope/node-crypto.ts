@@ -8,8 +8,8 @@ import {
   OPENSSL_CIPHERS,
   type RealCipherName,
   type RealHashName,
-  SALT_BYTES,
 } from "./cipher-suite.ts";
+import { SALT_BYTES } from "./packet-layout.ts";
 import {
   DATA_AT,
   type PacketAuthenticator,
@@ -88,7 +88,6 @@ export class NodeCryptoCbc implements PacketCipher {
   constructor(name: RealCipherName, key: Uint8Array, scratch: PacketScratch) {
     this.blockBytes = CIPHER_BLOCK_BYTES[name];
     this.#scratch = scratch;
-    this.#chain = new CbcChain(scratch, this.blockBytes);
     this.#ivAt = DATA_AT - this.blockBytes;
     const cipherKey = key.subarray(0, CIPHER_KEY_BYTES[name]);
     const zeroIv = new Uint8Array(this.blockBytes);
@@ -96,13 +95,13 @@ export class NodeCryptoCbc implements PacketCipher {
     this.#keyBytes = cipherKey.length;
     this.#cipher = createCipheriv(this.#name, cipherKey, zeroIv).setAutoPadding(false);
     this.#decipher = createDecipheriv(this.#name, cipherKey, zeroIv).setAutoPadding(false);
+    this.#chain = new CbcChain(scratch, this.blockBytes, (length) => {
+      scratch.set(this.#cipher.update(scratch.subarray(DATA_AT, DATA_AT + length)), DATA_AT);
+    });
   }
 
   encrypt(length: number): void {
-    const scratch = this.#scratch;
-    this.#chain.beforeEncryption();
-    scratch.set(this.#cipher.update(scratch.subarray(DATA_AT, DATA_AT + length)), DATA_AT);
-    this.#chain.afterEncryption(length);
+    this.#chain.encrypt(length);
   }
 
   decrypt(length: number): void {

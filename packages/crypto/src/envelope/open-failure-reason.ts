@@ -29,6 +29,7 @@ export function openFailureReason(code: number, packet: Uint8Array, offset: numb
     case OpenFailure.ReservedBits:
       return "The packet's header has reserved bits set";
     default:
+      // This is `OpenFailure.Padding`, or a code of a custom envelope.
       return "The packet is malformed";
   }
 }

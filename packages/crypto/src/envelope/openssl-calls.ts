@@ -14,10 +14,18 @@ export interface OpensslHmac {
   free(): void;
 }
 
-/** Direct calls to OpenSSL on a buffer at a fixed address. `openssl` of `@corosync/native` implements them. */
+/**
+ * Direct calls to OpenSSL on a buffer at a fixed address. `openssl` of `@corosync/native` implements them. They are
+ * declared here so that this package does not depend on that one.
+ */
 export interface OpensslCalls {
-  /** CBC without padding; the last block of a call is the IV of the next. */
+  /**
+   * CBC without padding. The first IV is zero, and the last block of ciphertext of a call is the IV of the next.
+   * @param cipher OpenSSL's name, such as "aes-256-cbc"
+   * @param memory more than 64 bytes, in a buffer of its own
+   * @throws Error if OpenSSL does not offer the cipher
+   */
   cbc(cipher: string, key: Uint8Array, encrypts: boolean, memory: Uint8Array): OpensslCipher;
-  /** An HMAC of parts of the memory. */
+  /** An HMAC of parts of the memory. @throws Error if OpenSSL does not offer the hash */
   hmac(hash: string, key: Uint8Array, memory: Uint8Array): OpensslHmac;
 }

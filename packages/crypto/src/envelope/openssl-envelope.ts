@@ -1,5 +1,5 @@
 import { CbcEnvelope } from "./cbc-envelope.ts";
-import { CIPHER_KEY_BYTES, CipherSuiteError, OPENSSL_CIPHERS, type RealCipherName } from "./cipher-suite.ts";
+import { CipherSuiteError, type RealCipherName } from "./cipher-suite.ts";
 import { DirectCbc, DirectHmac } from "./direct-openssl.ts";
 import { type AuthenticatedOptions, type EnvelopeOptions, hmacKeyOf, suiteOf } from "./envelope-options.ts";
 import { LabelCipher } from "./label-cipher.ts";
@@ -45,10 +45,8 @@ function createCipher(
   openssl: OpensslCalls | null,
 ): PacketCipher {
   return requireSupported(`cipher ${name}`, () => {
-    // The direct calls need an IV that fills the salt, but that of 3DES is only half as long.
     if (openssl === null || name === "3des") return new NodeCryptoCbc(name, key, scratch);
-    const cipherKey = key.subarray(0, CIPHER_KEY_BYTES[name]);
-    return new DirectCbc(openssl, OPENSSL_CIPHERS[name], cipherKey, scratch);
+    return new DirectCbc(openssl, name, key, scratch);
   });
 }
 

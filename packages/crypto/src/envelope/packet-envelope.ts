@@ -1,4 +1,4 @@
-/** What replay protection knows a packet by. An envelope with a cipher carries it in the IV (spec replay 1). */
+/** Identifies a packet for replay protection. An envelope with a cipher carries it in the IV (spec replay 1). */
 export interface PacketLabel {
   /** The id of the node that the packet is for, or 0 for all. */
   receiver: number;
@@ -16,7 +16,10 @@ export interface PacketEnvelope {
   /** The maximum number of bytes that sealing adds, called "sec" in the MTU formula (spec totem 16). */
   readonly overheadBytes: number;
 
-  /** Whether every packet that opens has room for a label. Without that, replayed packets are not recognized. */
+  /**
+   * Whether every packet that opens has room for a label. If this is false or absent, replayed packets are accepted. An
+   * envelope that wraps another must therefore pass on both this and the `label` arguments.
+   */
   readonly carriesLabels?: boolean;
 
   /** Bytes of the sealed packet for a plaintext of `plainLength` bytes. */
@@ -64,7 +67,7 @@ export interface PacketEnvelope {
   wipe(): void;
 }
 
-/** Holds a cipher, a hash and a key. `encrypt` and `decrypt` return new arrays; `seal` and `open` do not allocate. */
+/** Holds a cipher, a hash and a key. `encrypt` and `decrypt` return new arrays; `seal` and `open` write into yours. */
 export interface Envelope extends PacketEnvelope {
   /**
    * Returns the authenticated packet for `plain`, which is encrypted unless the cipher is "none".
@@ -85,7 +88,7 @@ export class DecryptionError extends Error {
   }
 }
 
-/** Why a packet was not opened, in the order of the checks (spec totem 16). */
+/** Why a packet was not opened (spec totem 16). */
 export const OpenFailure = {
   /** The packet is too short to hold the header, the salt, one block and the digest. */
   TooShort: -1,

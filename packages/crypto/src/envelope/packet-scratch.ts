@@ -1,5 +1,6 @@
-import { HASH_BLOCK_BYTES, HEADER_BYTES, MAX_PACKET_BYTES, SALT_BYTES } from "./cipher-suite.ts";
+import { HASH_BLOCK_BYTES } from "./cipher-suite.ts";
 import type { PacketFormat } from "./envelope-options.ts";
+import { HEADER_BYTES, MAX_PACKET_BYTES, SALT_BYTES } from "./packet-layout.ts";
 
 /**
  * The buffer in which packets are built and parsed. Each envelope has one, so that no packet needs one of its own, and

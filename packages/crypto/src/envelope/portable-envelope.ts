@@ -10,11 +10,11 @@ import {
   DIGEST_BYTES,
   type RealCipherName,
   type RealHashName,
-  SALT_BYTES,
 } from "./cipher-suite.ts";
 import { type AuthenticatedOptions, type EnvelopeOptions, hmacKeyOf, suiteOf } from "./envelope-options.ts";
 import { LabelCipher } from "./label-cipher.ts";
 import type { Envelope } from "./packet-envelope.ts";
+import { SALT_BYTES } from "./packet-layout.ts";
 import {
   createPacketScratch,
   DATA_AT,

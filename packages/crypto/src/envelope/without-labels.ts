@@ -1,6 +1,9 @@
 import type { PacketEnvelope } from "./packet-envelope.ts";
 
-/** The same envelope as C Corosync has it, with random IVs and no replay protection. For models of C nodes. */
+/**
+ * Makes an envelope behave as that of C Corosync, with random IVs and no replay protection. It serves to simulate C
+ * nodes.
+ */
 export function withoutLabels(envelope: PacketEnvelope): PacketEnvelope {
   return {
     get overheadBytes() {

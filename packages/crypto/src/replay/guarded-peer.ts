@@ -3,7 +3,10 @@ import { ChallengeNonces } from "./challenge-nonces.ts";
 import { CounterWindow } from "./counter-window.ts";
 import type { ReceivedLabel } from "./received-label.ts";
 
-/** The lane of messages, whichever link they take. A transport may number further lanes from 1. */
+/**
+ * A lane is a class of packets with a window of counters of its own, because other lanes may overtake it by any number.
+ * This is the lane of messages, whichever link they take. A transport may number further lanes from 1.
+ */
 export const MESSAGE_LANE = 0;
 
 /** The shortest time between two challenges that refused packets cause, and between two answers to old ones. */
@@ -24,7 +27,7 @@ type Process =
       /** Whether its packets may have been withheld for long, so that it has to answer again. */
       isDoubted: boolean;
       highestCounter: number;
-      /** By lane. Each is created when its lane is first used. */
+      /** The counters that were seen, by lane. Each window is created when its lane is first used. */
       readonly windows: (CounterWindow | undefined)[];
     };
 

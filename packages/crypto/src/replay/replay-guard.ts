@@ -13,7 +13,7 @@ export const RECEIPT_BYTES = 12;
 const NO_LABEL = -1;
 const INDEX_BYTES = 6;
 const COUNTER_LIMIT = 2 ** 48;
-/** The most peers that are remembered. Only holders of the key can name one. */
+/** At this many peers, those that are not configured are forgotten. Only holders of the key can add one. */
 const PEERS_MAX = 1024;
 
 /**
@@ -83,7 +83,7 @@ export class ReplayGuard {
     return this.#host.envelope.seal(plain, offset, length, out, outOffset, label);
   }
 
-  /** Opens as `PacketEnvelope.open` does, and fills in `label`. */
+  /** Opens as `PacketEnvelope.open` does, and fills in `label`, which is meaningless if the packet does not open. */
   open(
     packet: Uint8Array,
     offset: number,
@@ -105,7 +105,10 @@ export class ReplayGuard {
     return opened;
   }
 
-  /** Whether packets are being refused. They are not while the envelope also opens unencrypted ones. */
+  /**
+   * Whether the transport has to drop the packets that are not "fresh". It need not while the envelope also opens
+   * unencrypted ones, which anybody can forge. `judge` gives its verdicts either way.
+   */
   get isEnforced(): boolean {
     return this.#host.envelope.carriesLabels === true;
   }
@@ -127,7 +130,7 @@ export class ReplayGuard {
     return likelyId;
   }
 
-  /** Whether a node has proven that it labels its packets. */
+  /** Whether a node has proven that it labels its packets. Unlike `isProven`, this does not depend on `isEnforced`. */
   labels(nodeId: number): boolean {
     return (this.#peers.get(nodeId)?.proven ?? null) !== null;
   }
@@ -138,7 +141,8 @@ export class ReplayGuard {
   }
 
   /**
-   * Judges and records a packet. Call it once for each.
+   * Judges and records a packet. Call it once for each, because a second call finds it "repeated". Pass an answer to
+   * `prove` first.
    * @param lane packets of different lanes may overtake each other by any number
    */
   judge(label: ReceivedLabel, sender: number, lane: number): Verdict {

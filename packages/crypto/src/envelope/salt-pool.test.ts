@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { SALT_BYTES } from "./cipher-suite.ts";
-import { IvPool } from "./iv-pool.ts";
+import { SALT_BYTES } from "./packet-layout.ts";
+import { SaltPool } from "./salt-pool.ts";
 
 /** The output has spare bytes on both sides of the salt. */
 const SALT_AT = 2;
@@ -8,7 +8,7 @@ const OUT_BYTES = 20;
 
 it("returns 256 different salts for each draw of random bytes", () => {
   let draws = 0;
-  const pool = new IvPool((bytes) => {
+  const pool = new SaltPool((bytes) => {
     draws++;
     // This makes the salts of one draw differ from each other.
     for (let i = 0; i < bytes.length; i++) {
@@ -31,6 +31,6 @@ it("returns 256 different salts for each draw of random bytes", () => {
 
 it("writes only the 16 bytes of a salt", () => {
   const out = new Uint8Array(OUT_BYTES);
-  new IvPool((bytes) => bytes.fill(1)).take(out, SALT_AT);
+  new SaltPool((bytes) => bytes.fill(1)).take(out, SALT_AT);
   expect(out).toEqual(new Uint8Array(OUT_BYTES).fill(1, SALT_AT, SALT_AT + SALT_BYTES));
 });

@@ -1,10 +1,10 @@
 import type { FillRandom } from "../authkey.ts";
-import { SALT_BYTES } from "./cipher-suite.ts";
+import { SALT_BYTES } from "./packet-layout.ts";
 
 const POOLED_SALTS = 256;
 
 /** Random salts, generated in bulk because generating one per packet costs more than the encryption. */
-export class IvPool {
+export class SaltPool {
   readonly #pool = new Uint8Array(POOLED_SALTS * SALT_BYTES);
   readonly #fillRandom: FillRandom;
   #next = this.#pool.length;
@@ -13,7 +13,7 @@ export class IvPool {
     this.#fillRandom = fillRandom;
   }
 
-  /** Writes 16 bytes, never handed out before, into `out` at `offset`. */
+  /** Writes a salt that has not been handed out before into `out` at `offset`. */
   take(out: Uint8Array, offset: number): void {
     if (this.#next === this.#pool.length) {
       this.#fillRandom(this.#pool);
