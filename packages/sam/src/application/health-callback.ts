@@ -17,6 +17,7 @@ export class Heartbeat {
   readonly #threw: (error: unknown) => void;
   #callback: HealthCallback | null = null;
   #timer: NodeJS.Timeout | undefined;
+  /** The heartbeats since the callback was last due. */
   #beats = 0;
   #state: CallbackState = "idle";
 
@@ -35,6 +36,7 @@ export class Heartbeat {
     this.#callback = callback;
   }
 
+  /** Starts the periodic heartbeats, if there is a callback. With checks on demand, `answer` is used instead. */
   start(): void {
     if (this.#callback === null || this.#failed) return;
     this.#schedule();
@@ -44,7 +46,7 @@ export class Heartbeat {
     clearTimeout(this.#timer);
   }
 
-  /** Runs the callback once, at the supervisor's request. */
+  /** Answers the supervisor's request with a heartbeat, if the callback reports health or there is none. */
   async answer(): Promise<void> {
     if (this.#state !== "idle") return;
     await this.#ask();

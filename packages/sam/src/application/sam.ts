@@ -105,6 +105,7 @@ export class Sam {
     await this.#enqueue(operation, ["registered"], async (channel) => {
       if (policy.quorum || policy.cmap) await channel.ask(operation, encodeCommand.start());
       else await channel.send(operation, encodeCommand.start());
+      // `finalize` may have been called while this waited for quorum.
       this.#require(operation, "registered");
       this.#status = "started";
       if (!onDemand) heartbeat.start();
@@ -273,7 +274,10 @@ export class Sam {
     );
   }
 
-  /** Runs requests one after the other, as the lock of libsam does. */
+  /**
+   * Runs requests one after the other, as the lock of libsam does. An earlier one may change the status, so it is
+   * checked again.
+   */
   async #enqueue(
     operation: string,
     allowed: readonly Status[],

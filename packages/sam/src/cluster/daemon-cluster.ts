@@ -46,6 +46,7 @@ async function followQuorum({ quorum }: Cluster, changed: (quorate: boolean) => 
     });
     tracking.on("disconnected", () => changed(false));
     tracking.on("error", (error) => process.emitWarning(`SAM no longer follows quorum: ${error.message}`));
+    // This has an effect only if the tracking ends before its first report.
     void tracking.closed.then(reject);
   });
 }

@@ -5,7 +5,7 @@ import type { RecoveryPolicy } from "../recovery-policy.ts";
 import type { ProcessState } from "../supervision/supervision-environment.ts";
 import type { ProcessKeyValue, ProcessMap, SamCluster } from "./sam-cluster.ts";
 
-/** The maximum number of writes that wait for a slow daemon. Beyond it the oldest is dropped. */
+/** The maximum number of writes that wait for a slow daemon. Beyond it the oldest is dropped, and counts as done. */
 const MAX_WAITING = 64;
 /** The timeout for the final writes, in ms. */
 const CLOSE_TIMEOUT_MS = 1_000;
@@ -27,9 +27,10 @@ export class ProcessKeys {
   /** The values that the keys are to have. */
   readonly #wanted = new Map<string, ProcessKeyValue>();
   #waiting: Write[] = [];
-  #touchWaiting = false;
+  #isTouchDue = false;
   /** Null while the daemon is unavailable. */
   #map: ProcessMap | null = null;
+  /** Null only during `register`, because the cluster reports the first map before it returns this function. */
   #closeMap: (() => Promise<void>) | null = null;
   /** The map for which `#writeAll` is running. After a reconnect, it may still be waiting for the old one. */
   #writing: ProcessMap | null = null;
@@ -71,25 +72,25 @@ export class ProcessKeys {
 
   /** Writes `last_updated`. All calls made during a write are combined into one further write. */
   touch(): void {
-    if (this.#touchWaiting) return;
-    this.#touchWaiting = true;
+    if (this.#isTouchDue) return;
+    this.#isTouchDue = true;
     this.#startWriting();
   }
 
-  /** Deletes the keys after the program has ended normally. */
+  /** Deletes the keys, and closes the connection. */
   async remove(): Promise<void> {
     const keys = [...this.#wanted.keys()];
     this.#wanted.clear();
-    this.#touchWaiting = false;
-    await this.#leave(keys.map((key) => this.#enqueue(key, null)));
+    this.#isTouchDue = false;
+    await this.#closeAfter(keys.map((key) => this.#enqueue(key, null)));
   }
 
-  /** Sets the state to `failed` and leaves the keys in the map. */
+  /** Sets the state to `failed` and closes the connection. The keys stay in the map. */
   async leaveFailed(): Promise<void> {
-    await this.#leave([this.publish("failed")]);
+    await this.#closeAfter([this.publish("failed")]);
   }
 
-  async #leave(writes: readonly Promise<number>[]): Promise<void> {
+  async #closeAfter(writes: readonly Promise<number>[]): Promise<void> {
     let timer: ReturnType<typeof setTimeout> | undefined;
     const overdue = new Promise((resolve) => {
       timer = setTimeout(resolve, CLOSE_TIMEOUT_MS);
@@ -141,8 +142,8 @@ export class ProcessKeys {
 
   /** Returns the write that `touch` has asked for, if any, with the present time. */
   #takeTouch(): Write | undefined {
-    if (!this.#touchWaiting) return undefined;
-    this.#touchWaiting = false;
+    if (!this.#isTouchDue) return undefined;
+    this.#isTouchDue = false;
     const value = { type: "u64", value: this.#nowNs() } as const;
     this.#wanted.set("last_updated", value);
     return { key: "last_updated", value, done: () => {} };

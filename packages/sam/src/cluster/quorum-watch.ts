@@ -2,8 +2,9 @@ import type { SamCluster } from "./sam-cluster.ts";
 
 /** Keeps track of quorum. It can be opened before the supervisor exists. */
 export class QuorumWatch {
-  #listener: (quorate: boolean) => void = () => {};
+  #listener: ((quorate: boolean) => void) | null = null;
   #quorate = false;
+  /** Null only during `open`, because the cluster reports the first state before it returns this function. */
   #end: (() => Promise<void>) | null = null;
 
   private constructor() {}
@@ -19,7 +20,7 @@ export class QuorumWatch {
     return this.#quorate;
   }
 
-  /** Sets the listener, replacing any earlier one. */
+  /** Sets the listener, replacing any earlier one. It hears only of later changes; `quorate` has the present state. */
   onChange(listener: (quorate: boolean) => void): void {
     this.#listener = listener;
   }
@@ -31,6 +32,6 @@ export class QuorumWatch {
   #set(quorate: boolean): void {
     if (quorate === this.#quorate) return;
     this.#quorate = quorate;
-    this.#listener(quorate);
+    this.#listener?.(quorate);
   }
 }

@@ -9,7 +9,7 @@ export const MAX_STORED_BYTES = 64 * 1024 * 1024;
 /** The highest number of a signal on Linux. */
 const MAX_SIGNAL = 64;
 
-/** Whether a number can be the warning signal. */
+/** Whether a number can be the warning signal. With 0, which is no signal, only SIGKILL reaches the instance. */
 export function isValidSignal(signal: number): boolean {
   return Number.isInteger(signal) && signal >= 0 && signal <= MAX_SIGNAL;
 }
@@ -41,7 +41,11 @@ export interface CommandReceiver {
   markFailed(): void;
 }
 
-/** Commands as an instance writes them (spec services 10.3). */
+/**
+ * Commands as an instance writes them (spec services 10.3). Replies do not name their command, so both sides must agree
+ * on which commands get one: `storeData` and `setWarnSignal` always, `start` with the policy `quorum` or `cmap`, `stop`
+ * with `cmap`, and the others never.
+ */
 export const encodeCommand = {
   start: (): Uint8Array => Uint8Array.of(START),
   stop: (): Uint8Array => Uint8Array.of(STOP),

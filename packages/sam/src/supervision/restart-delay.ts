@@ -10,6 +10,7 @@ type DelaySettings = Pick<SupervisionSettings, "restartDelayMs" | "maxRestartDel
 /** The delay before a restart. It doubles up to a limit, and is reset when an instance has run for that long. */
 export class RestartDelay {
   readonly #settings: DelaySettings;
+  /** The delay after the next failure, before the settings are applied to it. */
   #grownMs = 0;
 
   constructor(settings: DelaySettings) {
@@ -19,6 +20,7 @@ export class RestartDelay {
   /** Counts the failure of an instance that ran for `lifetimeMs`, and returns the delay that follows it. */
   takeMs(lifetimeMs: number, beforeStart: boolean): number {
     const { restartDelayMs, maxRestartDelayMs } = this.#settings;
+    // A limit of 0 keeps the delay at `restartDelayMs`.
     const limitMs = maxRestartDelayMs ?? (beforeStart ? DEFAULT_LIMIT_BEFORE_START_MS : 0);
     if (lifetimeMs >= limitMs) this.#grownMs = 0;
     const delayMs = Math.max(restartDelayMs, Math.min(this.#grownMs, limitMs));

@@ -44,7 +44,15 @@ export interface InstanceFailure {
   readonly beforeStart: boolean;
 }
 
-/** The timers of a supervision. */
+/**
+ * The timers of a supervision:
+ *
+ * - `check`: the next health check is overdue;
+ * - `request`: with `onDemand`, it is time to ask for that check;
+ * - `kill`: an instance has outlived its warning;
+ * - `restart`: the delay before the next instance is over;
+ * - `start`: a restarted instance is late in starting its health checks.
+ */
 export type SupervisionTimer = "check" | "request" | "kill" | "restart" | "start";
 
 /** The settings of a supervision. */
@@ -52,7 +60,7 @@ export interface SupervisionSettings {
   readonly policy: RecoveryPolicy;
   /** The longest time in ms that a running instance may go without a health check, or `NO_TIME_LIMIT`. */
   readonly intervalMs: number;
-  /** Time in ms for the first health check of a plain program. */
+  /** Time in ms for the first health check of a plain program, or `NO_TIME_LIMIT`. */
   readonly startTimeoutMs: number;
   /** Time in ms between the warning signal and SIGKILL. */
   readonly killAfterMs: number;
@@ -79,6 +87,7 @@ export interface SupervisionEnvironment {
   signal(signal: number, reason: FailureReason): void;
   /** Answers a command of the present instance. @param error a `cs_error_t`, or `NO_ERROR` */
   reply(error: number): void;
+  /** Asks the present instance for a health check. */
   requestCheck(): void;
   /** Restarts a timer, or clears it if `ms` is null. */
   setTimer(timer: SupervisionTimer, ms: number | null): void;
@@ -91,8 +100,11 @@ export interface SupervisionEnvironment {
   touch(): void;
   /** Reports a restarted instance that has yet to ask for its health checks. */
   startOverdue(instanceId: number, afterMs: number): void;
+  /** Reports a failure that the next instance will follow after `delayMs`. */
   restarting(failure: InstanceFailure, delayMs: number): void;
+  /** Reports a failure that no instance will follow. */
   givingUp(failure: InstanceFailure): void;
+  /** Ends the supervision. No instance runs any longer, but its children may. */
   finish(end: SupervisionEnd, keys: KeysAtEnd): void;
 }
 

@@ -61,6 +61,7 @@ export class Supervision implements CommandReceiver {
   #stoppedAfter: FailureReason | null = null;
   /** The number of the latest state that cmap has to confirm. Confirmations of earlier states are ignored. */
   #publication = 0;
+  /** The results of the commands that came while a start or stop was pending. */
   #heldReplies: number[] = [];
   #data: Uint8Array;
   #warnSignal: number;
@@ -118,7 +119,7 @@ export class Supervision implements CommandReceiver {
     if (this.#onExit !== "terminate") this.#clearTimers();
     this.#stoppedAfter = this.#failedFor ?? this.#stoppedAfter;
     this.#failedFor = null;
-    this.#publishConfirmed("stopped");
+    this.#publishTransition("stopped");
   }
 
   heartbeat(): void {
@@ -158,10 +159,10 @@ export class Supervision implements CommandReceiver {
       else this.#checks = "notStarted";
     } else if (this.#checks === "stopping") {
       // As in C, the instance stays started if cmap refuses the new state.
-      if (error !== NO_ERROR) this.#run(this.#settings.intervalMs);
+      if (error !== NO_ERROR) this.#runChecks(this.#settings.intervalMs);
       else this.#checks = "stopped";
     } else return;
-    this.#replyAll(error);
+    this.#replyToTransition(error);
     if (this.running && this.#lacksQuorum) this.#fail("quorum lost");
   }
 
@@ -264,6 +265,7 @@ export class Supervision implements CommandReceiver {
     return Math.max(START_OVERDUE_INTERVALS * this.#settings.intervalMs, MIN_START_OVERDUE_MS);
   }
 
+  /** Spawns the next instance, or waits for what prevents that: the children of the last one, or quorum. */
   #launch(): void {
     if (this.#environment.childrenRemain()) {
       this.#lifecycle = "awaitingChildren";
@@ -285,31 +287,32 @@ export class Supervision implements CommandReceiver {
     if (!this.#settings.plain) return;
     this.#environment.publish("running", null);
     this.#environment.touch();
-    this.#run(this.#settings.startTimeoutMs);
+    this.#runChecks(this.#settings.startTimeoutMs);
   }
 
+  /** Goes on with a start that has quorum, or needs none. `encodeCommand` says which starts get a reply. */
   #continueStart(): void {
     const { cmap } = this.#settings.policy;
     if (cmap) this.#checks = "starting";
-    this.#publishConfirmed("running");
+    this.#publishTransition("running");
     if (cmap) return;
     this.#completeStart();
-    if (this.#settings.policy.quorum) this.#replyAll(NO_ERROR);
+    if (this.#settings.policy.quorum) this.#replyToTransition(NO_ERROR);
   }
 
   #completeStart(): void {
     this.#stoppedAfter = null;
-    this.#run(this.#settings.intervalMs);
+    this.#runChecks(this.#settings.intervalMs);
   }
 
-  /** Publishes a state. With the cmap policy, the next step waits for the confirmation. */
-  #publishConfirmed(state: "running" | "stopped"): void {
+  /** Publishes the state that a start or stop leads to. With the cmap policy, `statePublished` then completes it. */
+  #publishTransition(state: "running" | "stopped"): void {
     const needsConfirmation = this.#settings.policy.cmap;
     if (needsConfirmation) this.#publication++;
     this.#environment.publish(state, needsConfirmation ? this.#publication : null);
   }
 
-  #run(firstCheckMs: number): void {
+  #runChecks(firstCheckMs: number): void {
     this.#checks = "running";
     this.#awaitCheck(firstCheckMs);
   }
@@ -346,7 +349,8 @@ export class Supervision implements CommandReceiver {
     } else this.#fail("protocol broken");
   }
 
-  #replyAll(error: number): void {
+  /** Replies to the pending start or stop, and then sends the replies that it has held back. */
+  #replyToTransition(error: number): void {
     this.#environment.reply(error);
     for (const held of this.#heldReplies) this.#environment.reply(held);
     this.#heldReplies = [];
@@ -359,6 +363,7 @@ export class Supervision implements CommandReceiver {
     this.#failedFor = null;
     this.#stoppedAfter = null;
     this.#escalation = new Escalation(this.#environment, this.#settings.killAfterMs);
+    // A confirmation that is still to come belongs to the old instance.
     this.#publication++;
   }
 
@@ -374,6 +379,7 @@ export class Supervision implements CommandReceiver {
     const lifetimeMs = this.#environment.nowMs() - this.#spawnedAtMs;
     const delayMs = Math.max(minDelayMs, this.#restartDelay.takeMs(lifetimeMs, failure.beforeStart));
     this.#environment.restarting(failure, delayMs);
+    // That call may have led to `terminate`.
     if (this.#onExit === "terminate") return;
     if (delayMs === 0) this.#launch();
     else this.#environment.setTimer("restart", delayMs);

@@ -1,6 +1,9 @@
 import { setRunningTimeout } from "@corosync/support/system";
 
-/** A pause costs a deadline at most one tick. More ticks would keep an idle supervisor awake, and delay a busy one. */
+/**
+ * A deadline is counted in ticks, and a pause of any length counts as at most one of them. More ticks would keep an idle
+ * supervisor awake, and would delay the deadlines of a busy one.
+ */
 const TICKS_PER_DEADLINE = 20;
 
 /**

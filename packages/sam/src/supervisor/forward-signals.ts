@@ -22,6 +22,7 @@ export interface SignalReceiver {
  */
 export class SignalForwarder {
   readonly #receiver: SignalReceiver;
+  /** The streams that were terminals at first. One that no longer is shows that the terminal has closed. */
   readonly #terminalStreams = STANDARD_STREAMS.filter(isatty);
   readonly #handlers = {
     SIGTERM: () => {
@@ -46,7 +47,10 @@ export class SignalForwarder {
       process.prependListener(name as NodeJS.Signals, handler);
   }
 
-  /** Removes the signal handlers. */
+  /**
+   * Removes the signal handlers. If SIGTERM was passed on, an exit with its code later ends this process by that
+   * signal.
+   */
   stop(): void {
     for (const [name, handler] of Object.entries(this.#handlers)) process.off(name, handler);
     if (this.#gotSigterm) process.once("exit", endBySigterm);

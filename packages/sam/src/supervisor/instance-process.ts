@@ -13,7 +13,10 @@ const EXIT_AFTER_CLOSE_MS = 200;
 /** The timeout in ms for reading a dead instance's output, since another process may keep the channel open. */
 const DRAIN_MS = 200;
 
-/** What an instance writes to its channel, if it has one. */
+/**
+ * What an instance writes to its channel: SAM commands, or lines that show its health. With "none" it gets no
+ * channel.
+ */
 type ChannelUse = "commands" | "lines" | "none";
 
 /** After the exit of the process its output is read, and then its children are ended. */
@@ -75,7 +78,7 @@ export class InstanceProcess {
       if (channelUse === "commands" && this.#channelOpen) this.#drain(exit);
       else this.#exited(exit);
     });
-    this.#child?.on("error", (error) => this.#failed(error));
+    this.#child?.on("error", (error) => this.#errorReported(error));
   }
 
   get pid(): number | undefined {
@@ -99,7 +102,10 @@ export class InstanceProcess {
     if (this.#unreadReplies >= MAX_UNREAD_REPLIES) channel.pause();
   }
 
-  /** @param signal a signal number, which is ignored if the system does not know it */
+  /**
+   * After its exit the process gets no signal, because its id may have been reused. The group gets them until it has ended.
+   * @param signal a signal number, which is ignored if the system does not know it
+   */
   signal(signal: number, target: "process" | "group"): void {
     const { pid } = this;
     if (pid === undefined || this.#phase === "ended") return;
@@ -138,12 +144,12 @@ export class InstanceProcess {
         detached: true,
       });
     } catch (error) {
-      setImmediate(() => this.#failed(error instanceof Error ? error : new Error(String(error))));
+      setImmediate(() => this.#errorReported(error instanceof Error ? error : new Error(String(error))));
       return null;
     }
   }
 
-  #failed(error: Error): void {
+  #errorReported(error: Error): void {
     // Once the process exists, an error only means that a signal could not be sent.
     if (this.#phase === "ended" || this.#child?.pid !== undefined) return;
     this.#phase = "ended";

@@ -22,7 +22,10 @@ interface Member {
 /** The process group of an instance, which holds its children and their descendants. */
 export class ProcessGroup {
   readonly #id: number;
-  /** The members that ignored the first `interrupt`, or null if there was no such call. */
+  /**
+   * The process ids that ignore the signal of the first `interrupt`. Null until then, when no member has been
+   * warned.
+   */
   #unwarned: number[] | null = null;
   /** While this member runs, there is no need to search all processes. */
   #lastRunning: Member | undefined;
@@ -32,7 +35,7 @@ export class ProcessGroup {
   }
 
   /** Whether any member has yet to exit. Zombies do not count, because a container's init may never reap them. */
-  get #running(): boolean {
+  #isRunning(): boolean {
     if (!processExists(-this.#id)) return false;
     if (this.#lastRunning && this.#member(this.#lastRunning.pid)?.running) return true;
     const members = this.#members();
@@ -70,7 +73,7 @@ export class ProcessGroup {
     const cancel = setDeadline(() => {
       expired = true;
     }, limitMs);
-    while (!expired && this.#running) await sleep(POLL_MS);
+    while (!expired && this.#isRunning()) await sleep(POLL_MS);
     cancel();
   }
 

@@ -114,6 +114,8 @@ export async function startSupervisor(quorum: QuorumWatch | null, start: StartOp
       ? await ProcessKeys.register(start.cluster, process.pid, policy, start.intervalMs, nowNs)
       : null;
     // Signals are caught only now, so that they can still end this process while the daemon does not answer.
+    // The handlers must be in place before the constructor of `Supervisor` spawns the first instance. They run only in a
+    // later turn of the event loop, so they cannot use `supervisor` before it is assigned.
     if (start.forwardSignals)
       forwarder = new SignalForwarder({
         terminate: (signal) => void supervisor.terminate(signal),

@@ -1,6 +1,9 @@
 import type { SupervisionTimer } from "../supervision/supervision-environment.ts";
 import { setDeadline } from "./deadline.ts";
 
+/** The timers that limit the time of an instance. The others schedule an action of the supervisor. */
+const DEADLINES: ReadonlySet<SupervisionTimer> = new Set(["check", "kill", "start"]);
+
 /**
  * The timers of a supervision. An instance's deadlines leave out the time in which the supervisor did not run, because
  * the instance may have been paused too. Pending input is read before a timer fires.
@@ -17,8 +20,7 @@ export class SupervisionTimers {
   set(timer: SupervisionTimer, ms: number | null): void {
     this.#cancels.get(timer)?.();
     if (ms === null) return;
-    const start =
-      timer === "check" || timer === "kill" || timer === "start" ? setDeadline : setOrdinaryTimeout;
+    const start = DEADLINES.has(timer) ? setDeadline : setOrdinaryTimeout;
     const cancel = start(() => this.#due(timer), ms);
     this.#cancels.set(timer, cancel);
   }

@@ -77,8 +77,11 @@ export class Supervisor {
   readonly #timers: SupervisionTimers;
   readonly #probes: HealthProbes | null;
   #instance: InstanceProcess | null = null;
+  /** Resolves when the children of the last instance that exited are gone. */
   #childrenEnded: Promise<void> = Promise.resolve();
-  #checksAsked: ((healthy: boolean) => void)[] = [];
+  /** The calls of `requestCheck` that wait for an answer. */
+  #checkRequests: ((healthy: boolean) => void)[] = [];
+  /** Why the latest instance could not be spawned, or null if it could. */
   #spawnError: Error | null = null;
 
   /** @internal */
@@ -98,6 +101,7 @@ export class Supervisor {
     this.#timers = new SupervisionTimers((timer) => this.#supervision.timerExpired(timer));
     this.#probes = this.#createProbes();
     start.quorum?.onChange((quorate) => this.#supervision.quorumChanged(quorate));
+    // This comes last: the supervision does not use its environment before, and that needs all the fields above.
     this.#supervision.begin();
   }
 
@@ -118,7 +122,7 @@ export class Supervisor {
   requestCheck(): Promise<boolean> {
     if (!this.#supervision.running || this.#start.health !== "commands") return Promise.resolve(false);
     this.#instance?.write(encodeReply.check());
-    return new Promise((resolve) => this.#checksAsked.push(resolve));
+    return new Promise((resolve) => this.#checkRequests.push(resolve));
   }
 
   /**
@@ -183,7 +187,7 @@ export class Supervisor {
     const variables = this.#variables(instanceId);
     const childrenEnded = deferred<void>();
     const instance = new InstanceProcess(command, args, variables, channelUse, killAfterMs, {
-      bytes: (chunk) => this.#bytes(chunk, commands),
+      bytes: (chunk) => this.#outputReceived(chunk, commands),
       channelClosed: () => this.#supervision.channelClosed(),
       exited: (exit) => {
         this.#childrenEnded = childrenEnded.promise;
@@ -224,7 +228,7 @@ export class Supervisor {
     return { ...rest, ...instanceVariables({ instanceId, fd: CHANNEL_FD, policy, intervalMs, onDemand }) };
   }
 
-  #bytes(chunk: Uint8Array, commands: FrameReader): void {
+  #outputReceived(chunk: Uint8Array, commands: FrameReader): void {
     const { health } = this.#start;
     if (health === "commands") commands.push(chunk);
     else if (health === "lines" && chunk.includes(LINE_END)) this.#supervision.heartbeat();
@@ -236,8 +240,8 @@ export class Supervisor {
   }
 
   #settleChecks(healthy: boolean): void {
-    for (const settle of this.#checksAsked) settle(healthy);
-    this.#checksAsked = [];
+    for (const settle of this.#checkRequests) settle(healthy);
+    this.#checkRequests = [];
   }
 
   #createProbes(): HealthProbes | null {
@@ -253,10 +257,14 @@ export class Supervisor {
     const quorumClosed = quorum?.close();
     const keysClosed = keysAtEnd === "remove" ? keys?.remove() : keys?.leaveFailed();
     await Promise.all([quorumClosed, keysClosed, this.#childrenEnded]);
-    const { code, signal } = end.exit ?? { code: 0, signal: null };
     const spawnError = this.#spawnError;
-    const ofInstance = signal === null ? code : SIGNAL_EXIT_BASE + signal;
-    const exitCode = ofInstance || (end.failed || spawnError !== null ? EXIT_FAILURE : 0);
-    return { ...end, exitCode, spawnError };
+    return { ...end, exitCode: exitCodeOf(end, spawnError), spawnError };
   }
+}
+
+function exitCodeOf({ exit, failed }: SupervisionEnd, spawnError: Error | null): number {
+  const { code, signal } = exit ?? { code: null, signal: null };
+  if (signal !== null) return SIGNAL_EXIT_BASE + signal;
+  if (code !== null && code !== 0) return code;
+  return failed || spawnError !== null ? EXIT_FAILURE : 0;
 }
