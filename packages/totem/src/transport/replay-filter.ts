@@ -1,4 +1,4 @@
-import type { ByteSpan } from "@corosync/codec";
+import { ByteSpan } from "@corosync/codec";
 import type { FillRandom, PacketEnvelope } from "@corosync/crypto";
 import {
   ALL_RECEIVERS,
@@ -17,14 +17,15 @@ import {
   UNHEARD_ADVICE,
 } from "../ring/path-warnings.ts";
 import {
-  type ChallengeKind,
-  decodeChallenge,
-  encodeChallenge,
-  isAnnouncement,
-  RECEIPT_AT,
+  type Challenge,
+  decodeReplayControl,
+  encodeReplayControl,
+  NO_RECEIPT,
+  type ReplayControl,
 } from "../wire/challenge.ts";
 import { checkHeader, introduces, isHeaderFault, NODE_ID_AT, PacketType, TYPE_AT } from "../wire/header.ts";
 import { joinSender } from "../wire/join.ts";
+import { isAnnouncement } from "../wire/out-of-band.ts";
 import type { Peer } from "./udp-options.ts";
 
 /** For how long a join is sent again to a node that has refused it for lack of proof. */
@@ -100,14 +101,14 @@ export class ReplayFilter {
     // Another process that uses this node's id is passed on, so that the driver can warn of it.
     if (sender === this.#host.nodeId)
       return !guard.isOwn(label) && introduces(packet, sender) ? "pass" : "drop";
-    const control = type === PacketType.holdCancel ? decodeChallenge(packet) : null;
+    const control = type === PacketType.holdCancel ? decodeReplayControl(packet) : null;
     // Over multicast, this node also gets the challenges and answers that other nodes send to each other.
     if (control !== null && guard.isMisdirected(label) && this.#host.sendsToAll) return "drop";
     if (control?.kind === "answer" && label.kind === "labelled")
       this.#takeProof(label, sender, control.nonce);
     const verdict = guard.judge(label, sender, MESSAGE_LANE);
     if (control?.kind === "challenge" && verdict !== "misdirected")
-      this.#answer(label, sender, from, packet, control.nonce, verdict);
+      this.#answer(label, sender, from, control, verdict);
     if (verdict === "fresh") {
       if (this.#unanswered.size > 0) this.#heard(sender);
     } else if (verdict !== "misdirected" && guard.takeChallengeAllowance(sender, this.#host.now())) {
@@ -164,22 +165,15 @@ export class ReplayFilter {
   }
 
   /** Answers a challenge, and repeats this node's last join if the challenger must have refused it. */
-  #answer(
-    label: ReceivedLabel,
-    sender: number,
-    from: string,
-    challenge: ByteSpan,
-    nonce: Uint8Array,
-    verdict: Verdict,
-  ): void {
+  #answer(label: ReceivedLabel, sender: number, from: string, challenge: Challenge, verdict: Verdict): void {
     const nowMs = this.#host.now();
-    const receipt = this.guard.takeReceipt(label, challenge.view, challenge.offset + RECEIPT_AT);
+    const receipt = this.guard.takeReceipt(label, new ByteSpan(challenge.receipt).view, 0);
     if (receipt === "restored") {
       this.report.restored(sender);
       this.#host.restored();
     }
     if (verdict !== "fresh" && !this.guard.takeAnswerAllowance(label, sender, MESSAGE_LANE, nowMs)) return;
-    this.#sendControl(sender, from, "answer", nonce);
+    this.#sendControl(sender, from, { kind: "answer", nonce: challenge.nonce });
     // The challenger has refused the join, and a node that is alone would send its next packet only after `merge`.
     const join = this.#lastJoin;
     const isUnknownThere = receipt !== "current" && (verdict === "fresh" || verdict === "unproven");
@@ -190,7 +184,11 @@ export class ReplayFilter {
   #challenge(nodeId: number, from: string | null): void {
     const { guard } = this;
     const nonce = guard.issueNonce(nodeId, this.#host.now());
-    this.#sendControl(nodeId, from, "challenge", nonce, guard.receipt(nodeId));
+    this.#sendControl(nodeId, from, {
+      kind: "challenge",
+      nonce,
+      receipt: guard.receipt(nodeId) ?? NO_RECEIPT,
+    });
   }
 
   /** Counts a challenge that a packet has caused, and logs when too many have had no answer. */
@@ -220,14 +218,8 @@ export class ReplayFilter {
     this.#unanswered.delete(nodeId);
   }
 
-  #sendControl(
-    nodeId: number,
-    from: string | null,
-    kind: ChallengeKind,
-    nonce: Uint8Array,
-    receipt?: Uint8Array | null,
-  ): void {
-    this.#send(nodeId, from, encodeChallenge(this.#host.nodeId, kind, nonce, receipt), nodeId);
+  #sendControl(nodeId: number, from: string | null, control: ReplayControl): void {
+    this.#send(nodeId, from, encodeReplayControl(this.#host.nodeId, control), nodeId);
   }
 
   #send(nodeId: number, from: string | null, packet: Uint8Array, receiver: number): void {

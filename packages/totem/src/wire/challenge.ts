@@ -1,50 +1,50 @@
 import type { ByteSpan } from "@corosync/codec";
-import { STAMP_BYTES, withStamp } from "@corosync/codec/internal";
+import { withStamp } from "@corosync/codec/internal";
 import { NONCE_BYTES, RECEIPT_BYTES } from "@corosync/crypto/internal";
-import { ANNOUNCEMENT_CODE } from "@corosync/virtual-synchrony/internal";
-import { decodeOutOfBand, encodeOutOfBand, OUT_OF_BAND_BYTES } from "./out-of-band.ts";
+import { datagramIn, encodeOutOfBand } from "./out-of-band.ts";
 
-/**
- * The out-of-band datagrams of replay protection on udpu and udp (spec replay 5), by the byte that names their kind and
- * the length of what follows it. The transport handles them itself.
- */
-const KINDS = {
-  challenge: { code: 16, bytes: NONCE_BYTES + RECEIPT_BYTES },
-  answer: { code: 17, bytes: NONCE_BYTES },
-} as const;
+/** The first byte of each kind of datagram. A nonce follows it, and in a challenge then a receipt. */
+const CHALLENGE_CODE = 16;
+const ANSWER_CODE = 17;
+const NONCE_AT = 1;
+const RECEIPT_AT = NONCE_AT + NONCE_BYTES;
+const ANSWER_BYTES = NONCE_AT + NONCE_BYTES;
+const CHALLENGE_BYTES = RECEIPT_AT + RECEIPT_BYTES;
 
-export type ChallengeKind = keyof typeof KINDS;
+/** The receipt for a node that has not proven its process yet. */
+export const NO_RECEIPT: Uint8Array = new Uint8Array(RECEIPT_BYTES);
 
-const KIND_AT = OUT_OF_BAND_BYTES + STAMP_BYTES;
-const NONCE_AT = KIND_AT + 1;
-/** The offset of the receipt in a challenge. */
-export const RECEIPT_AT = NONCE_AT + NONCE_BYTES;
+/** Asks a node to prove that its packets are no replays. */
+export interface Challenge {
+  readonly kind: "challenge";
+  readonly nonce: Uint8Array;
+  /** The result of `ReplayGuard.receipt`, or `NO_RECEIPT`. */
+  readonly receipt: Uint8Array;
+}
 
-/** @param receipt only in a challenge; null stands for zeros */
-export function encodeChallenge(
-  sender: number,
-  kind: ChallengeKind,
-  nonce: Uint8Array,
-  receipt: Uint8Array | null = null,
-): Uint8Array {
-  const { code, bytes } = KINDS[kind];
-  const datagram = new Uint8Array(1 + bytes);
-  datagram[0] = code;
-  datagram.set(nonce, 1);
-  if (receipt !== null) datagram.set(receipt, 1 + NONCE_BYTES);
+/** Gives that proof, by repeating the nonce of the challenge. */
+export interface Answer {
+  readonly kind: "answer";
+  readonly nonce: Uint8Array;
+}
+
+/** An out-of-band datagram of replay protection on udpu and udp (spec replay 5). The transport handles it itself. */
+export type ReplayControl = Challenge | Answer;
+
+export function encodeReplayControl(sender: number, control: ReplayControl): Uint8Array {
+  const datagram =
+    control.kind === "challenge"
+      ? Uint8Array.of(CHALLENGE_CODE, ...control.nonce, ...control.receipt)
+      : Uint8Array.of(ANSWER_CODE, ...control.nonce);
   return encodeOutOfBand(sender, withStamp(datagram));
 }
 
-/** Returns the kind and a view of the nonce, or null for any other packet. */
-export function decodeChallenge(packet: ByteSpan): { kind: ChallengeKind; nonce: Uint8Array } | null {
-  const code = decodeOutOfBand(packet)?.payload[STAMP_BYTES];
-  if (code === undefined) return null;
-  const kind = (Object.keys(KINDS) as ChallengeKind[]).find((name) => KINDS[name].code === code);
-  if (kind === undefined || packet.length < NONCE_AT + KINDS[kind].bytes) return null;
-  return { kind, nonce: packet.subarray(NONCE_AT, NONCE_AT + NONCE_BYTES) };
-}
-
-/** Whether a packet announces the names and addresses of embedded nodes. */
-export function isAnnouncement(packet: ByteSpan): boolean {
-  return decodeOutOfBand(packet)?.payload[STAMP_BYTES] === ANNOUNCEMENT_CODE;
+/** Returns null for any other packet, and for a truncated one. The nonce and the receipt are views of the packet. */
+export function decodeReplayControl(packet: ByteSpan): ReplayControl | null {
+  const datagram = datagramIn(packet);
+  if (datagram === null || datagram.length < ANSWER_BYTES) return null;
+  const nonce = datagram.subarray(NONCE_AT, NONCE_AT + NONCE_BYTES);
+  if (datagram[0] === ANSWER_CODE) return { kind: "answer", nonce };
+  if (datagram[0] !== CHALLENGE_CODE || datagram.length < CHALLENGE_BYTES) return null;
+  return { kind: "challenge", nonce, receipt: datagram.subarray(RECEIPT_AT, CHALLENGE_BYTES) };
 }

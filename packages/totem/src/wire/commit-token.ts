@@ -7,6 +7,7 @@ import { NO_RING, readRingId, writeRingId } from "./ring-id-field.ts";
 
 const TOKEN_SEQ_AT = 13;
 const RING_ID_AT = 17;
+// The field at offset 29, retrans_flg, is always 0.
 const MEMBER_INDEX_AT = 33;
 const COUNT_AT = 37;
 const ADDRESSES_AT = 41;
@@ -20,12 +21,15 @@ const ENTRY_BYTES = 24;
 /** The part of the commit token in which a member describes its old ring. */
 export interface CommitEntry {
   readonly ringId: RingId;
+  /** The member has all packets of its old ring up to this sequence number ("all received up to"). */
   readonly aru: number;
+  /** The last of them that it has delivered. */
   readonly highDelivered: number;
+  /** Whether it lacks none of them. A later member clears this if the token shows a higher aru for the same ring. */
   received: boolean;
 }
 
-/** The commit token (spec totem 2.7). `entries` runs parallel to `members`. */
+/** The commit token (spec totem 2.7). `entries[i]` belongs to `members[i]`, so both have the same length. */
 export interface CommitToken {
   tokenSeq: number;
   readonly ringId: RingId;

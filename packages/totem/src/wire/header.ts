@@ -79,6 +79,7 @@ export function introduces({ view, offset, length }: ByteSpan, nodeId: number): 
 
 /**
  * Writes a header. `target_nodeid` has no meaning on udp and udpu and is written as 0 (spec totem 2.1).
+ * @param type a `PacketType`
  * @param encapsulated an `Encapsulated` in mcasts, `NOT_MCAST` in all other types
  */
 export function writeHeader(
@@ -114,7 +115,10 @@ export function describeHeaderFault(fault: HeaderFault, packet: ByteSpan): strin
   }
 }
 
-/** Guesses from a packet's first bytes which program sent it (spec totem 2.1). */
+/**
+ * Guesses from a packet's first bytes which program sent it (spec totem 2.1). `openFailureReason` in @corosync/crypto
+ * does so for packets that the envelope refuses. Its answers differ, because a node with encryption expects other bytes.
+ */
 function guessSender(packet: ByteSpan): string {
   const first = packet.view.getUint8(packet.offset);
   const second = packet.view.getUint8(packet.offset + 1);

@@ -7,8 +7,8 @@ import { RING_ID_BYTES, readRingId, writeRingId } from "./ring-id-field.ts";
 const LENGTH = HEADER_BYTES + RING_ID_BYTES;
 
 /**
- * The packets that C lacks are sent as hold cancels for these rings, and so C ignores them. No ring has such an id,
- * because every ring has a representative.
+ * The kinds of packets that this project adds to the protocol are sent as hold cancels with these ring ids, which tell
+ * them apart. C nodes ignore a hold cancel for another ring, and no ring has such an id, because each has a representative.
  */
 export const HoldCancelMark = {
   livenessProbe: { representative: NO_NODE, sequence: 0 },

@@ -18,9 +18,10 @@ export const LEAVE_NODE_ID = 0;
 
 /** A memb_join message, or the leave message of the same layout. */
 export interface Join {
-  /** Sender. */
+  /** The node id of the sender. */
   readonly systemFrom: number;
   readonly leave: boolean;
+  /** The nodes that the sender considers for the next ring, and those among them that it regards as failed. */
   readonly processors: readonly number[];
   readonly failed: readonly number[];
   /** Sequence of the sender's current ring id. */
@@ -30,7 +31,10 @@ export interface Join {
    * and `unheard` follow the standard lists, where C nodes ignore them. Null in a join from a C node.
    */
   readonly unlisted: readonly number[] | null;
-  /** Nodes that the sender cannot share a ring with, because it does not hear them. */
+  /**
+   * Nodes that the sender cannot share a ring with, because it does not hear them. If `unlisted` is null, the packet has
+   * no place for this list: it is not encoded, and is decoded as empty.
+   */
   readonly unheard: readonly number[];
 }
 
@@ -42,6 +46,13 @@ export function isFromC({ unlisted }: Join): boolean {
 /** The sender of a join or leave message that has not been decoded, or null if it is too short to name one. */
 export function joinSender(packet: ByteSpan): number | null {
   return packet.length < SYSTEM_FROM_AT + WORD_BYTES ? null : packet.u32(SYSTEM_FROM_AT);
+}
+
+function readCount(view: DataView, offset: number, field: string): number {
+  const count = view.getUint32(offset, true);
+  if (count > PROCESSOR_COUNT_MAX)
+    throw new CodecError("memb_join", field, `must be at most ${PROCESSOR_COUNT_MAX}, but is ${count}`);
+  return count;
 }
 
 function readNodeIds(view: DataView, offset: number, count: number): number[] {
@@ -57,35 +68,22 @@ function writeNodeIds(view: DataView, offset: number, ids: readonly number[]): v
 /** @throws CodecError naming the field at fault */
 export function decodeJoin({ view, offset, length }: ByteSpan): Join {
   requireLength("memb_join", length, LISTS_AT);
-  const processors = view.getUint32(offset + PROCESSOR_COUNT_AT, true);
-  const failed = view.getUint32(offset + FAILED_COUNT_AT, true);
-  if (processors > PROCESSOR_COUNT_MAX)
-    throw new CodecError(
-      "memb_join",
-      "proc_list_entries",
-      `must be at most ${PROCESSOR_COUNT_MAX}, but is ${processors}`,
-    );
-  if (failed > PROCESSOR_COUNT_MAX)
-    throw new CodecError(
-      "memb_join",
-      "failed_list_entries",
-      `must be at most ${PROCESSOR_COUNT_MAX}, but is ${failed}`,
-    );
-  if (LISTS_AT + WORD_BYTES * (processors + failed) > length) {
+  const processorCount = readCount(view, offset + PROCESSOR_COUNT_AT, "proc_list_entries");
+  const failedCount = readCount(view, offset + FAILED_COUNT_AT, "failed_list_entries");
+  const listsEnd = LISTS_AT + WORD_BYTES * (processorCount + failedCount);
+  if (listsEnd > length)
     throw new CodecError(
       "memb_join",
       "lists",
-      `${processors} + ${failed} entries do not fit in ${length} bytes`,
+      `${processorCount} + ${failedCount} entries do not fit in ${length} bytes`,
     );
-  }
-  const listsEnd = LISTS_AT + WORD_BYTES * (processors + failed);
   const { unlisted, unheard } = readExtension(view, offset + listsEnd, length - listsEnd);
   return {
     systemFrom: view.getUint32(offset + SYSTEM_FROM_AT, true),
     leave: view.getUint32(offset + NODE_ID_AT, true) === LEAVE_NODE_ID,
     ringSequence: readRingSequence(view, offset + RING_SEQUENCE_AT, "memb_join"),
-    processors: readNodeIds(view, offset + LISTS_AT, processors),
-    failed: readNodeIds(view, offset + LISTS_AT + WORD_BYTES * processors, failed),
+    processors: readNodeIds(view, offset + LISTS_AT, processorCount),
+    failed: readNodeIds(view, offset + LISTS_AT + WORD_BYTES * processorCount, failedCount),
     unlisted,
     unheard,
   };

@@ -1,9 +1,8 @@
-import { type ByteSpan, CodecError } from "@corosync/codec";
+import type { ByteSpan } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { HEADER_BYTES, NODE_ID_AT, NOT_MCAST, PacketType, writeHeader } from "./header.ts";
 import { HoldCancelMark } from "./hold-cancel.ts";
-import { PROCESSOR_COUNT_MAX } from "./join.ts";
-import { requireLength } from "./require-length.ts";
+import { type EntryList, readEntryCount } from "./probe-entries.ts";
 import { isRingIdAt, readRingId, writeRingId } from "./ring-id-field.ts";
 
 const FLAGS_AT = 25;
@@ -16,7 +15,14 @@ const ENTRIES_AT = 56;
 /** The offset within an entry, which begins with a node id. */
 const ENTRY_SILENT_MS_AT = 4;
 const ENTRY_BYTES = 8;
+const ENTRIES: EntryList = {
+  struct: "liveness_probe",
+  countAt: COUNT_AT,
+  entriesAt: ENTRIES_AT,
+  entryBytes: ENTRY_BYTES,
+};
 const SILENT_MS_MAX = 0xffff_ffff;
+/** The bits of the flags. */
 const IS_ANSWER = 1;
 const TOKEN_OVERDUE = 2;
 const NEEDS_WITNESSES = 4;
@@ -42,21 +48,15 @@ export interface LivenessProbe {
   readonly unresponsive: ReadonlyMap<number, number>;
 }
 
-/** Whether a packet of the type hold cancel is a probe. */
+/** Whether a packet of the type hold cancel is a liveness probe. */
 export function isLivenessProbe({ view, offset, length }: ByteSpan): boolean {
   return length > FLAGS_AT && isRingIdAt(view, offset + HEADER_BYTES, HoldCancelMark.livenessProbe);
 }
 
 /** @throws CodecError naming the field at fault */
-export function decodeLivenessProbe({ view, offset, length }: ByteSpan): LivenessProbe {
-  requireLength("liveness_probe", length, ENTRIES_AT);
-  const count = view.getUint16(offset + COUNT_AT, true);
-  if (count > PROCESSOR_COUNT_MAX || ENTRIES_AT + count * ENTRY_BYTES > length)
-    throw new CodecError(
-      "liveness_probe",
-      "entries",
-      `${count} entries is not valid for a packet of ${length} bytes`,
-    );
+export function decodeLivenessProbe(packet: ByteSpan): LivenessProbe {
+  const { view, offset } = packet;
+  const count = readEntryCount(packet, ENTRIES);
   const unresponsive = new Map<number, number>();
   for (let i = 0; i < count; i++) {
     const at = offset + ENTRIES_AT + i * ENTRY_BYTES;

@@ -34,6 +34,12 @@ export function mcastFault(view: DataView, offset: number, length: number): stri
   return null;
 }
 
+/**
+ * Writes everything before the payload.
+ * @param encapsulated an `Encapsulated`
+ * @param seq the packet's place in the total order of its ring
+ * @param thisSeqno the sender's own count of its mcasts, which receivers ignore
+ */
 export function writeMcastHeader(
   view: DataView,
   offset: number,

@@ -3,8 +3,8 @@ import { NOT_MCAST, PacketType, writeHeader } from "./header.ts";
 import { RING_ID_BYTES, writeRingId } from "./ring-id-field.ts";
 
 /**
- * The ORF token (spec totem 2.3). It is read and patched in place at these offsets: a token visit
- * re-encodes nothing.
+ * The regular token, which C calls ORF for ordering, reliability and flow control (spec totem 2.3). It is read and
+ * patched in place at these offsets: a token visit re-encodes nothing.
  */
 export const OrfToken = {
   seqAt: 13,
@@ -41,7 +41,7 @@ export function orfTokenFault(view: DataView, offset: number, length: number): s
   return null;
 }
 
-/** Bytes of the token at `offset`, its request list included. */
+/** The length of the token at `offset`, with its requests. A received token must have passed `orfTokenFault`. */
 export function orfTokenLength(view: DataView, offset: number): number {
   return OrfToken.rtrListAt + view.getInt32(offset + OrfToken.rtrEntriesAt, true) * RTR_ENTRY_BYTES;
 }

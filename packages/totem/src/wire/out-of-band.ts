@@ -1,4 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
+import { STAMP_BYTES } from "@corosync/codec/internal";
+import { ANNOUNCEMENT_CODE } from "@corosync/virtual-synchrony/internal";
 import {
   checkHeader,
   HEADER_BYTES,
@@ -12,7 +14,7 @@ import {
 import { HoldCancelMark } from "./hold-cancel.ts";
 import { isRingIdAt, RING_ID_BYTES, writeRingId } from "./ring-id-field.ts";
 
-/** The length of the packet around the datagram. */
+/** The length of the headers before the payload. */
 export const OUT_OF_BAND_BYTES = HEADER_BYTES + RING_ID_BYTES;
 
 /**
@@ -41,4 +43,17 @@ export function decodeOutOfBand(packet: ByteSpan): { sender: number; payload: Ui
     sender: view.getUint32(offset + NODE_ID_AT, true),
     payload: packet.subarray(OUT_OF_BAND_BYTES, length),
   };
+}
+
+/**
+ * Returns a view of the payload after its stamp, which begins with the code of the datagram's kind, or null for any other
+ * packet. The stamp is not checked.
+ */
+export function datagramIn(packet: ByteSpan): Uint8Array | null {
+  return decodeOutOfBand(packet)?.payload.subarray(STAMP_BYTES) ?? null;
+}
+
+/** Whether a packet announces the names and addresses of embedded nodes. */
+export function isAnnouncement(packet: ByteSpan): boolean {
+  return datagramIn(packet)?.[0] === ANNOUNCEMENT_CODE;
 }

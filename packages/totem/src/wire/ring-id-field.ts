@@ -18,6 +18,7 @@ const WORD_RANGE = 0x1_0000_0000;
  */
 export const RING_SEQUENCE_MAX = 5e15;
 
+/** The content of a ring id field that names no ring. */
 export const NO_RING: RingId = { representative: 0, sequence: 0 };
 
 function sequenceAt(view: DataView, offset: number): number {

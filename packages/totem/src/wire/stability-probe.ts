@@ -1,7 +1,7 @@
-import { type ByteSpan, CodecError } from "@corosync/codec";
+import type { ByteSpan } from "@corosync/codec";
 import { HEADER_BYTES, NODE_ID_AT, NOT_MCAST, PacketType, writeHeader } from "./header.ts";
 import { HoldCancelMark } from "./hold-cancel.ts";
-import { PROCESSOR_COUNT_MAX } from "./join.ts";
+import { type EntryList, readEntryCount } from "./probe-entries.ts";
 import { isRingIdAt, writeRingId } from "./ring-id-field.ts";
 
 const IS_ANSWER_AT = 25;
@@ -13,6 +13,13 @@ const FLAGS_AT = 4;
 const ACCUSATION_AT = 5;
 const QUARANTINE_AT = 6;
 const ENTRY_BYTES = 7;
+const ENTRIES: EntryList = {
+  struct: "stability_probe",
+  countAt: COUNT_AT,
+  entriesAt: ENTRIES_AT,
+  entryBytes: ENTRY_BYTES,
+};
+/** The bits of an entry's flags. */
 const IS_SUSPECT = 1;
 const IS_OPPOSED = 2;
 const IS_IGNORED = 4;
@@ -68,17 +75,12 @@ export function isStabilityProbe({ view, offset, length }: ByteSpan): boolean {
 }
 
 /**
- * Decodes a packet that `isStabilityProbe` has accepted.
+ * A kind of harm that this version does not know is read as none.
  * @throws CodecError naming the field at fault
  */
-export function decodeStabilityProbe({ view, offset, length }: ByteSpan): StabilityProbe {
-  const count = view.getUint16(offset + COUNT_AT, true);
-  if (count > PROCESSOR_COUNT_MAX || ENTRIES_AT + count * ENTRY_BYTES > length)
-    throw new CodecError(
-      "stability_probe",
-      "entries",
-      `${count} entries is not valid for a packet of ${length} bytes`,
-    );
+export function decodeStabilityProbe(packet: ByteSpan): StabilityProbe {
+  const { view, offset } = packet;
+  const count = readEntryCount(packet, ENTRIES);
   const opinions = new Map<number, Opinion>();
   for (let i = 0; i < count; i++) {
     const at = offset + ENTRIES_AT + i * ENTRY_BYTES;
