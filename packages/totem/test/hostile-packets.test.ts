@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
-import { TotempgHeader } from "../src/group/packer.ts";
+import { TotempgHeader } from "../src/group/totempg-packet.ts";
 import type { RingId } from "../src/index.ts";
 import { SORT_QUEUE_SLOTS } from "../src/ring/packet-store.ts";
 import { seededRandom, VirtualNetwork, type VirtualNode } from "../src/testing/virtual-network.ts";

@@ -1,9 +1,10 @@
 import { ByteSpan } from "@corosync/codec";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Assembly, totempgFault } from "../src/group/assembly.ts";
+import { Assembly } from "../src/group/assembly.ts";
 import { MessageFifo } from "../src/group/message-fifo.ts";
-import { Packer, TotempgHeader } from "../src/group/packer.ts";
+import { Packer } from "../src/group/packer.ts";
+import { TotempgHeader, totempgFault } from "../src/group/totempg-packet.ts";
 import { readVector } from "./capture/captures.ts";
 import { LENGTH_BYTES, NO_FRAGMENT, SOLE_MESSAGE_AT } from "./wire-layout.ts";
 

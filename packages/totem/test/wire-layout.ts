@@ -1,5 +1,5 @@
 // Offsets and values from the specification, for tests that build or inspect packets byte by byte.
-import { TotempgHeader } from "../src/group/packer.ts";
+import { TotempgHeader } from "../src/group/totempg-packet.ts";
 
 /** The names of the packet types, indexed by `PacketType`. */
 export const PACKET_NAMES = ["orf_token", "mcast", "merge_detect", "join", "commit_token", "hold_cancel"];

@@ -1,25 +1,10 @@
 import type { ByteSpan } from "@corosync/codec";
-import { LENGTH_BYTES, MESSAGE_BYTES_MAX, NO_FRAGMENT, TotempgHeader } from "./packer.ts";
+import { LENGTH_BYTES, MESSAGE_BYTES_MAX, NO_FRAGMENT, TotempgHeader } from "./totempg-packet.ts";
 
 /** Longest message that is assembled: the largest application message, its headers and group names. */
 const ASSEMBLY_BYTES_MAX = MESSAGE_BYTES_MAX + 65_536;
+/** The size of a sender's buffer at its first fragment. It doubles as needed. */
 const FIRST_BYTES = 16 * 1024;
-
-/** Checks a totempg packet (spec totem 14.1). Returns a description of the fault, or null. */
-export function totempgFault(view: DataView, offset: number, length: number): string | null {
-  if (length < TotempgHeader.lengthsAt)
-    return `totempg: ${length} bytes is too short; expected at least ${TotempgHeader.lengthsAt}`;
-  const count = view.getUint16(offset + TotempgHeader.countAt, true);
-  if (count === 0 || TotempgHeader.lengthsAt + LENGTH_BYTES * count > length) {
-    return `totempg.msg_count: ${count} lengths do not fit in ${length} bytes`;
-  }
-  let total = TotempgHeader.lengthsAt + LENGTH_BYTES * count;
-  for (let i = 0; i < count; i++)
-    total += view.getUint16(offset + TotempgHeader.lengthsAt + LENGTH_BYTES * i, true);
-  return total === length
-    ? null
-    : `totempg.msg_len: lengths add up to ${total}, but the packet has ${length} bytes`;
-}
 
 const ABANDONED = { counter: "assembly_abandoned", level: "info" } as const;
 const LOST = { counter: "assembly_dropped", level: "warning" } as const;
@@ -47,7 +32,7 @@ export class Assembly {
   /** The fragment that the next packet must continue. */
   #lastFragment = NO_FRAGMENT;
   /** Whether packets are ignored until one ends with a whole message. */
-  #throwAway = false;
+  #isSkipping = false;
 
   /** Bytes of the message that is not complete yet. */
   get unfinishedBytes(): number {
@@ -63,38 +48,43 @@ export class Assembly {
     const { view, offset } = packet;
     const fragmented = view.getUint8(offset + TotempgHeader.fragmentedAt);
     const continuation = view.getUint8(offset + TotempgHeader.continuationAt);
-    if (!this.#throwAway && continuation === this.#lastFragment) {
+    if (!this.#isSkipping && continuation === this.#lastFragment) {
       this.#lastFragment = fragmented;
-      this.#deliverWhole(packet, fragmented, message, deliver);
-      return this.#throwAway ? "tooLong" : null;
+      return this.#takePieces(packet, fragmented, message, deliver);
     }
     if (fragmented !== NO_FRAGMENT) {
-      // C may resume in the middle of a message here (spec totem Q13).
-      this.#throwAway = true;
+      // Unlike C, which may resume in the middle of a message here, this waits for its end (spec totem Q13).
+      this.#isSkipping = true;
       return "mismatch";
     }
     const hadFragments = this.#keptBytes > 0;
-    this.#release();
+    this.#reset();
     // A sender that starts its message over first sends a packet with one empty piece.
     const isAbandonment = packet.length === TotempgHeader.lengthsAt + LENGTH_BYTES;
     if (!isAbandonment) return "mismatch";
     return hadFragments ? "restarted" : null;
   }
 
-  #deliverWhole(packet: ByteSpan, fragmented: number, message: ByteSpan, deliver: () => void): void {
+  /** Delivers the messages that end in this packet, and keeps the fragment of one that does not. */
+  #takePieces(
+    packet: ByteSpan,
+    fragmented: number,
+    message: ByteSpan,
+    deliver: () => void,
+  ): "tooLong" | null {
     const { bytes, view, offset } = packet;
     const count = view.getUint16(offset + TotempgHeader.countAt, true);
     let at = offset + TotempgHeader.lengthsAt + LENGTH_BYTES * count;
     for (let i = 0; i < count; i++) {
       const length = view.getUint16(offset + TotempgHeader.lengthsAt + LENGTH_BYTES * i, true);
-      const whole = i < count - 1 || fragmented === NO_FRAGMENT;
-      if (whole && this.#keptBytes === 0) {
+      const endsMessage = i < count - 1 || fragmented === NO_FRAGMENT;
+      if (endsMessage && this.#keptBytes === 0) {
         message.pointAt(bytes, view, at, length);
         deliver();
       } else {
         const isKept = this.#keep(bytes, at, length);
-        if (!isKept) return;
-        if (whole) {
+        if (!isKept) return "tooLong";
+        if (endsMessage) {
           message.pointAt(this.#bytes, this.#view, 0, this.#keptBytes);
           this.#keptBytes = 0;
           deliver();
@@ -102,6 +92,7 @@ export class Assembly {
       }
       at += length;
     }
+    return null;
   }
 
   /** Appends a piece. Discards the message and returns false when it exceeds the maximum length. */
@@ -109,7 +100,7 @@ export class Assembly {
     const needed = this.#keptBytes + length;
     if (needed > ASSEMBLY_BYTES_MAX) {
       this.#keptBytes = 0;
-      this.#throwAway = true;
+      this.#isSkipping = true;
       return false;
     }
     if (needed > this.#bytes.length) {
@@ -125,9 +116,9 @@ export class Assembly {
     return true;
   }
 
-  #release(): void {
+  #reset(): void {
     this.#keptBytes = 0;
     this.#lastFragment = NO_FRAGMENT;
-    this.#throwAway = false;
+    this.#isSkipping = false;
   }
 }

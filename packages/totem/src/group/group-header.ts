@@ -9,7 +9,10 @@ const LENGTH_BYTES = 2;
 /** The offset of the name in a list of one group. */
 const SOLE_NAME_AT = COUNT_BYTES + LENGTH_BYTES;
 
-/** The group list that starts a message to one group: count u16, length u16, name. */
+/**
+ * The group list that starts a message to one group: count u16, length u16, name.
+ * @throws RangeError if the name is empty or too long
+ */
 export function groupPrefix(name: string): Uint8Array {
   const bytes = new TextEncoder().encode(name);
   if (bytes.length === 0 || bytes.length > NAME_BYTES_MAX)
@@ -25,10 +28,9 @@ export function groupPrefix(name: string): Uint8Array {
 
 /** Whether a message starts with exactly this prefix: the usual case of one group. */
 export function startsWithPrefix(message: ByteSpan, prefix: Uint8Array): boolean {
-  if (message.length < prefix.length) return false;
-  const { bytes, offset } = message;
-  for (let i = 0; i < prefix.length; i++) if (bytes[offset + i] !== prefix[i]) return false;
-  return true;
+  return (
+    message.length >= prefix.length && bytesEqual(message.bytes, message.offset, prefix, 0, prefix.length)
+  );
 }
 
 /** Length of the group list of a message to any number of groups, or null when it does not fit the message. */

@@ -27,7 +27,7 @@ export class MessageFifo {
   #usedBytes = 0;
   #messageHead = 0;
   #messageCount = 0;
-  /** Bytes of the first message that are taken but kept, right before `byteHead`. */
+  /** The bytes of the first message that have been taken. They stay right before `#byteHead`, for `restoreFirst`. */
   #takenBytes = 0;
 
   /** The number of queued bytes. */
@@ -45,7 +45,7 @@ export class MessageFifo {
     return this.#entry(index) & LENGTH_MASK;
   }
 
-  /** Whether the `index`-th message is not to be split. */
+  /** Whether the `index`-th message may be split only if it exceeds a packet. */
   isWhole(index: number): boolean {
     return this.#entry(index) >= WHOLE;
   }
@@ -63,7 +63,11 @@ export class MessageFifo {
     return this.#lengths[this.#wrapEntry(this.#messageHead + index)]!;
   }
 
-  /** Appends one message that consists of up to three pieces. */
+  /**
+   * Appends a copy of one message that consists of up to three pieces. It must not be empty, because only taking its last
+   * byte removes it.
+   * @param whole whether the message may be split only if it exceeds a packet
+   */
   push(prefix: Uint8Array, header: ByteSpan, payload: ByteSpan | undefined, whole = false): void {
     const length = prefix.length + header.length + (payload?.length ?? 0);
     this.#makeRoom(length);
@@ -73,17 +77,17 @@ export class MessageFifo {
     if (payload) this.#append(payload.bytes, payload.offset, payload.length);
   }
 
-  /** Moves the first `length` bytes to `target`, and removes the messages that are now completely taken. */
+  /** Moves the first `length` bytes, at most `byteLength`, to `target`, and removes the messages that end in them. */
   take(target: Uint8Array, offset: number, length: number): void {
     const first = Math.min(length, this.#bytes.length - this.#byteHead);
     target.set(this.#bytes.subarray(this.#byteHead, this.#byteHead + first), offset);
     if (first < length) target.set(this.#bytes.subarray(0, length - first), offset + first);
     this.#byteHead = this.#wrapByte(this.#byteHead + length);
     this.#usedBytes -= length;
-    this.#forget(length);
+    this.#consumeLengths(length);
   }
 
-  /** Makes a partly taken first message whole again. */
+  /** Puts back the bytes that were taken from the first message, if it is partly taken. */
   restoreFirst(): void {
     const takenBytes = this.#takenBytes;
     if (takenBytes === 0) return;
@@ -95,7 +99,8 @@ export class MessageFifo {
 
   /** Removes the messages from the `index`-th on and returns them, in order. */
   removeFrom(index: number): WaitingMessage[] {
-    // A partly taken message keeps its beginning, because it may have to start over.
+    // All messages are taken out, and those that stay are put back. A partly taken one is put back in full and its
+    // beginning is taken again, so that `restoreFirst` still finds those bytes.
     const takenBytes = this.#takenBytes;
     this.restoreFirst();
     const all = this.#takeMessages(this.#messageCount);
@@ -146,7 +151,8 @@ export class MessageFifo {
     if (first < length) this.#bytes.set(source.subarray(offset + first, offset + length), 0);
   }
 
-  #forget(length: number): void {
+  /** Subtracts taken bytes from the lengths, and removes the entries that reach 0. */
+  #consumeLengths(length: number): void {
     let remainder = length;
     while (remainder > 0) {
       const head = this.lengthOf(0);

@@ -1,6 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
-import { LENGTH_BYTES, Packer, TotempgHeader } from "./packer.ts";
+import { Packer } from "./packer.ts";
+import { LENGTH_BYTES, TotempgHeader } from "./totempg-packet.ts";
 
 const LIMIT = 1410;
 

@@ -13,7 +13,10 @@ export interface RingProgress {
 }
 
 interface Waiter {
-  /** Null until the first token of a ring that was being installed. */
+  /**
+   * The last packet that has to become safe. For a waiter that came while a ring formed, it is null until a token
+   * visit.
+   */
   seq: number | null;
   readonly done: (isSafe: boolean) => void;
 }
@@ -24,15 +27,20 @@ interface Waiter {
  */
 export class SafeWaiters {
   readonly #waiters: Waiter[] = [];
+  readonly #ring: () => RingProgress;
 
-  constructor(readonly groups: { readonly ring: RingProgress }) {}
+  /** @param ring returns the ring, which is created after its process groups */
+  constructor(ring: () => RingProgress) {
+    this.#ring = ring;
+  }
 
   get isWaiting(): boolean {
     return this.#waiters.length > 0;
   }
 
+  /** Calls `done` once: with true when all packets delivered so far are safe, or with false if the ring ends first. */
   add(done: (isSafe: boolean) => void): void {
-    const { ring } = this.groups;
+    const ring = this.#ring();
     const seq = ring.deliveredSeq;
     this.#waiters.push({ seq, done });
     if (seq === null || !ring.isTokenComing(seq)) ring.wakeHeldToken();
@@ -40,14 +48,16 @@ export class SafeWaiters {
 
   /** Reports all remaining messages as not safe, because no token of their ring will show which members have them. */
   ringEnded(): void {
+    // A callback may add another waiter.
     while (this.#waiters.length > 0) {
       for (const { done } of this.#waiters.splice(0)) done(false);
     }
   }
 
+  /** Reports the waiters whose packets the token has shown to be safe, in the order in which they were added. */
   tokenVisited(): void {
     if (!this.isWaiting) return;
-    const { deliveredSeq, safeSeq } = this.groups.ring;
+    const { deliveredSeq, safeSeq } = this.#ring();
     if (deliveredSeq === null) return;
     let count = 0;
     for (const waiter of this.#waiters) {

@@ -13,21 +13,24 @@ import type { UpperLayer } from "../ring/environment.ts";
 import type { GroupSizes } from "../totem-observation.ts";
 import { NO_NODE } from "../wire/header.ts";
 import { PROCESSOR_COUNT_MAX } from "../wire/join.ts";
-import { Assembly, type Discard, totempgFault } from "./assembly.ts";
+import { Assembly, type Discard } from "./assembly.ts";
 import { groupListLength, groupPrefix, namesGroup, startsWithPrefix } from "./group-header.ts";
 import type { MessageFifo } from "./message-fifo.ts";
-import { LENGTH_BYTES, MESSAGE_BYTES_MAX, Packer, TotempgHeader } from "./packer.ts";
+import { Packer } from "./packer.ts";
 import { type RingProgress, SafeWaiters } from "./safe-waiters.ts";
+import { LENGTH_BYTES, MESSAGE_BYTES_MAX, TotempgHeader, totempgFault } from "./totempg-packet.ts";
 
 /** The size of each of the two queues, as in C (spec totem 3.3). */
 const QUEUE_BYTES = 4 * 1024 * 1024;
 
 /** The ring below, as the process-group layer uses it. */
 export interface RingPort extends RingProgress {
+  /** Whether a transition has begun that `acknowledgeTransition` has not ended yet. */
   readonly waitingTransAck: boolean;
   /** Largest totempg packet. */
   readonly netMtuBytes: number;
   acknowledgeTransition(): void;
+  /** Calls `work` after each token that this node passes on, until the returned function is called. */
   onTokenSent(work: () => void): () => void;
   /** Reports that a malformed message was dropped. */
   malformed(from: string, reason: string): void;
@@ -75,18 +78,22 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   #level: QueueLevel = "good";
   readonly #levelListeners: ((level: QueueLevel) => void)[] = [];
   readonly #joined: JoinedGroup[] = [];
-  readonly safeWaiters = new SafeWaiters(this);
+  readonly safeWaiters = new SafeWaiters(() => this.ring);
   readonly #normal = new Packer();
   readonly #transitional = new Packer();
+  /** Each queue of a sender numbers its own fragments, so each has a family of assemblies here, by node id. */
   readonly #normalAssemblies = new Map<number, Assembly>();
   readonly #transitionalAssemblies = new Map<number, Assembly>();
-  /** Which family of assemblies is in use; switches later than the queues (spec totem section 9 step 8). */
+  /**
+   * Which family of assemblies is in use. The queues switch at the transitional configuration, but the families only at
+   * the regular one, because packets of the old ring are delivered in between (spec totem section 9 step 8).
+   */
   #assemblingTransitional = true;
   /** How many more packets this visit may send, and whether it has yet to send its first. */
   #packetsLeft = 0;
   #firstOfVisit = false;
   /** The limit on the length of the last packet that the ring asked for. */
-  #packetBytes = 0;
+  #packetLimitBytes = 0;
   /** The message that is being delivered, and its sender. They are fields so that a packet needs no closure. */
   readonly #message = new ByteSpan(new Uint8Array(0));
   #sender = NO_NODE;
@@ -100,7 +107,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     this.#transitions = transitions;
   }
 
-  /** Must be set before the groups are used. */
+  /** The ring needs its groups to be constructed, so it is set afterwards, by the constructor of `Totem`. */
   get ring(): RingPort {
     return this.#ring ?? invariantViolated("the groups are used before their ring is set");
   }
@@ -116,10 +123,10 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   /** How full the queue in use is, in packets. */
   get counters(): GroupCounters {
     const { fifo } = this.#queueInUse;
-    const perPacket = this.ring.netMtuBytes - PACKET_OVERHEAD_BYTES;
+    const perPacketBytes = this.ring.netMtuBytes - PACKET_OVERHEAD_BYTES;
     return {
-      msg_reserved: packetsFilledBy(fifo, perPacket),
-      msg_queue_avail: Math.floor((QUEUE_BYTES - fifo.byteLength) / perPacket),
+      msg_reserved: packetsFilledBy(fifo, perPacketBytes),
+      msg_queue_avail: Math.floor((QUEUE_BYTES - fifo.byteLength) / perPacketBytes),
     };
   }
 
@@ -149,19 +156,19 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   acknowledgeTransition(): void {
     this.ring.acknowledgeTransition();
     this.#assemblingTransitional = false;
-    this.#sendLeftovers();
+    this.#requeueLeftovers();
     this.#updateLevel();
     if (this.#normal.fifo.count > 0) this.ring.wakeHeldToken();
   }
 
   /**
-   * Sends the messages left over from the synchronization next; in C they wait for the next configuration change
-   * (spec totem Q10). A partly sent message must stay in its queue, because receivers hold its beginning in the
-   * assemblies of the synchronization.
+   * Moves the messages left over from the synchronization to the front of the normal queue. In C they wait for the next
+   * configuration change (spec totem Q10). A partly sent message must stay in its queue, because receivers hold its
+   * beginning in the assemblies of the synchronization.
    */
-  #sendLeftovers(): void {
-    const left = this.#transitional.fifo.removeFrom(this.#transitional.firstUnsentIndex);
-    if (left.length > 0) this.#normal.fifo.insertAt(this.#normal.firstUnsentIndex, left);
+  #requeueLeftovers(): void {
+    const leftovers = this.#transitional.fifo.removeFrom(this.#transitional.firstUnsentIndex);
+    if (leftovers.length > 0) this.#normal.fifo.insertAt(this.#normal.firstUnsentIndex, leftovers);
   }
 
   afterToken(work: () => boolean): () => void {
@@ -184,6 +191,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   #multicast({ fifo }: Packer, prefix: Uint8Array, header: ByteSpan, payload: ByteSpan | undefined): boolean {
     const length = header.length + (payload?.length ?? 0);
     if (length > MESSAGE_BYTES_MAX || fifo.byteLength + prefix.length + length > QUEUE_BYTES) return false;
+    // A message without a payload must not straddle the end of a synchronization; see `TotemGroup.multicast`.
     const staysWhole = payload === undefined && this.#transitions === "synchronized";
     fifo.push(prefix, header, payload, staysWhole);
     this.#updateLevel();
@@ -193,7 +201,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
 
   #beginSynchronization(joined: readonly number[]): void {
     this.#assemblingTransitional = true;
-    // All members have the fragments that were sent so far, so a long message need not lose its progress.
+    // If no node has joined, all members have the fragments sent so far, so a long message need not start over.
     if (joined.length === 0) return;
     this.#normal.abandonFragments();
     this.#transitional.abandonFragments();
@@ -203,12 +211,13 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   #endTransition(): void {
     this.#normal.beginAgain();
     for (const nodeId of this.#normalAssemblies.keys())
-      this.#release(this.#normalAssemblies, nodeId, "restarted");
+      this.#dropAssembly(this.#normalAssemblies, nodeId, "restarted");
     this.acknowledgeTransition();
   }
 
-  #release(family: Map<number, Assembly>, nodeId: number, cause: Discard): void {
-    if (family.get(nodeId)?.unfinishedBytes) this.ring.discarded(nodeId, cause);
+  #dropAssembly(family: Map<number, Assembly>, nodeId: number, cause: Discard): void {
+    const unfinishedBytes = family.get(nodeId)?.unfinishedBytes ?? 0;
+    if (unfinishedBytes > 0) this.ring.discarded(nodeId, cause);
     family.delete(nodeId);
   }
 
@@ -241,8 +250,8 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     if (this.nothingQueued) return 0;
     const { fifo } = this.#queueInUse;
     if (fifo.count === 0) return 0;
-    const perPacket = Math.max(1, this.#packetBytes - PACKET_OVERHEAD_BYTES);
-    return packetsFilledBy(fifo, perPacket);
+    const perPacketBytes = Math.max(1, this.#packetLimitBytes - PACKET_OVERHEAD_BYTES);
+    return packetsFilledBy(fifo, perPacketBytes);
   }
 
   beginVisit(packets: number): void {
@@ -251,7 +260,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   }
 
   nextPacket(target: Uint8Array, view: DataView, offset: number, limitBytes: number): number {
-    this.#packetBytes = limitBytes;
+    this.#packetLimitBytes = limitBytes;
     if (this.nothingQueued) return 0;
     const packer = this.#queueInUse;
     if (packer.fifo.count === 0) return 0;
@@ -270,7 +279,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
    * with the message half sent, its tail would go to the other family of assemblies.
    */
   readonly #mayBeginInTransition = (messageBytes: number, roomBytes: number): boolean => {
-    const laterRoomBytes = this.#packetsLeft * (this.#packetBytes - PACKET_OVERHEAD_BYTES);
+    const laterRoomBytes = this.#packetsLeft * (this.#packetLimitBytes - PACKET_OVERHEAD_BYTES);
     return this.#firstOfVisit || messageBytes <= roomBytes + laterRoomBytes;
   };
 
@@ -331,8 +340,8 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   configurationChanged(change: ConfigurationChange): void {
     this.safeWaiters.ringEnded();
     for (const nodeId of change.left) {
-      this.#release(this.#normalAssemblies, nodeId, "senderLeft");
-      this.#release(this.#transitionalAssemblies, nodeId, "senderLeft");
+      this.#dropAssembly(this.#normalAssemblies, nodeId, "senderLeft");
+      this.#dropAssembly(this.#transitionalAssemblies, nodeId, "senderLeft");
     }
     if (change.kind === "regular") {
       if (this.#transitions === "immediate") this.#endTransition();

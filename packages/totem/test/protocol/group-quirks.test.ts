@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
-import { TotempgHeader } from "../../src/group/packer.ts";
+import { TotempgHeader } from "../../src/group/totempg-packet.ts";
 import { LENGTH_BYTES, NO_FRAGMENT } from "../wire-layout.ts";
 import { GroupEnd } from "./group-end.ts";
 

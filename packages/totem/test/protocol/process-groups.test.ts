@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import { nextQueueLevel } from "@corosync/virtual-synchrony/internal";
 import { describe, expect, it } from "vitest";
-import { TotempgHeader } from "../../src/group/packer.ts";
+import { TotempgHeader } from "../../src/group/totempg-packet.ts";
 import { GroupHeaderLayout, LENGTH_BYTES, NO_FRAGMENT, SOLE_MESSAGE_AT } from "../wire-layout.ts";
 import { GroupEnd } from "./group-end.ts";
 

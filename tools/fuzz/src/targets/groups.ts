@@ -113,6 +113,7 @@ export const groupsTarget: Target = {
     "packages/totem/dist/group/assembly.js",
     "packages/totem/dist/group/group-header.js",
     "packages/totem/dist/group/totem-groups.js",
+    "packages/totem/dist/group/totempg-packet.js",
   ],
   seeds: [0, 1].flatMap((setUp) => [
     input(setUp, [Kind.packet, 2, totempgPacket(0, 0, message(["a"], 20), message(["sync"], 3))]),
