@@ -49,7 +49,7 @@ export class Connections implements SessionEnvironment {
    * waits for the executive to return instead of failing.
    */
   #reachable = true;
-  /** Whether `disconnected` has been emitted for a loss that has not ended yet. */
+  /** Whether `disconnected` has been emitted. With `reconnect`, the loss ends only when all sessions are restored. */
   #lost = false;
   /**
    * The requests that wait because a connection was just lost; null while requests pass. The connections notice the end
@@ -98,7 +98,6 @@ export class Connections implements SessionEnvironment {
     const session = new ReconnectingSession(service, handler, this);
     this.#sessions.add(session);
     await session.start(signal);
-    this.#reportIfReconnected();
     return session;
   }
 
@@ -171,21 +170,12 @@ export class Connections implements SessionEnvironment {
     this.#stopAwaiting(session);
   }
 
-  /** Notes that a session no longer tries to reconnect, because it is restored or has ended. */
+  /** Ends the loss if this was the last session that was reconnecting. */
   #stopAwaiting(session: ReconnectingSession): void {
     const wasReconnecting = this.#reconnecting.delete(session);
     if (!wasReconnecting || this.#reconnecting.size > 0) return;
     this.#releaseRequests();
-    this.#reportIfReconnected();
-  }
-
-  /**
-   * With `reconnect`, a loss ends when no session is reconnecting and at least one has a connection. If all have ended
-   * instead, as when the restarted executive refuses this user, the loss lasts until a new session has started.
-   */
-  #reportIfReconnected(): void {
-    if (this.reconnect === null || !this.#lost || this.#isClosed || this.#reconnecting.size > 0) return;
-    if (![...this.#sessions].some((session) => session.isConnected)) return;
+    if (!this.#lost || this.#isClosed) return;
     this.#lost = false;
     this.listeners.emit({ type: "reconnected" });
   }

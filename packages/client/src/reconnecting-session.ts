@@ -61,11 +61,6 @@ export class ReconnectingSession implements Session {
     this.#environment = environment;
   }
 
-  /** Whether the session has a connection, as far as it has noticed. */
-  get isConnected(): boolean {
-    return this.#connection !== null;
-  }
-
   /** Opens the first connection. @throws CsError or the signal's reason; the session has then ended */
   async start(signal: AbortSignal | undefined): Promise<void> {
     // On Node 20, `AbortSignal.any` would leave an entry in the caller's signal for as long as that exists.

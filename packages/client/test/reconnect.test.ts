@@ -183,38 +183,6 @@ describe("a cluster that reconnects", () => {
     await expect(take(subscription, 2)).rejects.toThrow("CS_ERR_ACCESS");
   });
 
-  it("stays disconnected when all sessions are refused permanently, until a new one is accepted", async () => {
-    const executive = new FakeExecutive();
-    const cluster = await connected(executive, { reconnect: true });
-    const subscription = await cluster.service(numbers);
-    const reconnected = vi.fn();
-    cluster.on("reconnected", reconnected);
-    executive.refusals.push(-Errno.EACCES, -Errno.EACCES);
-    await Promise.all([nextEvent(cluster, "disconnected"), executive.stop()]);
-    const request = cluster.cpg.localNodeId();
-    executive.start();
-    await expect(request).rejects.toMatchObject({ code: "CS_ERR_ACCESS" });
-    await subscription.closed;
-    await nextTurn();
-    expect(reconnected).not.toHaveBeenCalled();
-    expect(cluster.connected).toBe(false);
-
-    expect(await cluster.cpg.localNodeId()).toBe(2);
-    await nextTurn();
-    expect(reconnected).toHaveBeenCalledOnce();
-    expect(cluster.connected).toBe(true);
-  });
-
-  it("is connected again when its only lost session is closed and the others are intact", async () => {
-    const executive = new FakeExecutive(["cpg", "numbers"]);
-    const cluster = await connected(executive, { reconnect: true });
-    const subscription = await cluster.service(numbers);
-    executive.names = ["cpg"];
-    await Promise.all([nextEvent(cluster, "disconnected"), executive.drop(1)]);
-    await Promise.all([nextEvent(cluster, "reconnected"), subscription.close()]);
-    expect(cluster.connected).toBe(true);
-  });
-
   it("restores other services while one stays unavailable", async () => {
     const executive = new FakeExecutive(["cpg", "numbers", "quorum"]);
     const cluster = await connected(executive, { reconnect: true });
