@@ -34,25 +34,33 @@ export function transportWithoutNodelist(map: ReadonlyConfigMap): "udp" | "udpu"
  * is left to `isWithoutNodelist`.
  */
 export function fileOutline(file: FileContent): FileOutline {
-  const keys = keysAsWritten(file);
+  const { keys, brokeOffInNodelist } = scan(file);
   const transport = keys.string("totem.transport");
-  const ringNumbers = transportWithoutNodelist(keys) !== null;
+  const ringNumbers = !brokeOffInNodelist && transportWithoutNodelist(keys) !== null;
   return { legacyCiphers: ringNumbers || transport === "udp" || transport === "udpu", ringNumbers };
 }
 
-/** Returns the keys as text, under their paths in the file, up to the first syntax error. The parser reports that. */
-function keysAsWritten({ path, content }: FileContent): ReadonlyConfigMap {
+/**
+ * Returns the keys as text, under their paths in the file, up to the first syntax error. The parser reports that. If the
+ * error comes after the beginning of a nodelist, that list only seems to be empty.
+ */
+function scan({ path, content }: FileContent): { keys: ReadonlyConfigMap; brokeOffInNodelist: boolean } {
   const keys = new ConfigMap();
+  let hasNodelist = false;
   const collector: SectionReader<null> = {
     topLevel: null,
-    enter: () => null,
+    enter: (section) => {
+      hasNodelist ||= section === "nodelist";
+      return null;
+    },
     item: (key, value) => keys.set(key, rawString(value)),
     leave: () => {},
   };
   try {
     readSections(path, content, collector);
+    return { keys, brokeOffInNodelist: false };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
+    return { keys, brokeOffInNodelist: hasNodelist };
   }
-  return keys;
 }

@@ -165,6 +165,12 @@ describe("a file of 2.x without nodelist", () => {
     expect(read(totem, "nodelist {\n}\n").configuration).toMatchObject({ bindAddress: "10.66.0.1" });
   });
 
+  it("does not take a nodelist for empty because a syntax error comes before its first key", () => {
+    expect(() => read("crypto_cipher: 3des", "nodelist {\nnode {\nname one\n}\n}\n")).toThrow(
+      /crypto_cipher/,
+    );
+  });
+
   it("names the keys that have no effect, with their lines", () => {
     const old =
       "compatibility: none\nservice {\nname: pacemaker\n}\nquorum {\nprovider: corosync_votequorum\n}\nown {\nkey: 1\n}\n";
