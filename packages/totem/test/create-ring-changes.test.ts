@@ -180,6 +180,16 @@ describe("reconfigure", () => {
     expect(await applied()).toMatchObject({ tokenTimeoutMs: totemConfig(members.length).tokenTimeoutMs });
   });
 
+  it("keeps its timeouts if the transport refuses the list as invalid", async () => {
+    const refusing: OpenTransport = async (input) =>
+      Object.assign(await createMemoryNetwork().transport(input), {
+        setMemberList: () => Promise.reject(new RangeError("this node has moved")),
+      });
+    const { ring, applied } = await openWith({}, [1], refusing);
+    await expect(ring.setMemberList([1, 2, 3, 4].map((id) => member(id)))).rejects.toThrow("has moved");
+    expect(await applied()).toBeUndefined();
+  });
+
   it("keeps the member list if the settings do not suit the new one", async () => {
     const { ring } = await openWith({ tokenRetransmitMs: 3200 }, [1, 2, 3]);
     await expect(ring.setMemberList([member(1)])).rejects.toThrow("less than tokenTimeoutMs (3000)");

@@ -232,14 +232,14 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     // The settings must suit the new length, and a refusal must come before any change.
     this.#configOf(this.#settings, members.length);
     try {
-      await this.#driver.setMemberList(members);
-    } finally {
-      // The ring keeps the new list even if the transport fails, so what depends on the list must follow either way.
-      this.#onMemberList();
-      // An empty change recomputes the default timeouts.
-      if (this.#ended === null) this.reconfigure({});
+      await this.#driver.setMemberList(members).finally(() => this.#onMemberList());
+    } catch (error) {
+      // A transport refuses an invalid list before it changes anything. After any other failure, the new list holds.
+      if (!(error instanceof RangeError) && this.#ended === null) this.reconfigure({});
+      throw error;
     }
-    if (this.#ended !== null) throw wasClosed();
+    // An empty change recomputes the default timeouts.
+    this.reconfigure({});
   }
 
   /**
