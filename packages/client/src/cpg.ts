@@ -13,7 +13,7 @@ export interface CpgJoinOptions extends CpgGroupOptions {
 export interface GroupListOptions {
   /** Lists only the processes of this group. */
   readonly group?: GroupName;
-  /** Lists each group once, with 0 as node id and pid. */
+  /** Lists each group once, with 0 as node id and pid. It has no effect together with `group`. */
   readonly namesOnly?: boolean;
   readonly signal?: AbortSignal;
 }

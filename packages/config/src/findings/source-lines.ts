@@ -26,9 +26,9 @@ export class SourceLines {
     return withoutSecret(this.#raw(position));
   }
 
-  /** Removes the secrets of this line and of all others from a message. */
+  /** Removes from a message the secrets of this line, and those that the parser has taken for the names of sections. */
   redact(position: FilePosition | undefined, text: string): string {
-    this.#secrets ??= this.#longSecrets();
+    this.#secrets ??= this.#secretsBeforeBraces();
     const pieces = [...secretPieces(this.#raw(position)), ...this.#secrets];
     return pieces.reduce((shown, piece) => shown.replaceAll(piece, HIDDEN), text);
   }
@@ -37,7 +37,7 @@ export class SourceLines {
    * Returns the secrets of all lines that contain `{`. A stray brace makes the parser take a secret for the name of a
    * section, which messages about later lines then quote.
    */
-  #longSecrets(): readonly string[] {
+  #secretsBeforeBraces(): readonly string[] {
     const pieces = new Set<string>();
     for (const { content } of this.#files) {
       for (const bytes of cutLines(content)) {

@@ -2,7 +2,10 @@ import { LONG_AGO } from "./times.ts";
 
 /** The window with which a slow start begins. It is the size of knet's largest packet. */
 const INITIAL_BYTES = 65_536;
-/** The same with a scaled window (spec totem 10.9). It is about what the 17 short packets of an unscaled visit carry. */
+/**
+ * The same with a scaled window (spec totem 10.9). It is about what an unscaled visit carries: short packets, as many as
+ * the default `max_messages` of 17.
+ */
 const SCALED_INITIAL_BYTES = 22_000;
 /** The smallest window, and the least room that is worth a new packet. */
 export const LEAST_BYTES = 4096;
@@ -25,7 +28,7 @@ export class CongestionWindow {
   #sentBytes = 0;
   /** The mean bytes that have arrived since then from each member. */
   #othersBytes = 0;
-  /** When the window was last used up or reduced. */
+  /** When the window was last used up, reduced or restarted. One timeout later, `open` no longer trusts it. */
   #usedMs = LONG_AGO;
   /** The time of a rotation that a smaller window would not shorten. */
   #baseMs = 0;
@@ -91,7 +94,8 @@ export class CongestionWindow {
     if (wasUnloaded || rotationMs < this.#baseMs) this.#baseMs = Math.min(rotationMs, timeoutMs / 2);
     const queueMs = rotationMs - this.#baseMs;
     if (queueMs > limitMs) {
-      // Backlogs grow while a rotation lasts, so even a node that has sent little would prolong the next one.
+      // Backlogs grow while a rotation lasts, so even a node that has sent little would prolong the next one. That is
+      // why what it has sent is halved, and not the unused window.
       this.#bytes = Math.max(LEAST_BYTES, Math.floor(Math.min(this.#sentBytes, this.#bytes) / 2));
       this.#usedMs = nowMs;
     } else if (2 * queueMs < limitMs && this.#isUsed) this.#bytes *= 2;
