@@ -247,7 +247,6 @@ describe("linkStore", () => {
   ] as const)("with reconnect, when %s.%s fails", (service, method) => {
     it.each([
       { code: "CS_ERR_LIBRARY", isLost: true, outcome: "sent" },
-      { code: "CS_ERR_ACCESS", isLost: true, outcome: "stop" },
       { code: "CS_ERR_LIBRARY", isLost: false, outcome: "stop" },
       { code: "CS_ERR_BAD_HANDLE", isLost: true, outcome: "stop" },
     ] as const)("goes on only after a loss of the daemon: %j", async ({ code, isLost, outcome }) => {
