@@ -54,6 +54,8 @@ export interface SimulationOptions {
   readonly settles?: "cluster" | "ring" | "nothing";
   /** Multiplies the time that the nodes have for forming that ring (L5). Default 1. */
   readonly limitFactor?: number | undefined;
+  /** The number of events beyond which the run violates "progress". By default there is no limit. */
+  readonly maxEvents?: number | undefined;
   /** False if the workload may send for ever, as a service with a repeating timer does. */
   readonly becomesIdle?: boolean;
   /** False keeps the cluster from being split, and from losing a node, once more while it settles. */
@@ -95,7 +97,7 @@ async function simulate(options: SimulationOptions): Promise<SimulationResult> {
   const nodeIds = Array.from({ length: nodeCount }, (_, i) => i + 1);
   const { cTimingIds = nodeIds.slice(0, profile.cTiming) } = options;
   const counts = new Counts();
-  const scheduler = new Scheduler(nodeCount);
+  const scheduler = new Scheduler(nodeCount, options.maxEvents);
   const trace = new Trace(options.reader ?? null, options.check ?? null);
   // Each part has its own random generator, so that leaving out a fault changes as little else as possible.
   const source = (salt: number): SeededRandom => new SeededRandom(seed ^ salt);

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { Violation } from "../src/checkers/violation.ts";
 import { ReferenceViolation, runReference } from "../src/differential/compare.ts";
 import { drawnFault, FAULT_KINDS } from "../src/differential/drawn-fault.ts";
-import { compareRings } from "../src/differential/fault-sweep.ts";
+import { compareRings, onRing } from "../src/differential/fault-sweep.ts";
 import type { Fault } from "../src/faults/fault.ts";
 import type { ScenarioOutcome } from "../src/faults/scenario.ts";
 import { healthyNodes, WATCHDOG_SAFE_MS } from "../src/faults/unstable-nodes.ts";
@@ -160,5 +160,13 @@ describe.each([
       { kind: "cut", from: [1], to: [2], atMs, forMs: FAILOVER_MS + 2000 },
     ]);
     expect(withoutServiceMs.get(1)).toBeLessThan(3 * FAILOVER_MS);
+  });
+});
+
+it("a run of the comparison has a limit on its events, so that no storm holds up the sweep", async () => {
+  const idle = { faults: [], seconds: 3600, senders: [1], suspects: [] };
+  expect(onRing(idle, "C", 1).maxEvents).toBeLessThan(Number.POSITIVE_INFINITY);
+  await expect(runScenario(onRing({ ...idle, maxEvents: 1000 }, "C", 1))).rejects.toMatchObject({
+    property: "progress",
   });
 });

@@ -14,11 +14,17 @@ const SUM_FACTOR = 1.1;
 const LEFT_OUT_SHARE = 0.05;
 /** What C's membership rules violate at times: by a storm of joins, or a late merge. */
 const VIOLATED_BY_C = ["progress", "L5"];
+/**
+ * The most events of one run. A storm that grows slowly stays below the simulator's other limits, and would take hours.
+ * Runs without a storm need less than half a million.
+ */
+const MAX_EVENTS = 3_000_000;
 
 /** The case as it runs on one ring. */
 export function onRing(scenario: HostCase, ring: Ring, seed: number): HostCase {
   const { senders, cTimingIds = [] } = scenario;
   return {
+    maxEvents: MAX_EVENTS,
     ...scenario,
     noise: ring === "C again" ? seed + 1 : seed,
     cTimingIds: { C: senders, "C again": senders, ours: [], mixed: cTimingIds }[ring],

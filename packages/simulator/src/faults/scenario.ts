@@ -52,6 +52,8 @@ export interface Scenario {
   readonly noise?: number;
   /** Multiplies the time limits L5, U1 and U2, so that a case that is known to be slow runs to its end. Default 1. */
   readonly limitFactor?: number;
+  /** As in `SimulationOptions`. */
+  readonly maxEvents?: number;
 }
 
 /** What happened from `FAULT_MS` on. Times count from then, in milliseconds. */
@@ -108,6 +110,7 @@ export async function runScenario(scenario: Scenario, reader?: TraceReader): Pro
     // A ring of C nodes alone is only a reference, and its merge is not ours to check.
     settles: (cTimingIds?.length ?? scenario.profile?.cTiming) === nodeCount ? "nothing" : "ring",
     limitFactor: scenario.limitFactor,
+    maxEvents: scenario.maxEvents,
     workload: observer,
     check: (event) => observer.record(event),
     ...(cTimingIds && { cTimingIds }),

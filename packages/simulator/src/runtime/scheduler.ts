@@ -26,8 +26,11 @@ export class Scheduler {
   #secondBeganMs = 0;
   #secondBeganEvents = 0;
   readonly #maxQueuedEvents: number;
+  readonly #maxEvents: number;
 
-  constructor(nodeCount = 32) {
+  /** @param maxEvents the limit on the events of the whole run, which is checked only at turns of the real event loop */
+  constructor(nodeCount = 32, maxEvents = Number.POSITIVE_INFINITY) {
+    this.#maxEvents = maxEvents;
     this.#maxQueuedEvents = QUEUED_EVENTS + QUEUED_EVENTS_PER_PAIR * nodeCount ** 2;
   }
 
@@ -119,13 +122,15 @@ export class Scheduler {
   }
 
   /**
-   * Stops a run in which packets cause ever more packets: memory would fill while virtual time stands still.
+   * Stops a run in which packets cause ever more packets: memory would fill, or virtual time would hardly advance.
    */
   #checkProgress(): void {
     const { length, events, nowMs } = this.queue;
     const at = `${(nowMs / 1000).toFixed(3)} s`;
     if (length > this.#maxQueuedEvents)
       throw new Violation("progress", `${length} events are queued at ${at}`);
+    if (events > this.#maxEvents)
+      throw new Violation("progress", `more than ${this.#maxEvents} events by ${at}`);
     const happened = events - this.#secondBeganEvents;
     if (happened > MAX_EVENTS_PER_SECOND)
       throw new Violation("progress", `${happened} events in the last second before ${at}`);
