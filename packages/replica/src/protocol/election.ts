@@ -53,15 +53,25 @@ export function elect(input: ElectionInput): Plan | Blocked {
     const electors = electorsOf(base, reports);
     if (electors !== null) return continueEpoch(input, base, electors);
   }
+  if (areOfDifferentClusters(holders)) return differentClusters(logs);
   if (isComplete && input.isForced) return beginEpoch(input, best, best.lastTerm!.mode);
-  if (holders.length === logs.length) return lackOfQuorum(input, best);
-  return {
-    reason: because(
-      "differentClusters",
-      logs.map(({ nodeId }) => nodeId),
-    ),
-    lost: null,
-  };
+  return holders.length === logs.length ? lackOfQuorum(input, best) : differentClusters(logs);
+}
+
+/**
+ * Whether writes on disk have several origins. A recovery cannot choose among them, because their terms cannot be
+ * compared. Logs in memory do not move with a host: theirs differ because this cluster has lost its state and begun anew.
+ */
+function areOfDifferentClusters(logs: readonly Report[]): boolean {
+  const origins = logs
+    .filter(({ hasWrites, lastTerm }) => hasWrites && lastTerm!.mode === "disk")
+    .flatMap(({ lastTerm }) => lastTerm!.origin ?? []);
+  return new Set(origins).size > 1;
+}
+
+function differentClusters(logs: readonly Report[]): Blocked {
+  const nodes = logs.map(({ nodeId }) => nodeId);
+  return { reason: because("differentClusters", nodes), lost: null };
 }
 
 export function isSameLog(one: Status, other: Status): boolean {

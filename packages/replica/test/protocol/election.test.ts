@@ -130,6 +130,44 @@ describe("the base", () => {
     });
   });
 
+  describe("if a member comes from another cluster, and no log can get its quorum", () => {
+    /** Node 2 has an empty disk. */
+    const reports = (ofTerm?: Partial<TermEntry>, changes?: Partial<Report>) => {
+      const foreign = term(9, { epoch: 8, origin: 8, voters: voters({ 1: "p", 2: "q", 3: "x" }), ...ofTerm });
+      return [
+        holder("a", log("tu"), term(5, { origin: 7 }), { hasWrites: true }),
+        report("y", { nodeId: 2 }),
+        holder("x", log("tx"), foreign, { nodeId: 3, hasWrites: true, ...changes }),
+      ];
+    };
+
+    it.each([false, true])("is left to the administrator; a recovery was requested: %s", (isForced) => {
+      expect(outcome(reports(), { isForced })).toEqual(refused("differentClusters", [1, 3]));
+    });
+
+    it("is recovered once that member has stopped", () => {
+      expect(planOf(reports().slice(0, 2), FORCED).base.id).toBe("a");
+    });
+
+    it.each<[string, Report[], string]>([
+      ["has no writes", reports({}, { hasWrites: false }), "a"],
+      ["has the same origin", reports({ origin: 7 }), "x"],
+      ["is of an earlier build", reports({ origin: undefined }), "x"],
+    ])("is recovered if its log %s", (_, all, base) => {
+      expect(planOf(all, FORCED).base.id).toBe(base);
+    });
+
+    it("is recovered if the logs are in memory", () => {
+      const mode = "memory" as const;
+      const inMemory = reports().map((one) => ({
+        ...one,
+        mode,
+        lastTerm: one.lastTerm && { ...one.lastTerm, mode },
+      }));
+      expect(planOf(inMemory, FORCED).base.id).toBe("x");
+    });
+  });
+
   it("has writes if a member reports writes of another epoch", () => {
     const written = (last: TermEntry) => holder("x", log("tx"), last, { hasWrites: true });
     const others = (hasWrites: boolean) =>
