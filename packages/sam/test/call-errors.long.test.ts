@@ -74,6 +74,26 @@ describe("calls in the wrong state or with invalid arguments (spec services 10.2
     ]);
   });
 
+  it("register refuses a call while an earlier one is pending, so that the application runs once", async () => {
+    const run = new Program(`await sam.initialize({ intervalMs: 0, recovery: "quit" });
+      const first = sam.register();
+      await sam.register().catch((error) => say(error.code));
+      say("stored", await sam.dataGetSize());
+      say("instance", (await first).instanceId);
+      process.exit(0);`);
+    expect(await run.ended).toBe(0);
+    const inEachProcess = ["CS_ERR_BAD_HANDLE", "stored 0"];
+    expect(run.lines).toEqual([...inEachProcess, ...inEachProcess, "instance 1"]);
+  });
+
+  it("register can be called again after it has failed", async () => {
+    const run = new Program(`process.env.COROSYNC_SOCKET_DIR = "/nonexistent";
+      await sam.initialize({ intervalMs: 0, recovery: "quit", cmap: true });
+      for (let i = 0; i < 2; i++) await sam.register().catch((error) => say(error.code));`);
+    expect(await run.ended).toBe(0);
+    expect(run.lines).toEqual(["CS_ERR_NOT_EXIST", "CS_ERR_NOT_EXIST"]);
+  });
+
   it("initialize rejects invalid options", async () => {
     const invalid = [
       { intervalMs: -1 },

@@ -29,7 +29,10 @@ export interface SamOptions extends SupervisionOptions {
   readonly onSupervisorLost?: () => void;
 }
 
-type Status = "new" | "initialized" | "registered" | "started" | "finalized";
+type Status = "new" | "initialized" | "registering" | "registered" | "started" | "finalized";
+
+/** The statuses between `initialize` and `finalize`. */
+const IN_USE: readonly Status[] = ["initialized", "registering", "registered", "started"];
 
 /** The options and environment of the program at the time when it called `initialize`. */
 interface Session {
@@ -94,8 +97,15 @@ export class Sam {
     this.#require("sam register", "initialized");
     const session = this.#session;
     if (session === null) throw new CsError("CS_ERR_BAD_HANDLE", "sam register");
-    if (session.instance === null) return this.#becomeSupervisor(session);
-    return this.#becomeInstance(session.instance, session.options);
+    // A second call would start a second supervisor, and so run the application twice.
+    this.#status = "registering";
+    try {
+      if (session.instance === null) return await this.#becomeSupervisor(session);
+      return await this.#becomeInstance(session.instance, session.options);
+    } catch (error) {
+      if (this.#status === "registering") this.#status = "initialized";
+      throw error;
+    }
   }
 
   /** Starts the health checks. With `quorum` it resolves when this node's partition is quorate. */
@@ -153,7 +163,7 @@ export class Sam {
    * @throws CsError CS_ERR_TOO_BIG above `MAX_STORED_BYTES`
    */
   async dataStore(data: Uint8Array | null): Promise<void> {
-    this.#require("sam data store", "initialized", "registered", "started");
+    this.#require("sam data store", ...IN_USE);
     if (data !== null) checkArgument("data", data, BYTES);
     const copy = Uint8Array.from(data ?? []);
     if (copy.length > MAX_STORED_BYTES) throw new CsError("CS_ERR_TOO_BIG", "sam data store");
@@ -164,13 +174,13 @@ export class Sam {
 
   /** Returns how many bytes are stored. */
   async dataGetSize(): Promise<number> {
-    this.#require("sam data getsize", "initialized", "registered", "started");
+    this.#require("sam data getsize", ...IN_USE);
     return this.#data.length;
   }
 
   /** Returns the data that this or an earlier instance has stored, or an empty array if there is none. */
   async dataRestore(): Promise<Uint8Array> {
-    this.#require("sam data restore", "initialized", "registered", "started");
+    this.#require("sam data restore", ...IN_USE);
     return this.#data.slice();
   }
 
@@ -179,7 +189,7 @@ export class Sam {
    * @throws CsError CS_ERR_INVALID_PARAM if the signal is not valid
    */
   async warnSignalSet(signal: NodeJS.Signals | number): Promise<void> {
-    this.#require("sam warn signal set", "initialized", "registered", "started");
+    this.#require("sam warn signal set", ...IN_USE);
     const number = typeof signal === "number" ? signal : constants.signals[signal];
     if (!isValidSignal(number)) throw new CsError("CS_ERR_INVALID_PARAM", "sam warn signal set");
     if (this.#registration !== null)
@@ -200,7 +210,7 @@ export class Sam {
 
   /** Stops the health checks for good, as by `stop`. The program goes on. No other call may follow. */
   async finalize(): Promise<void> {
-    this.#require("sam finalize", "initialized", "registered", "started");
+    this.#require("sam finalize", ...IN_USE);
     if (this.#status === "started") await this.stop();
     this.#status = "finalized";
     await this.#session?.quorum?.close();
