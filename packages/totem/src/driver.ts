@@ -179,7 +179,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
 
   /**
    * Replaces the member list of the live ring. A node that is no longer listed is neither sent to nor heard: if it is
-   * in the ring, the ring re-forms without it at once. New nodes can join. Over udp a removed
+   * in the ring, the ring re-forms without it. New nodes can join. Over udp a removed
    * node still receives what this node sends; it should stop, or remove this node too. Timeouts that depend on the
    * number of members change by `totem.reconfigure`.
    *

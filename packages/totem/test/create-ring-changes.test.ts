@@ -113,6 +113,28 @@ describe("live changes to a ring from createRing", () => {
     await waitFor(() => seen.length === 1);
   });
 
+  it("keeps its member list if the transport refuses a new one", async () => {
+    const network = loopbackNetwork();
+    const transport = udpu({ port: await freePort(`${network}.1`) });
+    const one = await open(1, [1, 2], transport, { network });
+    const withoutTwo = [member(1, network), { nodeId: 3, addresses: ["::1"] }];
+    await expect(one.setMemberList(withoutTwo)).rejects.toThrow(RangeError);
+    await open(2, [1, 2], transport, { network });
+    await waitFor(() => one.members.length === 2);
+  });
+
+  it("keeps a valid list that follows a refused one at once", async () => {
+    const network = loopbackNetwork();
+    const transport = udpu({ port: await freePort(`${network}.1`) });
+    const one = await open(1, [1], transport, { network });
+    const refused = one.setMemberList([member(1, network), { nodeId: 2, addresses: ["::1"] }]);
+    const accepted = one.setMemberList([member(1, network), member(2, network)]);
+    await expect(refused).rejects.toThrow(RangeError);
+    await accepted;
+    await open(2, [1, 2], transport, { network });
+    await waitFor(() => one.members.length === 2);
+  });
+
   it("rejects changes after it has left", async () => {
     const { transport } = createMemoryNetwork();
     const ring = await open(1, [1], transport);

@@ -232,14 +232,33 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     // The settings must suit the new length, and a refusal must come before any change.
     this.#configOf(this.#settings, members.length);
     try {
-      await this.#driver.setMemberList(members).finally(() => this.#onMemberList());
+      await this.#applyIfValid(members).finally(() => this.#onMemberList());
     } catch (error) {
-      // A transport refuses an invalid list before it changes anything. After any other failure, the new list holds.
+      // After any failure but an invalid list, the new list holds.
       if (!(error instanceof RangeError) && this.#ended === null) this.reconfigure({});
       throw error;
     }
     // An empty change recomputes the default timeouts.
     this.reconfigure({});
+  }
+
+  /**
+   * Passes a list to the driver, which takes it before the transport has checked it. If the transport refuses it, the
+   * former list is back before the ring's next turn, so that no member is dropped.
+   */
+  async #applyIfValid(members: readonly Member[]): Promise<void> {
+    const driver = this.#driver;
+    const former = driver.members;
+    const applied = driver.setMemberList(members);
+    const taken = driver.members;
+    try {
+      await applied;
+    } catch (error) {
+      const isSuperseded = driver.members !== taken;
+      if (error instanceof RangeError && taken !== former && !isSuperseded)
+        await driver.setMemberList(former);
+      throw error;
+    }
   }
 
   /**
