@@ -78,6 +78,13 @@ describe("PacketStore", () => {
     expect(store.countMiss(5)).toBe(4);
   });
 
+  it("keeps the count in its first slot too when it grows", () => {
+    const store = new PacketStore(8, 2047);
+    store.countMiss(2048);
+    store.ensure(4000);
+    expect(store.countMiss(2048)).toBe(2);
+  });
+
   it("frees a packet that arrived after it was missed", () => {
     const store = new PacketStore(8);
     store.countMiss(5);

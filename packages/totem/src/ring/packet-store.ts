@@ -236,6 +236,8 @@ export class PacketStore {
         if (length <= strideBytes)
           this.#slabBytes.set(slabBytes.subarray(at, at + length), this.slotOffset(seq));
       }
+      // An unused counter has the sequence 0, and would overwrite the counter in that sequence's slot.
+      if (missColumn[old] === 0) continue;
       const missSeq = missSeqColumn[old]!;
       this.#missSeqColumn[this.#slotOf(missSeq)] = missSeq;
       this.#missColumn[this.#slotOf(missSeq)] = missColumn[old]!;
