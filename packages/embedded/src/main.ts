@@ -53,7 +53,11 @@ async function main(): Promise<void> {
   } else if (verb === "recover") {
     if (isOpen) throw new Error("the cluster has its majority, so there is nothing to recover");
     if (voters.length === 0) throw new Error("this instance has no data; use one that has");
-    await client.ask({ isForced: true }, (state) => state.isOpen);
+    await client
+      .ask({ isForced: true }, (state) => state.isOpen)
+      .catch((cause: Error) => {
+        throw cause.name === "TimeoutError" ? new Error(NOT_RECOVERED, { cause }) : cause;
+      });
     await client.setVoters(members.filter((name) => name === self || voters.includes(name)));
   }
   const after = await look();
@@ -61,6 +65,8 @@ async function main(): Promise<void> {
   await connection.close();
 }
 
+const NOT_RECOVERED =
+  "timed out before the store had recovered, so the request is withdrawn. The instance's warnings say what the store waits for. If an instance has the store of another cluster, stop it, and repeat this command";
 const TIMED_OUT =
   'timed out waiting for a majority, or for the new voters. If "list" shows the change as requested, it may still happen; to withdraw it, "set" the present voters';
 await main().catch(({ name, message }: Error) => {

@@ -67,7 +67,7 @@ type Phase =
   /** It has a store that has not been in sync since the start, so its list of voters may be out of date. */
   | "joining"
   | "member"
-  /** It was told to go on without a majority. That holds only until its store is open. */
+  /** It was told to go on without a majority. That holds until its store is open, or the client that asked has gone. */
   | "recovering";
 
 /** The present ring. */
@@ -115,6 +115,8 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   readonly sync = this;
   host!: ServiceHost;
   #phase: Phase = "empty";
+  /** The client that asked for a recovery last. */
+  #recoveryClient: ServerConnection | null = null;
   #ring: Ring = { sequence: BEFORE_FIRST_RING, members: [], statuses: new Map(), isObsolete: false };
   /** The epoch in which this run has found or put its address in the store, and that address. */
   #recorded: string | null = null;
@@ -145,6 +147,15 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
       if (!store.stopped.aborted) this.#update();
     };
     this.#update();
+  }
+
+  /** A recovery that its client has given up must not happen later, when other instances may have come or gone. */
+  connectionClosed(connection: ServerConnection): void {
+    if (connection !== this.#recoveryClient) return;
+    this.#recoveryClient = null;
+    if (this.#phase !== "recovering") return;
+    this.#phase = "joining";
+    if (!this.environment.store.stopped.aborted) this.#update();
   }
 
   init({ members, ringId }: SyncStart): void {
@@ -219,6 +230,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     const response = () => writeJson(this.#state(), responseHeader.size);
     if (founds && this.#knowsOfCluster) return "CS_ERR_EXIST";
     if (founds && !this.#hasAllStatuses) return "CS_ERR_TRY_AGAIN";
+    if (isForced) this.#recoveryClient = connection;
     if (founds || isForced) {
       this.#phase = founds ? "founding" : "recovering";
       this.#update();

@@ -106,6 +106,8 @@ function instance(option = "abc", state: Partial<MemberState> = {}) {
       );
       return answer();
     },
+    /** The client of the last request. */
+    client: () => client,
     /** Ends the last proposal. */
     settle({ isApplied }: { isApplied: boolean }) {
       lastProposal().settle(isApplied);
@@ -176,6 +178,17 @@ describe("a forced recovery", () => {
     expect(a.nodeList()).toMatchObject({ voters: idsOf("a"), request: { isForced: true } });
     a.change({ isOpen: true });
     a.change({ isOpen: false });
+    expect(a.nodeList()).toMatchObject({ voters: idsOf("abc"), request: { isForced: false } });
+  });
+
+  it("is withdrawn when its client has gone, but not when another one has", () => {
+    const a = instance("abc", { lastTerm: termOf("abc") });
+    a.ask({ isForced: true });
+    const recovering = a.client();
+    a.ask({});
+    a.service.connectionClosed(a.client());
+    expect(a.nodeList().request?.isForced).toBe(true);
+    a.service.connectionClosed(recovering);
     expect(a.nodeList()).toMatchObject({ voters: idsOf("abc"), request: { isForced: false } });
   });
 

@@ -211,8 +211,9 @@ export class Replica {
    * @param request with one, `nodes` counts only for a new epoch. Give one in all calls, or in none.
    */
   setNodes(nodes: readonly number[], mayCreate = true, request: VoterRequest | null = null): void {
+    const isForced = request?.isForced === true;
+    if (isForced || this.#group.request?.isForced) this.setRecovering(isForced);
     this.#group.request = request && { ...request, nodes: request.nodes && sorted(request.nodes) };
-    if (request?.isForced) this.setRecovering(true);
     const changesCreation = mayCreate !== this.#mayCreate && this.lastTerm === null;
     if (sorted(nodes).join() === this.#nodes.join() && !changesCreation) return;
     this.#nodes = sorted(nodes);

@@ -510,6 +510,26 @@ describe("without a majority", () => {
     expect(a.all("recover")).toEqual([]);
   });
 
+  it.each([true, false])(
+    "a forced request for voters recovers, unless it was withdrawn: %s",
+    (isWithdrawn) => {
+      const { group, a } = begin();
+      const request = { termId: null, nodes: null, isForced: true };
+      a.replica.setNodes([1, 2, 3], true, request);
+      a.replica.setNodes([1, 2, 3], true, { ...request, isForced: !isWithdrawn });
+      group.pass(300);
+      expect(typesOf(a).includes("recovered")).toBe(!isWithdrawn);
+    },
+  );
+
+  it("a request for voters that is not forced leaves another request to recover in force", () => {
+    const { group, a } = begin();
+    a.replica.setRecovering(true);
+    a.replica.setNodes([1, 2, 3], true, { termId: null, nodes: null, isForced: false });
+    group.pass(300);
+    expect(typesOf(a)).toContain("recovered");
+  });
+
   it("a request to recover changes nothing if a quorum comes after all", () => {
     const { group, a, b, c } = threeMembers();
     const { epoch } = a.replica;
