@@ -113,12 +113,15 @@ describe("live changes to a ring from createRing", () => {
     await waitFor(() => seen.length === 1);
   });
 
-  it("keeps its member list if the transport refuses a new one", async () => {
+  it.each([[[3]], [[3, 4]]])("keeps its member list if the transport refuses the nodes %j", async (ids) => {
     const network = loopbackNetwork();
     const transport = udpu({ port: await freePort(`${network}.1`) });
     const one = await open(1, [1, 2], transport, { network });
-    const withoutTwo = [member(1, network), { nodeId: 3, addresses: ["::1"] }];
-    await expect(one.setMemberList(withoutTwo)).rejects.toThrow(RangeError);
+    const refuse = (nodeId: number) =>
+      expect(one.setMemberList([member(1, network), { nodeId, addresses: ["::1"] }])).rejects.toThrow(
+        `node ${nodeId}`,
+      );
+    await Promise.all(ids.map(refuse));
     await open(2, [1, 2], transport, { network });
     await waitFor(() => one.members.length === 2);
   });

@@ -52,6 +52,8 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   readonly closed: Promise<RingError | null>;
   readonly #driver: TotemDriver;
   readonly #onMemberList: () => void;
+  /** The valid member list before each refused one. A call may begin while a refused list is still in the driver. */
+  readonly #formerOfRefused = new WeakMap<readonly Member[], readonly Member[]>();
   readonly #dispatcher: EventDispatcher;
   readonly #multicasts: MulticastQueue;
   /** Resolves the pending calls of `whenSafe`. */
@@ -248,15 +250,17 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    */
   async #applyIfValid(members: readonly Member[]): Promise<void> {
     const driver = this.#driver;
-    const former = driver.members;
+    const before = driver.members;
     const applied = driver.setMemberList(members);
     const taken = driver.members;
     try {
       await applied;
     } catch (error) {
+      if (!(error instanceof RangeError) || taken === before) throw error;
+      const former = this.#formerOfRefused.get(before) ?? before;
+      this.#formerOfRefused.set(taken, former);
       const isSuperseded = driver.members !== taken;
-      if (error instanceof RangeError && taken !== former && !isSuperseded)
-        await driver.setMemberList(former);
+      if (!isSuperseded) await driver.setMemberList(former);
       throw error;
     }
   }
