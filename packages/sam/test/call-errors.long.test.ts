@@ -86,6 +86,18 @@ describe("calls in the wrong state or with invalid arguments (spec services 10.2
     expect(run.lines).toEqual([...inEachProcess, ...inEachProcess, "instance 1"]);
   });
 
+  it("register does not undo a finalize that was called while it was pending", async () => {
+    const run = new Program(`await sam.initialize({ intervalMs: 0, recovery: "quit" });
+      const isInstance = process.env.COROSYNC_SAM_INSTANCE !== undefined;
+      const registered = sam.register().catch((error) => say(error.message));
+      if (isInstance) await sam.finalize();
+      await registered;
+      await sam.start().catch((error) => say(error.message));
+      process.exit(0);`);
+    expect(await run.ended).toBe(0);
+    expect(run.lines).toEqual(["sam register: CS_ERR_BAD_HANDLE", "sam start: CS_ERR_BAD_HANDLE"]);
+  });
+
   it("register can be called again after it has failed", async () => {
     const run = new Program(`process.env.COROSYNC_SOCKET_DIR = "/nonexistent";
       await sam.initialize({ intervalMs: 0, recovery: "quit", cmap: true });

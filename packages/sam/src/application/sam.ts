@@ -257,6 +257,8 @@ export class Sam {
     }
     this.#registration = { ...instance, channel, heartbeat };
     const { data, warnSignal } = await channel.initialState;
+    // `finalize` may have been called meanwhile.
+    this.#require("sam register", "registering");
     this.#data = data;
     this.#warnSignal = warnSignal;
     this.#status = "registered";
