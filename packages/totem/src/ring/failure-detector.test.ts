@@ -451,6 +451,17 @@ describe("the other nodes (spec totem 13.6)", () => {
   const refused = (...nodeIds: number[]) => nodeIds.map((nodeId) => ({ nodeId, kind: "refused" }));
   const naming = (silentMs: number, ...nodeIds: number[]) => new Map(nodeIds.map((id) => [id, silentMs]));
 
+  it("are waited for if they are ours, even before their first report", () => {
+    const detector = new FailureDetector(NO_TIMEOUT);
+    detector.watch(members(2), 0);
+    detector.tokenPassed(60, 60, 0);
+    detector.poll(100);
+    detector.suspect(2, "refused", 100);
+    expect(detector.failures(200)).toEqual([]);
+    detector.reported(3, NO_TIMEOUT, naming(100, 2), 200);
+    expect(detector.failures(200)).toEqual(refused(2));
+  });
+
   it("must all name every suspect, in a report since its first probe, unless they are C nodes", () => {
     const detector = probing(NO_TIMEOUT, [...members(4), cNode(6)]);
     for (const nodeId of [2, 3]) detector.suspect(nodeId, "refused", 100);

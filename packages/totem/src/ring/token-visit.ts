@@ -86,7 +86,7 @@ export function receiveHoldCancel(core: RingCore, packet: ByteSpan): void {
   if (core.behaviour.measureRotation) expectReleasedToken(core);
   // If the token is already circulating, there is no need to resend it, unless it has been lost.
   if (core.hold.isEarly && !core.hold.isHolding) tokenMissed(core);
-  else if (core.isRepresentative && core.state !== "gather" && core.savedToken.length > 0) releaseToken(core);
+  else if (core.isRepresentative && core.state !== "gather") releaseToken(core);
 }
 
 /**

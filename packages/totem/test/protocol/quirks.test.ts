@@ -101,6 +101,19 @@ describe("the switches", () => {
     expect(woken(ours, HOLD_MS).trace).toEqual(["orf_token"]);
   });
 
+  it("measureRotation (spec totem 10.2): a member does not ask for a token that another has asked for", () => {
+    const requests = (measureRotation: boolean) => {
+      const ring = ringIn("operational", { nodeId: 2, behaviour: { ...WITH_C_NODES, measureRotation } });
+      while (!ring.ring.tokenHeld) ring.token();
+      ring.forget().receive(encodeHoldCancel(3, ring.ring.ringId));
+      ring.waiting.push("news");
+      ring.ring.wakeHeldToken();
+      return ring.trace;
+    };
+    expect(requests(true)).toEqual([]);
+    expect(requests(false)).toEqual(["hold_cancel"]);
+  });
+
   it("answerOnlyNews (spec totem 6.3): a join that brings nothing new is not answered", () => {
     const { ours, c } = bothSettings("answerOnlyNews");
     const answers = (behaviour: TotemBehaviour) => {

@@ -141,6 +141,14 @@ describe("token visits in RECOVERY (spec totem 8.3)", () => {
     expect(flags).toEqual([1, 1, 0]);
   });
 
+  it("send nothing under a sequence that another packet has taken", () => {
+    const ring = recovering([1], 0);
+    ring.receive(mcast(3, ring.ring.ringId, 1, mcast(3, OLD_RING, 7, "m7"))).forget();
+    ring.token({ seq: 0 });
+    expect(ring.tokens).toHaveLength(1);
+    expect(ring.mcasts).toEqual([]);
+  });
+
   it("do not clear a retrans_flg that another node has set", () => {
     const other = ringIn("recovery", { nodeId: 2 }).token({ retransFlg: 1 });
     expect(readToken(other.tokens.at(-1)!).retransFlg).toBe(1);

@@ -122,6 +122,10 @@ describe("of the two ends of a broken path, a node excludes (spec totem 6.7)", (
     expect(excluded({ 3: SILENT, 2: cutFrom(3) }, { members: [1, 2], ...unstable(2) })).toEqual([3]);
   });
 
+  it("that one too if it had reported the path itself", () => {
+    expect(excluded({ 2: { ...SILENT, ...cutFrom(3) } }, unstable(3))).toEqual([2]);
+  });
+
   it("that one too if no majority is within reach", () => {
     const facts = { members: [1, 3], gather: { processors: [1, 2, 3] }, ...unstable(3) };
     expect(excluded({ 2: SILENT, 3: cutFrom(2) }, facts)).toEqual([2]);

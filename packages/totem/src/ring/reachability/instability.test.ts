@@ -34,6 +34,10 @@ describe("instability (spec totem 6.8)", () => {
     expect(ratings({ 1: { 1: 8 } })).toEqual({});
   });
 
+  it("does not follow from a path to a node that is not rated", () => {
+    expect(ratings({ 1: { 9: 8 }, 9: { 2: 8 } })).toEqual({});
+  });
+
   it("needs more than one lost probe", () => {
     expect(ratings({ 1: { 2: 1 } })).toEqual({});
     expect(ratings({ 1: { 2: 2 } })).toEqual({ 1: 0.5, 2: 0.5 });

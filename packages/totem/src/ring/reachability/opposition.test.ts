@@ -41,6 +41,10 @@ describe("a node opposes (spec totem 6.8)", () => {
     expect(opposed({ ...mutual, 4: { 3: SUSPECT } }, [2])).toEqual({ 2: "stalls" });
   });
 
+  it("nobody for an accusation that involves a node which is not among its peers", () => {
+    expect(opposed({ 2: { 9: ACCUSED }, 9: { 3: ACCUSED } })).toEqual({});
+  });
+
   it("nobody on the word of a node that it opposes", () => {
     expect(opposed({ 1: { 2: ACCUSED }, 2: { 3: ACCUSED, 4: ACCUSED } })).toEqual({ 2: "stalls" });
   });

@@ -18,7 +18,7 @@ describe("the history of probes (spec totem 6.8)", () => {
 
   it("counts the misses among the last 32 probes", () => {
     expect(after(`00${"1".repeat(30)}`).misses).toBe(2);
-    expect(after(`00${"1".repeat(31)}`).misses).toBe(1);
+    expect(after(`00${"1".repeat(31)}`)).toMatchObject({ misses: 1, missesSinceRepair: 1 });
   });
 
   it("leaves out an outage of five probes once three in a row have been answered", () => {
