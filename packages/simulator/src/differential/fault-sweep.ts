@@ -16,9 +16,9 @@ const LEFT_OUT_SHARE = 0.05;
 const VIOLATED_BY_C = ["progress", "L5"];
 /**
  * The most events of one run. A storm that grows slowly stays below the simulator's other limits, and would take hours.
- * Runs without a storm need less than half a million.
+ * Most runs have less than half a million, and storms that C survived had up to about five million.
  */
-const MAX_EVENTS = 3_000_000;
+const MAX_EVENTS = 10_000_000;
 
 /** The case as it runs on one ring. */
 export function onRing(scenario: HostCase, ring: Ring, seed: number): HostCase {
