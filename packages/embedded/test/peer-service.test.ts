@@ -192,6 +192,19 @@ describe("a forced recovery", () => {
     expect(a.nodeList()).toMatchObject({ voters: idsOf("abc"), request: { isForced: false } });
   });
 
+  it("leaves the store alone when its client goes after the store has opened or stopped", () => {
+    const opened = instance("abc", { lastTerm: termOf("abc") });
+    const stopped = instance("abc", { lastTerm: termOf("abc") });
+    for (const a of [opened, stopped]) a.ask({ isForced: true });
+    opened.change({ isOpen: true });
+    stopped.store.stopped = AbortSignal.abort();
+    for (const a of [opened, stopped]) {
+      a.store.setNodeList.mockClear();
+      a.service.connectionClosed(a.client());
+      expect(a.store.setNodeList).not.toHaveBeenCalled();
+    }
+  });
+
   it.each([{}, { lastTerm: termOf("abc"), isOpen: true }])(
     "is ignored by an empty instance and an open one: %#",
     (state) => {

@@ -218,7 +218,7 @@ function beginEpoch(input: ElectionInput, base: Report, mode: Mode): Plan | Bloc
 function termEntry(input: ElectionInput, base: Report, epoch: number, mode: Mode, voters: Voters): TermEntry {
   const { reports } = input;
   const term = Math.max(...reports.map((report) => Math.max(report.promised, termOf(report)))) + 1;
-  const founders = reports.filter((report) => report === base || report.mode !== null);
+  const founders = reports.filter((report) => report.mode !== null);
   const limitBytes = base.lastTerm?.limitBytes ?? Math.min(...founders.map((report) => report.limitBytes));
   const timeMs = startTimeMs(reports, base);
   const format = formatOf(input, base, voters);

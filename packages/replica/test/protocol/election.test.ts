@@ -258,6 +258,12 @@ describe("the new term", () => {
     expect(planOf(reports).entry).toEqual(term(2, { id: 1001 }));
   });
 
+  it("keeps its format while a voter is away, even if the others could use an older one", () => {
+    const formats = { oldest: 1, newest: 3 };
+    const reports = ["a", "b"].map((id) => holder(id, log("t"), term(1, { format: 2 }), { formats }));
+    expect(planOf(reports).entry.format).toBe(2);
+  });
+
   it("of a new state has the smallest limit of all but the learners", () => {
     const reports = [
       report("a"),

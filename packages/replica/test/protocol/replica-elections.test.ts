@@ -57,6 +57,9 @@ describe("a new member", () => {
     a.replica.setNodes([1], false);
     group.run();
     expect(a.reason).toBe("noVoters");
+    a.sent = [];
+    a.replica.setNodes([1], false);
+    expect(a.sent).toEqual([]);
     a.replica.setNodes([1]);
     group.run();
     a.replica.setNodes([1], false);
@@ -367,6 +370,14 @@ describe("the voters", () => {
     expect(holdersOf(a)[2]).toBe(spare.replica.id);
   });
 
+  it("follow a request that names the present term", () => {
+    const { group, a, termId } = threeMembers();
+    for (const { replica } of group.members)
+      replica.setNodes([1, 2, 3], true, { termId, nodes: [2, 1, 2], isForced: false });
+    group.pass(200);
+    expect(a.replica.voters).toEqual([1, 2]);
+  });
+
   it("change when the term is established, and not before", () => {
     const { group, a, b, c } = threeMembers("disk");
     for (const member of group.members) {
@@ -516,7 +527,7 @@ describe("without a majority", () => {
       const { group, a } = begin();
       const request = { termId: null, nodes: null, isForced: true };
       a.replica.setNodes([1, 2, 3], true, request);
-      a.replica.setNodes([1, 2, 3], true, { ...request, isForced: !isWithdrawn });
+      if (isWithdrawn) a.replica.setNodes([1, 2, 3], true, { ...request, isForced: false });
       group.pass(300);
       expect(typesOf(a).includes("recovered")).toBe(!isWithdrawn);
     },
