@@ -155,7 +155,9 @@ export const AREAS = {
     ],
   },
   quarantine: {
-    files: ["packages/totem/src/ring/reachability/{quarantine,opposition,split,withdrawal,situation}.ts"],
-    tests: ["packages/totem/src/ring/reachability/{quarantine,opposition,split,withdrawal}.test.ts"],
+    files: [
+      "packages/totem/src/ring/reachability/{quarantine,opposition,split,withdrawal,own-ring,situation}.ts",
+    ],
+    tests: ["packages/totem/src/ring/reachability/{quarantine,opposition,split,withdrawal,own-ring}.test.ts"],
   },
 };

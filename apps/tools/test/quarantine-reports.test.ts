@@ -46,6 +46,11 @@ describe("the doctor", () => {
     ]);
   });
 
+  it("does not blame a node for staying in a ring of its own, which any loss of quorum can cause", () => {
+    const reports = { 3: { quarantines: [{ ...BY_OTHERS, kind: "alone", harm: "partition" }] } };
+    expect(causesOf({ reports, peers: unanswered })).toMatchObject([{ name: "one-way-link" }]);
+  });
+
   it("names the blocked path of a quarantined node that has long answered no ping", () => {
     const difference = {
       reports: { 1: { quarantines: [OF_THIRD] } },

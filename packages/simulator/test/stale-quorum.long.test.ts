@@ -2,6 +2,10 @@ import { describe, expect, it } from "vitest";
 import type { Fault } from "../src/index.ts";
 import { FAULT_MS, runScenario } from "../src/internal.ts";
 
+/** The default timeouts of five nodes. */
+const TOKEN_MS = 4950;
+const FAILOVER_MS = 2.2 * TOKEN_MS;
+
 describe("two of five nodes are cut off, and lose 90 % between them (spec services-quorum-cmap-cfg 3.14)", () => {
   const [majority, minority] = [
     [1, 2, 3],
@@ -27,9 +31,29 @@ describe("two of five nodes are cut off, and lose 90 % between them (spec servic
     expect(texts).toContainEqual(expect.stringContaining("This node gives up its quorum"));
   });
 
-  it("a C node exceeds the bound, and our node next to it does not", async () => {
-    const stale = (await run([4])).flatMap(({ staleCNodes }) => staleCNodes);
-    expect(new Set(stale)).toEqual(new Set([4]));
+  it("each of our nodes then has a ring of its own, in which its programs get their messages back", async () => {
+    const scenario = { nodeCount: 5, profile: { links: 0 }, faults, seconds: 35, senders: minority };
+    const { rings, log, stallMs } = await runScenario({ ...scenario, sendIntervalMs: 500 });
+    const stays = log.filter(({ text }) => text.includes("stays in a ring of its own"));
+    expect(stays.map(({ nodeId }) => nodeId).sort()).toEqual(minority);
+    for (const { nodeId, atMs } of stays) {
+      const duringStay = rings.filter((ring) => ring.nodeId === nodeId && ring.atMs >= atMs);
+      expect(duringStay[0]).toMatchObject({ members: `${nodeId}` });
+      expect(duringStay[0]!.atMs - atMs).toBeLessThan(100);
+      expect((duringStay[1]?.atMs ?? Infinity) - atMs).toBeGreaterThan(FAILOVER_MS);
+    }
+    expect(stallMs).toBeLessThan(FAILOVER_MS + TOKEN_MS + 1000);
+  });
+
+  const staleCNodes = async (cNodes: readonly number[]) =>
+    (await run(cNodes)).flatMap((one) => one.staleCNodes);
+
+  it("a C node exceeds the bound next to another C node", async () => {
+    expect(await staleCNodes([4, 5])).toContain(4);
+  });
+
+  it("a C node keeps the bound next to our node, because that stops trying to form a ring with it", async () => {
+    expect(await staleCNodes([4])).toEqual([]);
   });
 });
 

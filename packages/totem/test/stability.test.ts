@@ -389,3 +389,67 @@ describe("a node that a ring of C nodes excludes (spec totem 6.8)", () => {
     expect(alone().joins(2, { ...EXCLUSION, isFromC: false }).ring.separations.size).toBe(0);
   });
 });
+
+describe("a request for a ring of this node's own (spec totem 6.8)", () => {
+  const isAlone = ({ ring }: ProbedRing) => ring.separations.get(2)?.kind === "alone";
+  function requested(node: ProbedRing): ProbedRing {
+    node.ring.requestOwnRing();
+    return node;
+  }
+  /** Node 1 has lost the token, has heard no peer since, and has installed a ring of one on request. */
+  const inOwnRing = () =>
+    requested(new ProbedRing().play(TOKEN_MS + 100, []))
+      .agree([1], [2, 3])
+      .recover()
+      .install();
+
+  it("excludes all candidates at once if no ring has formed", () => {
+    const node = requested(new ProbedRing().play(TOKEN_MS + 100, [2]));
+    expect(node.lastJoin).toMatchObject({ processors: [1, 2, 3], failed: [2, 3] });
+  });
+
+  it("reports a silent peer as silent, and a peer that was heard as reachable", () => {
+    const node = new ProbedRing().pass(TOKEN_MS + CONSENSUS_MS - 100).joins(2, { processors: [2] });
+    requested(node).agree([1], [2, 3]).recover().install();
+    expect(node.reason?.left).toMatchObject([
+      { kind: "partialPartition", nodeIds: [2] },
+      { kind: "silent", nodeIds: [3] },
+    ]);
+  });
+
+  it("changes nothing if the present ring works", () => {
+    const node = requested(new ProbedRing().deliver(2000));
+    expect(node.ring.state).toBe("operational");
+    expect(isAlone(node)).toBe(false);
+  });
+
+  it.each([
+    ["is still synchronizing", () => new ProbedRing().agree([1, 2, 3]).recover().install()],
+    ["has stalled", () => new ProbedRing().stall(STALL_MS + INTERVAL_MS, [2, 3])],
+    ["delivers, but has a lossy member", () => new ProbedRing().stall(2000, [2]).deliver(4000, [2])],
+  ])("ends a ring that %s", (_, prepare) => {
+    const node = prepare();
+    expect(node.ring.state).toBe("operational");
+    expect(requested(node).lastJoin?.failed).toEqual([2, 3]);
+  });
+
+  it("ignores the other nodes for a failover after the ring has synchronized", () => {
+    const node = inOwnRing().deliver(2 * FAILOVER_MS, [2]);
+    node.ring.acknowledgeTransition();
+    node.deliver(FAILOVER_MS - 2 * INTERVAL_MS, [2]).joins(2, { processors: [1, 2] });
+    expect(node.ring.state).toBe("operational");
+    node.deliver(3 * INTERVAL_MS, [2]).joins(2, { processors: [1, 2] });
+    expect(node.ring.state).toBe("gather");
+  });
+
+  it("ends the stay when all nodes have answered ten probes in a row", () => {
+    const node = inOwnRing();
+    expect(isAlone(node.deliver(9 * INTERVAL_MS))).toBe(true);
+    expect(isAlone(node.deliver(3 * INTERVAL_MS))).toBe(false);
+  });
+
+  it("has no effect while quarantines are off", () => {
+    const node = new ProbedRing({ settings: { quarantineMs: NO_QUARANTINE } }).pass(TOKEN_MS + 100);
+    expect(requested(node).lastJoin?.failed).toEqual([]);
+  });
+});

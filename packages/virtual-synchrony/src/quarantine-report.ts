@@ -7,6 +7,7 @@ export interface QuarantineReport {
    * - `quarantined`: the majority keeps the node in `nodeIds` out;
    * - `quarantinedBy`: a majority keeps this node out;
    * - `withdrawn`: this node keeps itself out of a ring with C members;
+   * - `alone`: this node has lost quorum, and stays in a ring of its own so that programs can act on the loss;
    * - `split`: the ring has stalled, and no majority could decide.
    */
   readonly kind: string;
@@ -47,8 +48,13 @@ export function quarantineReports(
   return [...reports.values()];
 }
 
-/** The nodes that are kept out. @param reporter the node that made the report */
+/**
+ * The nodes that are kept out as unstable. A ring of a node's own names none, because it only follows from a loss of
+ * quorum, and a sound node can lose quorum too.
+ * @param reporter the node that made the report
+ */
 export function keptOutNodes({ kind, nodeIds }: QuarantineReport, reporter: number): readonly number[] {
+  if (kind === "alone") return [];
   return kind === "quarantinedBy" || kind === "withdrawn" ? [reporter] : nodeIds;
 }
 
@@ -73,6 +79,10 @@ export function describeQuarantine(
     return hasEnded
       ? `${reporter} is no longer split from ${nodes}.`
       : `${reporter} has split from ${nodes}, because the ring stalled and it reaches no majority reliably. They merge when the path works again.`;
+  if (kind === "alone")
+    return hasEnded
+      ? `${reporter} has ended its stay in a ring of its own, and merges with the nodes that it can reach.`
+      : `${reporter} stays in a ring of its own, because it has lost quorum and had no working ring in which programs such as Pacemaker could act on the loss. The stay lasts for token plus consensus, or until all nodes answer again.`;
   const who = kind === "quarantined" ? nodes : reporter;
   if (hasEnded) return `${who} is no longer quarantined.`;
   if (kind === "withdrawn")

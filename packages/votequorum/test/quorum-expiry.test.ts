@@ -1,19 +1,23 @@
 import { encodeRequest } from "@corosync/service";
 import { C_VOTEQUORUM_BEHAVIOUR, protocol } from "@corosync/votequorum/internal";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";
 import type { QuorumKeys } from "./vote-node.ts";
 
 const { REQUEST_ID } = protocol;
 const TOKEN_MS = 3000;
 const SYNC_TIMEOUT_MS = 4000;
+/** For how long a half may rely on the device's vote for a ring that has ended. */
+const OLD_VOTE_MS = TOKEN_MS + SYNC_TIMEOUT_MS / 2;
 const LONG_MS = 100_000;
 
 /** Node 1 of a complete, quorate ring. */
 function member(size: number, keys: QuorumKeys = {}, behaviour?: typeof C_VOTEQUORUM_BEHAVIOUR) {
   const reasons: unknown[] = [];
+  const onOwnRingNeeded = vi.fn();
   const cluster = new VoteCluster(size, keys, () => ({
     onQuorumExpired: (reason) => reasons.push(reason),
+    onOwnRingNeeded,
     ...(behaviour && { behaviour }),
   }));
   const all = Array.from({ length: size }, (_, i) => i + 1);
@@ -26,7 +30,7 @@ function member(size: number, keys: QuorumKeys = {}, behaviour?: typeof C_VOTEQU
     node.pass(ms);
     return node.quorum.quorate;
   };
-  return { cluster, node, reasons, propose, isQuorateAfter };
+  return { cluster, node, reasons, onOwnRingNeeded, propose, isQuorateAfter };
 }
 
 describe("a node whose candidates lack the votes (spec services-quorum-cmap-cfg 3.14)", () => {
@@ -109,6 +113,64 @@ describe("a node whose candidates lack the votes (spec services-quorum-cmap-cfg 
   });
 });
 
+describe("a ring of the node's own (spec services-quorum-cmap-cfg 3.14)", () => {
+  it("is requested once, when the quorum expires", () => {
+    const { node, onOwnRingNeeded, propose } = member(5);
+    propose(1, 2);
+    node.pass(TOKEN_MS - 1);
+    expect(onOwnRingNeeded).not.toHaveBeenCalled();
+    node.pass(1);
+    expect(onOwnRingNeeded).toHaveBeenCalledOnce();
+    propose(1);
+    node.pass(LONG_MS);
+    expect(onOwnRingNeeded).toHaveBeenCalledOnce();
+  });
+
+  it("is requested after an inquorate ring too, which may be too slow for programs", () => {
+    const { cluster, node, reasons, onOwnRingNeeded, propose } = member(5);
+    propose(1, 2);
+    cluster.form([1, 2]);
+    node.pass(TOKEN_MS);
+    expect(onOwnRingNeeded).toHaveBeenCalledOnce();
+    expect(reasons).toEqual([]);
+  });
+
+  it("is not requested if an inquorate ring has become quorate since", () => {
+    const { cluster, node, onOwnRingNeeded, propose, isQuorateAfter } = member(5, { expected_votes: 5 });
+    propose(1, 2);
+    cluster.form([1, 2]);
+    const fields = { expectedVotes: 2 };
+    node.client().request(encodeRequest(REQUEST_ID.setExpected, protocol.setExpectedRequest, fields));
+    cluster.settle();
+    propose(1, 2);
+    expect(isQuorateAfter(LONG_MS)).toBe(true);
+    expect(onOwnRingNeeded).not.toHaveBeenCalled();
+  });
+
+  it.each([
+    ["are a majority", 5, {}, [1, 2, 3]],
+    ["win by the tie breaker", 4, { auto_tie_breaker: 1 }, [1, 2]],
+  ])("is not requested while the candidates %s", (_, size, keys, candidates) => {
+    const { node, onOwnRingNeeded, propose } = member(size, keys);
+    propose(1);
+    propose(...candidates);
+    node.pass(LONG_MS);
+    expect(onOwnRingNeeded).not.toHaveBeenCalled();
+    propose(1);
+    expect(onOwnRingNeeded).toHaveBeenCalledOnce();
+  });
+
+  it("is no longer due once those candidates have formed a quorate ring", () => {
+    const { cluster, node, onOwnRingNeeded, propose } = member(5);
+    propose(1);
+    propose(1, 2, 3);
+    node.pass(TOKEN_MS);
+    cluster.form([1, 2, 3]);
+    propose(1);
+    expect(onOwnRingNeeded).not.toHaveBeenCalled();
+  });
+});
+
 it.each([
   ["a majority", 5, {}, [1, 2, 3], true],
   ["a half", 4, {}, [1, 2], false],
@@ -136,9 +198,9 @@ it.each([
 );
 
 describe("a half with a quorum device (spec services-quorum-cmap-cfg 3.14)", () => {
-  function withDevice(castVote: number) {
-    const keys = { "device.model": "net", "device.votes": 1, "device.sync_timeout": SYNC_TIMEOUT_MS };
-    const parts = member(4, { ...keys, "device.timeout": 2 * LONG_MS });
+  function withDevice(castVote: number, size = 4, votes = 1) {
+    const keys = { "device.model": "net", "device.votes": votes, "device.sync_timeout": SYNC_TIMEOUT_MS };
+    const parts = member(size, { ...keys, "device.timeout": 2 * LONG_MS });
     const client = parts.node.client();
     const name = "QD";
     const poll = (castVote: number, { sequence } = parts.node.quorum.ringId) => {
@@ -158,17 +220,38 @@ describe("a half with a quorum device (spec services-quorum-cmap-cfg 3.14)", () 
     return { ...parts, poll, allowMasterWins };
   }
 
-  it("keeps its quorum while the device votes for it", () => {
-    const { propose, isQuorateAfter } = withDevice(1);
+  it("may rely on the vote for an ended ring only for a time, and then asks for a ring of its own", () => {
+    const { onOwnRingNeeded, propose, poll, isQuorateAfter } = withDevice(1);
     propose(1, 2);
+    expect(isQuorateAfter(OLD_VOTE_MS - 1)).toBe(true);
+    poll(1);
+    expect(isQuorateAfter(1)).toBe(false);
+    expect(onOwnRingNeeded).toHaveBeenCalledOnce();
+  });
+
+  it("may take any time if it has most members of the ended ring, as with the votes of lms", () => {
+    const { propose, isQuorateAfter } = withDevice(1, 5, 4);
+    propose(1, 2, 3);
     expect(isQuorateAfter(LONG_MS)).toBe(true);
   });
 
+  it("does not ask for a ring of its own while it has the vote, if only smaller candidates ran out of time", () => {
+    const { node, onOwnRingNeeded, propose } = withDevice(1);
+    propose(1);
+    node.pass(TOKEN_MS);
+    propose(1, 2);
+    node.pass(SYNC_TIMEOUT_MS);
+    expect(node.quorum.quorate).toBe(false);
+    expect(onOwnRingNeeded).not.toHaveBeenCalled();
+  });
+
   it.each([1, 0])("relies on master_wins only while it has the vote itself: %i", (castVote) => {
-    const { propose, allowMasterWins, isQuorateAfter } = withDevice(castVote);
+    const { cluster, node, propose, allowMasterWins, isQuorateAfter } = withDevice(castVote);
     allowMasterWins();
     propose(1);
-    expect(isQuorateAfter(LONG_MS)).toBe(castVote === 1);
+    node.pass(OLD_VOTE_MS - 1);
+    cluster.form([1]);
+    expect(isQuorateAfter(SYNC_TIMEOUT_MS / 2 + 1)).toBe(castVote === 1);
   });
 
   it("otherwise also waits for sync_timeout", () => {
@@ -222,7 +305,7 @@ describe("a half with a quorum device (spec services-quorum-cmap-cfg 3.14)", () 
   it("keeps its quorum if the device answers at the last moment", () => {
     const { cluster, node, reasons, propose, poll, isQuorateAfter } = withDevice(1);
     propose(1, 2);
-    node.pass(LONG_MS);
+    node.pass(OLD_VOTE_MS - 1);
     cluster.form([1, 2]);
     node.pass(SYNC_TIMEOUT_MS - 1);
     poll(1, { representative: 1, sequence: node.quorum.ringId.sequence + 4 });

@@ -18,7 +18,7 @@ export function quarantineCauses(evidence: Evidence): readonly Cause[] {
     for (const report of quarantines) {
       const keptOut = keptOutNodes(report, nodeId);
       const key = report.kind === "split" ? report.kind : keptOut.join();
-      if (causes.has(key)) continue;
+      if (keptOut.length === 0 || causes.has(key)) continue;
       const text = capitalized(describeQuarantine(report, name, name(nodeId)));
       const commands = keptOut.map((id) => onNode(evidence, id, check));
       causes.set(

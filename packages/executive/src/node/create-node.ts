@@ -144,6 +144,8 @@ class RunningNode implements ClusterNode {
       expectedVotesStore: platform.expectedVotes,
       isQuorate: platform.isQuorate,
       onQuorumExpired: (reason) => this.history.quorumExpired(reason),
+      // The request may come while the ring is entering GATHER, so the ring gets it in a later turn.
+      onOwnRingNeeded: () => platform.loop.schedule(() => this.ring.totem.requestOwnRing()),
       ...(behaviour && { behaviour: behaviour.votequorum }),
     });
   }

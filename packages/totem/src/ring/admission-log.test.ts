@@ -47,3 +47,10 @@ it.each([
 ] as const)("logs one line for all peers when this node has %s", (kind, line) => {
   expect(logOf({ kind, harm: "stalls" }, alone(2, 3))).toEqual([expect.stringMatching(line)]);
 });
+
+it("logs the end of a stay in a ring of this node's own, although no majority has returned", () => {
+  expect(logOf({ kind: "alone", harm: "partition" }, alone(2, 3), alone(2, 3), alone())).toEqual([
+    expect.stringMatching(/^This node stays in a ring of its own, because it has lost quorum/),
+    expect.stringMatching(/^This node has ended its stay in a ring of its own/),
+  ]);
+});

@@ -176,6 +176,7 @@ function subjectOf({ kind, nodeIds }: QuarantineReport): string {
  * whenever it hears nothing, and after a partition the ordinary verdicts take over. There, only a new ring shows the end.
  */
 function isOver(report: QuarantineReport, now: Situation): boolean {
+  if (report.kind === "alone") return true;
   if (report.nodeIds.some((id) => now.members.includes(id) || !now.peers.includes(id))) return true;
   return report.kind === "quarantined"
     ? quarantinedUntil(report) === "stable"

@@ -12,6 +12,7 @@ import { formatRingId } from "../wire/ring-id-field.ts";
 import type { Failure } from "./failure-detector.ts";
 import { ascending } from "./node-set.ts";
 import { pauseSinceTokenMs } from "./pause.ts";
+import type { Separation } from "./reachability/quarantine.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { isListed } from "./ring-situation.ts";
 import { LONG_AGO } from "./times.ts";
@@ -129,7 +130,9 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   if (newMembers.includes(id)) return because("otherRing", [], nowMs - gather.lastTokenMs);
   if (gather.leavers.has(id)) return because("shutDown");
   if (!isListed(core, id)) return because("unlisted");
-  const { separations } = core.quarantine;
+  // A node that forms a ring of its own ignores every peer, which does not explain why a particular peer was lost.
+  const isAlone = core.quarantine.separations.get(id)?.kind === "alone";
+  const separations = isAlone ? new Map<number, Separation>() : core.quarantine.separations;
   // If this node is the one in quarantine, that explains the loss of every member, even of those that have not said so.
   const separation =
     separations.get(id) ?? [...separations.values()].find(({ kind }) => kind === "quarantinedBy");

@@ -41,7 +41,7 @@ import { GatherReason, RingCore } from "./ring-core.ts";
 import { type RingObservation, RingView } from "./ring-observation.ts";
 import { situation } from "./ring-situation.ts";
 import type { MembershipState } from "./ring-state.ts";
-import { expectProgress, receiveStabilityProbe } from "./stability.ts";
+import { expectProgress, formOwnRing, receiveStabilityProbe } from "./stability.ts";
 import { clearCounters, STATISTICS_INTERVAL_MS } from "./statistics.ts";
 import { timerExpired, tokenLost } from "./timer-expiry.ts";
 import { pathChanged, requestToken } from "./token-timing.ts";
@@ -198,6 +198,15 @@ export class Ring {
     if (core.state !== "operational" || !this.#beginInput()) return;
     core.gather.cause ??= FORCED;
     core.transitions.gather(GatherReason.joinInOperational);
+  }
+
+  /**
+   * Forms a ring of only this node and stays in it for token + consensus, unless the present ring works. Call it after
+   * a loss of quorum, because programs such as Pacemaker need a working ring to act on the loss (spec totem 6.8). It
+   * has no effect while `quarantineMs` is 0. Do not call this from within `receive` or `wake`.
+   */
+  requestOwnRing(): void {
+    if (this.#beginInput()) formOwnRing(this.core);
   }
 
   /** Reports that the member list has changed. A ring with a node that is no longer listed would only wait for it. */

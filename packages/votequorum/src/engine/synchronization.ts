@@ -65,7 +65,6 @@ export class Synchronization implements SyncCallbacks {
   activate(): void {
     const { state, decision, expiry } = this.#parts;
     if (!state.synchronizing) invariantViolated(`ring ${state.ringId.sequence} is activated without an init`);
-    expiry.decided();
     state.forming.complete();
     decision.recalculate();
     // A barrier that is recovered from a ring that has ended must not bring back a quorum that has expired since.

@@ -1,6 +1,6 @@
 import type { ServerConnection } from "@corosync/ipc";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
-import type { ConfigurationChange, MembershipObservation, Proposal } from "@corosync/virtual-synchrony";
+import type { ConfigurationChange, Proposal } from "@corosync/virtual-synchrony";
 import { NODE_FLAG, VOTEQUORUM_SERVICE_ID } from "../protocol/message-ids.ts";
 import { VOTEQUORUM_BEHAVIOUR, type VotequorumBehaviour } from "../votequorum-behaviour.ts";
 import { ClientRequests, respondStatus } from "./client-requests.ts";
@@ -10,7 +10,7 @@ import { Decision } from "./decision.ts";
 import { Deliveries } from "./deliveries.ts";
 import { Notifications } from "./notifications.ts";
 import { QuorumDevice } from "./quorum-device.ts";
-import { QuorumExpiry } from "./quorum-expiry.ts";
+import { type ExpiryListener, QuorumExpiry } from "./quorum-expiry.ts";
 import { RingSender } from "./ring-sender.ts";
 import { Synchronization } from "./synchronization.ts";
 import type { ExpectedVotesStore } from "./vote-settings.ts";
@@ -19,15 +19,13 @@ import { VoteState } from "./vote-state.ts";
 const NO_STORE: ExpectedVotesStore = { load: () => 0, save: () => undefined };
 
 /** Options of the engine. */
-export interface VotequorumEngineOptions {
+export interface VotequorumEngineOptions extends ExpiryListener {
   /** The store for tracked expected votes. Without one, they are lost when the engine stops. */
   readonly expectedVotesStore?: ExpectedVotesStore;
   /** Which of C's defects to avoid; by default all of them. */
   readonly behaviour?: VotequorumBehaviour;
   /** Called for each fault in the settings at the start. If the engine refuses to start, the last one is the reason. */
   readonly onConfigurationFault?: (fault: QuorumConfigurationFault) => void;
-  /** Called with the reason when this node gives up its quorum without a new ring. The reason is also logged. */
-  readonly onQuorumExpired?: (reason: MembershipObservation) => void;
   /**
    * Says whether the ring is quorate, in place of the count of votes. The answer must be the same on all members, and
    * stay so from votequorum's round of the synchronization until the ring changes. With this option, the node list is
@@ -118,7 +116,10 @@ class VotequorumEngine implements VotequorumServiceEngine {
     decision.recalculate();
     const sender = new RingSender(state);
     const device = new QuorumDevice(state, sender, respondStatus, () => expiry.deviceVoted());
-    const expiry: QuorumExpiry = new QuorumExpiry(state, decision, device, this.#options.onQuorumExpired);
+    const expiry: QuorumExpiry = new QuorumExpiry(state, decision, device, this.#options);
+    host.quorum.subscribe(() => {
+      if (host.quorum.quorate) expiry.quorumReported();
+    });
     const synchronization = new Synchronization({ state, decision, notifications, sender, device, expiry });
     this.sync = synchronization;
     this.requests = new ClientRequests({ state, notifications, sender, device }).handlers();

@@ -20,6 +20,7 @@ import { proposedMembers, without } from "../node-set.ts";
 import { Blame } from "./blame.ts";
 import { rateInstability } from "./instability.ts";
 import { chooseOpposed, type Finding, type Findings, isComplaint } from "./opposition.ts";
+import { OwnRing } from "./own-ring.ts";
 import type { Observation } from "./peer.ts";
 import { BAD_PATH_MISSES, PROBES_KEPT } from "./probe-history.ts";
 import { isMajority, type Situation } from "./situation.ts";
@@ -32,10 +33,11 @@ import { Withdrawal } from "./withdrawal.ts";
  * - `quarantined`: the majority keeps that node out;
  * - `quarantinedBy`: that node belongs to a majority that keeps this node out;
  * - `withdrawn`: this node keeps itself out of a ring with C members;
+ * - `alone`: this node has lost quorum, and stays in a ring of its own so that programs can act on the loss;
  * - `split`: the ring has stalled, and this node reaches only half of the nodes reliably.
  */
 export interface Separation {
-  readonly kind: "quarantined" | "quarantinedBy" | "withdrawn" | "split";
+  readonly kind: "quarantined" | "quarantinedBy" | "withdrawn" | "alone" | "split";
   /** The harm that the node which is kept out has done. */
   readonly harm: Harm;
 }
@@ -56,6 +58,7 @@ export class Quarantine {
   readonly blame = new Blame();
   readonly split: Split;
   readonly withdrawal: Withdrawal;
+  readonly ownRing = new OwnRing();
   readonly #nodeId: number;
   readonly #observe: (nodeId: number) => Observation;
   /** The latest opinions of other nodes, and when they arrived. */
@@ -293,6 +296,8 @@ export class Quarantine {
     for (const id of this.split.otherHalf) separations.set(id, { kind: "split", harm: "stalls" });
     if (this.withdrawal.isSilent(now))
       for (const id of now.peers) separations.set(id, { kind: "withdrawn", harm: "partition" });
+    if (this.ownRing.isStaying(now))
+      for (const id of now.peers) separations.set(id, { kind: "alone", harm: "partition" });
     for (const [id, harm] of quarantined) separations.set(id, { kind: "quarantined", harm });
     return separations;
   }
