@@ -61,24 +61,23 @@ export class FrameSender {
     return this.#sequence;
   }
 
-  multicast(message: Uint8Array, offset: number, length: number, fragmentCopies: number): void {
+  multicast(message: Uint8Array, offset: number, length: number): void {
     checkLength(length);
     count(this.#counters.toSelf, length);
     if (this.#table.routes.length === 0) return;
     this.#seal(message, offset, length, ALL_RECEIVERS);
-    for (let copies = this.#datagrams.count > 1 ? fragmentCopies : 1; copies > 0; copies--) {
-      if (this.#table.topology.policy === "rr") {
-        for (const host of this.#table.recipients) this.#sendTo(host);
-      } else for (const route of this.#table.routes) this.#send(route);
-    }
+    if (this.#table.topology.policy === "rr") {
+      for (const host of this.#table.recipients) this.#sendTo(host);
+    } else for (const route of this.#table.routes) this.#send(route);
   }
 
-  send(hostId: number, message: Uint8Array, offset: number, length: number): boolean {
+  send(hostId: number, message: Uint8Array, offset: number, length: number, fragmentCopies: number): boolean {
     checkLength(length);
     const host = this.#table.hosts.get(hostId);
     if (!host?.reachable) return false;
     this.#seal(message, offset, length, hostId);
-    this.#sendTo(host);
+    const copies = this.#datagrams.count > 1 ? fragmentCopies : 1;
+    for (let i = 0; i < copies; i++) this.#sendTo(host);
     return true;
   }
 

@@ -99,16 +99,25 @@ export class KnetCore {
 
   /**
    * Sends a message of 1 to 65536 bytes to every host that can be reached.
-   * @param fragmentCopies how often to send each datagram if the message needs several, all of which must arrive
    * @throws RangeError for another length
    */
-  multicast(message: Uint8Array, offset = 0, length = message.length - offset, fragmentCopies = 1): void {
-    this.#sender.multicast(message, offset, length, fragmentCopies);
+  multicast(message: Uint8Array, offset = 0, length = message.length - offset): void {
+    this.#sender.multicast(message, offset, length);
   }
 
-  /** Sends a message to one host, and returns whether the host is reachable. @throws RangeError as `multicast` does */
-  send(hostId: number, message: Uint8Array, offset = 0, length = message.length - offset): boolean {
-    return this.#sender.send(hostId, message, offset, length);
+  /**
+   * Sends a message to one host, and returns whether the host is reachable.
+   * @param fragmentCopies how often to send each datagram if the message needs several, all of which must arrive
+   * @throws RangeError as `multicast` does
+   */
+  send(
+    hostId: number,
+    message: Uint8Array,
+    offset = 0,
+    length = message.length - offset,
+    fragmentCopies = 1,
+  ): boolean {
+    return this.#sender.send(hostId, message, offset, length, fragmentCopies);
   }
 
   /** Handles a datagram from the numeric address `from`. The bytes need to stay valid only during the call. */

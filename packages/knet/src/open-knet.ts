@@ -174,16 +174,18 @@ export class Knet implements AsyncDisposable {
 
   /**
    * Sends 1 to 65536 bytes of a buffer to every reachable host. The buffer may be reused after the call.
-   * @param fragmentCopies how often to send each datagram if the message needs several, all of which must arrive
    * @throws RangeError for any other length
    */
-  multicast(message: Uint8Array, offset = 0, length = message.length - offset, fragmentCopies = 1): void {
-    if (!this.#closed) this.core.multicast(message, offset, length, fragmentCopies);
+  multicast(message: Uint8Array, offset = 0, length = message.length - offset): void {
+    if (!this.#closed) this.core.multicast(message, offset, length);
   }
 
-  /** Sends 1 to 65536 bytes to one host, and returns whether the host is reachable. */
-  send(hostId: number, message: Uint8Array): boolean {
-    return !this.#closed && this.core.send(hostId, message);
+  /**
+   * Sends 1 to 65536 bytes to one host, and returns whether the host is reachable.
+   * @param fragmentCopies how often to send each datagram if the message needs several, all of which must arrive
+   */
+  send(hostId: number, message: Uint8Array, fragmentCopies = 1): boolean {
+    return !this.#closed && this.core.send(hostId, message, 0, message.length, fragmentCopies);
   }
 
   /** For tests: drops all traffic to and from these hosts. Each call replaces the previous list. */

@@ -75,6 +75,18 @@ describe("messages", () => {
     expect(network.host(2).received).toEqual([]);
   });
 
+  it.each([
+    { bytes: 5000, what: "several fragments survive the loss of the first", arrives: true },
+    { bytes: 100, what: "a single datagram are sent only once", arrives: false },
+  ])("with extra copies and $what", ({ bytes, arrives }) => {
+    const network = connected(2, 1);
+    let datagrams = 0;
+    network.links[0]!.loses = () => ++datagrams === 1;
+    network.host(1).core.send(2, pattern(bytes), 0, bytes, 2);
+    network.run(10);
+    expect(network.host(2).received).toEqual(arrives ? [{ from: 1, message: pattern(bytes) }] : []);
+  });
+
   it.each([0, 65_537])("cannot be %d bytes long", (length) => {
     expect(() => connected(2, 1).host(1).core.multicast(new Uint8Array(length))).toThrow(RangeError);
   });

@@ -8,7 +8,7 @@ export { JoinedRing } from "./create-ring/joined-ring.ts";
 export { RingError, type RingErrorCode } from "./create-ring/ring-error.ts";
 export type { SettingChanges } from "./create-ring/ring-settings.ts";
 export type { Logger } from "./logger.ts";
-export type { PacketBatch } from "./ring/environment.ts";
+export type { PacketBatch, RepairTarget } from "./ring/environment.ts";
 export type { TotemConfig, TotemSettings } from "./ring/totem-config.ts";
 export { RingIdFileError } from "./ring-id-file-error.ts";
 export { type KnetLinks, type KnetSettings, knet } from "./transport/knet.ts";

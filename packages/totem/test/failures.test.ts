@@ -159,7 +159,7 @@ describe("the repair of a lost packet (spec totem 10.8)", () => {
     const [first] = nodes;
     const multicast = first!.multicast.bind(first);
     first!.multicast = (batch) => {
-      copies.push(batch.fragmentCopies);
+      copies.push(batch.repairTarget?.fragmentCopies ?? 1);
       multicast(batch);
     };
     network.filter = (packet) => typeOf(packet) !== PacketType.mcast || copies.length > 6;

@@ -7,6 +7,7 @@ import { loadNative } from "@corosync/native";
 import { assert, describe, expect, it, onTestFinished, vi } from "vitest";
 import { knet } from "../src/index.ts";
 import { openTotem, TotemDriver, totemConfig } from "../src/internal.ts";
+import { PacketBatch } from "../src/ring/environment.ts";
 import type { KnetTransport } from "../src/transport/knet.ts";
 import { HEADER_BYTES, NO_NODE, PacketType, TARGET_NODE_ID_AT, TYPE_AT } from "../src/wire/header.ts";
 import { freePort } from "./socket-ring.ts";
@@ -121,6 +122,20 @@ describe("a ring over knet", () => {
     };
     expect(targetOf(PacketType.orfToken)).toBe(2);
     expect(targetOf(PacketType.mcast)).toBe(NO_NODE);
+  });
+
+  it("sends a retransmission that keeps failing only to its target, with the extra copies", async () => {
+    const [node] = await openNodes({ count: 1, links: 1 });
+    const transport = node!.driver.transport as KnetTransport;
+    const send = vi.spyOn(transport.knet, "send");
+    const multicast = vi.spyOn(transport.knet, "multicast");
+    const batch = new PacketBatch(1);
+    batch.bytes = Uint8Array.of(1, 2, 3, 4);
+    batch.add(1, 2);
+    batch.repairTarget = { nodeId: 2, fragmentCopies: 3 };
+    transport.multicast(batch);
+    expect(send.mock.calls).toEqual([[2, Uint8Array.of(2, 3), 3]]);
+    expect(multicast).not.toHaveBeenCalled();
   });
 
   it("suspects the key, not the port, when a link is one-way during a change of key", async () => {

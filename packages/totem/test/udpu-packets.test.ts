@@ -4,6 +4,7 @@ import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { udpu } from "../src/index.ts";
 import { totemConfig } from "../src/internal.ts";
+import { PacketBatch } from "../src/ring/environment.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { encodeOutOfBand } from "../src/wire/out-of-band.ts";
 import { envelope, openNodes, SOCKET_KINDS } from "./socket-ring.ts";
@@ -49,6 +50,26 @@ describe.each(SOCKET_KINDS)("udpu packets with %s sockets", (sockets) => {
     const merges = count(types, PacketType.mergeDetect);
     await waitFor(() => count(types, PacketType.mergeDetect) > merges);
     expect(count(types, PacketType.mcast) - before).toBe(1);
+  });
+
+  it("go only to the target of a retransmission that keeps failing (spec totem 10.8)", async () => {
+    const { nodes, port, network } = await openNodes(1, () => null, { configured: 3, sockets });
+    const target = await silentMember(`${network}.2`, port);
+    const other = await silentMember(`${network}.3`, port);
+    // Node's own sockets to the peers are opened in the background.
+    await waitFor(() => target.types.length > 0 && other.types.length > 0);
+    const { transport } = nodes[0]!.driver;
+    const batch = new PacketBatch(1);
+    batch.bytes = new Uint8Array(100).with(TYPE_AT, PacketType.mcast);
+    batch.add(0, 100);
+    batch.repairTarget = { nodeId: 2, fragmentCopies: 2 };
+    transport.multicast(batch);
+    // The datagrams to one peer arrive in order, so this packet follows any that the other member was sent.
+    transport.sendToken(3, new Uint8Array(100).with(TYPE_AT, PacketType.commitToken), 100);
+    await waitFor(
+      () => target.types.includes(PacketType.mcast) && other.types.includes(PacketType.commitToken),
+    );
+    expect(other.types).not.toContain(PacketType.mcast);
   });
 
   it("of the maximum UDP length arrive intact and are validated by their content (spec totem 15.6)", async () => {

@@ -141,11 +141,11 @@ export class NodeKnet implements Transport, KnetControl {
     if (this.#discarded === 0) this.#receiver?.receive(message, `node ${from}`);
   }
 
-  multicast({ bytes, offsets, lengths, count, fragmentCopies }: PacketBatch): void {
+  multicast({ bytes, offsets, lengths, count, repairTarget }: PacketBatch): void {
     for (let i = 0; i < count; i++) {
       const packet = new ByteSpan(bytes.subarray(offsets[i]!, offsets[i]! + lengths[i]!));
       this.ringLog.mcastSent(packet);
-      this.#multicast(packet.bytes, fragmentCopies);
+      this.#multicast(packet.bytes, repairTarget);
     }
   }
 
@@ -153,10 +153,11 @@ export class NodeKnet implements Transport, KnetControl {
     this.#multicast(packet);
   }
 
-  #multicast(packet: Uint8Array, fragmentCopies = 1): void {
+  #multicast(packet: Uint8Array, repairTarget: PacketBatch["repairTarget"] = null): void {
     this.#sequences.sent(new ByteSpan(packet));
     this.#sending = this.checks.sent(packet, 0, packet.length);
-    this.core.multicast(packet, 0, packet.length, fragmentCopies);
+    if (repairTarget === null) this.core.multicast(packet);
+    else this.core.send(repairTarget.nodeId, packet, 0, packet.length, repairTarget.fragmentCopies);
     this.#sending = null;
   }
 

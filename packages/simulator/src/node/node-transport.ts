@@ -116,8 +116,11 @@ export class NodeTransport implements Transport {
       this.ringLog.mcastSent(packet.span);
       packets.push(packet);
     }
-    if (this.order === "byHost") this.#sendToOthers(packets);
-    else for (const packet of packets) this.#sendToOthers([packet]);
+    const { repairTarget } = batch;
+    const receivers =
+      repairTarget === null ? this.#others : this.#others.filter((id) => id === repairTarget.nodeId);
+    if (this.order === "byHost") this.#sendToOthers(packets, receivers);
+    else for (const packet of packets) this.#sendToOthers([packet], receivers);
   }
 
   multicastControl(bytes: Uint8Array): void {
@@ -187,7 +190,7 @@ export class NodeTransport implements Transport {
   }
 
   /** Sends the packets host by host, and releases them. */
-  #sendToOthers(plain: readonly Packet[]): void {
+  #sendToOthers(plain: readonly Packet[], receivers = this.#others): void {
     const { sends } = this;
     for (const { span } of plain) this.#sequences.sent(span);
     const packets = plain.map((packet) => this.#sealed(packet, ALL_RECEIVERS));
@@ -196,7 +199,7 @@ export class NodeTransport implements Transport {
       this.#receiver?.multicastSent(isAccepted);
       return isAccepted;
     });
-    for (const nodeId of this.#others) for (const packet of accepted) sends.send(nodeId, packet);
+    for (const nodeId of receivers) for (const packet of accepted) sends.send(nodeId, packet);
     for (const packet of packets) this.network.pool.release(packet);
   }
 }

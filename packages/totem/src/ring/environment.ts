@@ -2,6 +2,16 @@ import type { ByteSpan } from "@corosync/codec";
 import type { LogLevel } from "@corosync/support";
 import type { ConfigurationChange, Proposal, QuarantineEvent } from "@corosync/virtual-synchrony";
 
+/** The member for which a retransmission is meant after earlier attempts have failed (spec totem 10.8). */
+export interface RepairTarget {
+  readonly nodeId: number;
+  /**
+   * How often to send each fragment of a packet that needs several datagrams, because all fragments must arrive in one
+   * attempt. It is at least 2.
+   */
+  readonly fragmentCopies: number;
+}
+
 /** Packets that are sent together, as slices of one buffer. A batch is reused, so it is valid only during a call. */
 export class PacketBatch {
   bytes: Uint8Array = new Uint8Array(0);
@@ -9,10 +19,10 @@ export class PacketBatch {
   readonly lengths: Uint32Array;
   count = 0;
   /**
-   * How often to send each fragment of a packet that needs several datagrams. It is more than 1 for a packet whose
-   * retransmission keeps failing, because all fragments must arrive in one attempt.
+   * Null if every member needs the packets. Otherwise they are retransmissions that keep failing, and a transport that
+   * sends separate datagrams to each member should send them only to this target. Ignoring the target is harmless.
    */
-  fragmentCopies = 1;
+  repairTarget: RepairTarget | null = null;
 
   constructor(capacity: number) {
     this.offsets = new Uint32Array(capacity);

@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import { Encapsulated, Mcast, writeMcastHeader } from "../wire/mcast.ts";
 import { LEAST_BYTES } from "./congestion-window.ts";
-import type { PacketBatch } from "./environment.ts";
+import type { PacketBatch, RepairTarget } from "./environment.ts";
 import type { PacketStore } from "./packet-store.ts";
 import { encapsulateNext } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
@@ -30,7 +30,7 @@ export function multicastNew(
   if (!hasSlots) return 0;
   const { upper, messages, nodeId, ringId } = core;
   const { slab, view } = store;
-  const batch = beginBatch(core, slab, 1);
+  const batch = beginBatch(core, slab, null);
   upper.beginVisit(allowed);
   while (batch.count < allowed) {
     const seq = sequenceAfter(highestSeq, batch.count + 1);
@@ -65,20 +65,24 @@ export function multicastRecovered(core: RingCore, highestSeq: number, allowed: 
 
 /**
  * Sends one packet of a store as it is.
- * @param fragmentCopies as in `PacketBatch`
+ * @param repairTarget as in `PacketBatch`
  */
-export function multicastStored(core: RingCore, packet: ByteSpan, fragmentCopies = 1): void {
-  const batch = beginBatch(core, packet.bytes, fragmentCopies);
+export function multicastStored(
+  core: RingCore,
+  packet: ByteSpan,
+  repairTarget: RepairTarget | null = null,
+): void {
+  const batch = beginBatch(core, packet.bytes, repairTarget);
   batch.add(packet.offset, packet.length);
   multicastBatch(core);
   core.congestion.sent(packet.length, core.nowMs);
 }
 
 /** Empties the ring's one batch, for packets that lie in `bytes`. */
-function beginBatch({ batch }: RingCore, bytes: Uint8Array, fragmentCopies: number): PacketBatch {
+function beginBatch({ batch }: RingCore, bytes: Uint8Array, repairTarget: RepairTarget | null): PacketBatch {
   batch.bytes = bytes;
   batch.count = 0;
-  batch.fragmentCopies = fragmentCopies;
+  batch.repairTarget = repairTarget;
   return batch;
 }
 

@@ -1,16 +1,32 @@
 import { NO_NODE } from "../wire/header.ts";
 import { OrfToken, RTR_ENTRIES_MAX, RTR_ENTRY_BYTES } from "../wire/orf-token.ts";
 import { isRingIdAt, RING_ID_BYTES, writeRingId } from "../wire/ring-id-field.ts";
+import type { RepairTarget } from "./environment.ts";
 import { multicastStored } from "./multicast.ts";
 import type { PacketStore } from "./packet-store.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceAtMost, sequenceLessThan } from "./sequence.ts";
 
-/** Retransmission requests in the token (spec totem 10.3, 10.8). */
+/**
+ * Retransmission requests in the token (spec totem 10.3, 10.8).
+ *
+ * Totem answers a request by multicasting the packet again, which repairs an occasional loss. A member that loses many
+ * packets needs more. On knet a long packet is lost if any of its fragments is, so the same request returns in every
+ * rotation, and multicasting each attempt would flood the healthy members.
+ *
+ * After two failed attempts, a node therefore sends several copies of each fragment, and only to the member that is
+ * furthest behind. The token names that member in aru_addr. The request then stays in the token, because the next
+ * member may have a better path.
+ *
+ * A request does not say who made it, so a second member may be waiting for the same packets or for others. For its
+ * sake, the series of attempts regularly starts again with multicasts.
+ */
 
 /** Each time that this many retransmissions of a packet have failed, its fragments get one more copy. */
 const ATTEMPTS_PER_COPY = 2;
 const COPIES_MAX = 3;
+/** After this many attempts, the next ones are multicast again. */
+const ATTEMPTS_PER_SERIES = 16;
 /** The number of rotations to wait for a retransmission while no other node sends anything. */
 const SILENT_ROTATIONS = 5;
 /**
@@ -30,7 +46,7 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
   logRequests(core, token, entries);
   let kept = 0;
   let sent = 0;
-  let copies = 1;
+  let target: RepairTarget | null = null;
   for (let i = 0; i < entries; i++) {
     const at = entryAt(i);
     const seq = requestedSeq(token, i);
@@ -38,11 +54,11 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
     const hasRoom = sent < allowed && core.congestion.roomBytes > 0;
     const packet = hasRoom ? store.locate(seq) : null;
     if (packet !== null) {
-      if (sent === 0 && core.behaviour.repairEarly) copies = fragmentCopies(countAttempt(core, seq));
-      multicastStored(core, packet, copies);
+      if (sent === 0 && core.behaviour.repairEarly)
+        target = repairTarget(core, token, countAttempt(core, seq));
+      multicastStored(core, packet, target);
       sent++;
-      // A request that keeps failing stays in the token, because the next member may have a better path to the requester.
-      if (copies === 1) continue;
+      if (target === null) continue;
     }
     moveEntry(token, at, entryAt(kept));
     kept++;
@@ -101,12 +117,16 @@ function countAttempt({ repair }: RingCore, seq: number): number {
 }
 
 /**
- * How often to send each fragment. Over knet a packet is up to 47 datagrams and is lost if any of them is, so with 10 %
- * loss it would take over a hundred attempts.
+ * To whom to send this visit's retransmissions, or null to multicast them. Copies are needed because over knet a packet
+ * is up to 47 datagrams. With 10 % loss, it would take over a hundred attempts until all of them arrive together.
  */
-function fragmentCopies(failedAttempts: number): number {
-  const extraCopies = Math.floor(failedAttempts / ATTEMPTS_PER_COPY);
-  return Math.min(1 + extraCopies, COPIES_MAX);
+function repairTarget(core: RingCore, token: DataView, failedAttempts: number): RepairTarget | null {
+  const extraCopies = Math.floor((failedAttempts % ATTEMPTS_PER_SERIES) / ATTEMPTS_PER_COPY);
+  const nodeId = token.getUint32(OrfToken.aruAddrAt, true);
+  // If this node is itself the furthest behind, the token does not show who made the request.
+  const isOtherMember = nodeId !== core.nodeId && core.newMembers.includes(nodeId);
+  if (extraCopies === 0 || !isOtherMember) return null;
+  return { nodeId, fragmentCopies: Math.min(1 + extraCopies, COPIES_MAX) };
 }
 
 function moveEntry(token: DataView, from: number, to: number): void {

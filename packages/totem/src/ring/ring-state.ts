@@ -226,6 +226,8 @@ export class RepairState {
   resentSeq: number;
   /** How many retransmissions of that packet in a row have not ended its request. */
   failedAttempts = 0;
+  /** What the next visit does first. Requests are left to the next member once they have kept this node from sending. */
+  nextVisit: "answersRequests" | "sendsOwnPackets" = "answersRequests";
 
   constructor(origin: number) {
     this.overdueSeq = origin;

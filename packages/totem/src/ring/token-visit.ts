@@ -111,7 +111,7 @@ function releaseToken(core: RingCore): void {
 
 /** Sends this node's packets, updates the token, passes it on or holds it, and then delivers messages. */
 function visit(core: RingCore, token: DataView): void {
-  const { rotation, hold } = core;
+  const { rotation, hold, repair } = core;
   const lastAru = rotation.lastAru;
   rotation.lastAru = token.getUint32(OrfToken.aruAt, true);
   const unanswered = trackUnansweredRequest(core, token);
@@ -125,11 +125,19 @@ function visit(core: RingCore, token: DataView): void {
   // Steps 9 to 12: retransmissions first, then new packets, both within the flow control's allowance.
   const allowed = openWindows(core, token, scale);
   const store = currentStore(core);
-  const retransmitted = answerRequests(core, token, store, allowed);
+  const retransmitted = answerRequests(
+    core,
+    token,
+    store,
+    repair.nextVisit === "sendsOwnPackets" ? 0 : allowed,
+  );
   requestMissing(core, token, store, token.getUint32(OrfToken.seqAt, true));
   const fresh = sendFresh(core, token, store, allowed - retransmitted);
   if (retransmitted + fresh > allowed)
     invariantViolated(`${retransmitted} old and ${fresh} new packets sent, but ${allowed} allowed`);
+  // The successor of a lossy member is the first to see all its requests, and might otherwise never send anything else.
+  const wasCrowdedOut = retransmitted > 0 && fresh === 0 && core.flow.currentBacklog > 0;
+  repair.nextVisit = wasCrowdedOut && core.behaviour.repairEarly ? "sendsOwnPackets" : "answersRequests";
   const isRepairing = retransmitted > 0 || hasRequests(token);
   updateFlowControl(core, token, retransmitted + fresh, scale);
 

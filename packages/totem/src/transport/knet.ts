@@ -172,8 +172,18 @@ export class KnetTransport implements Transport {
     return this.#members.find((member) => member.nodeId === this.#nodeId)?.addresses ?? [];
   }
 
-  multicast({ bytes, offsets, lengths, count, fragmentCopies }: PacketBatch): void {
-    for (let i = 0; i < count; i++) this.knet.multicast(bytes, offsets[i]!, lengths[i]!, fragmentCopies);
+  multicast({ bytes, offsets, lengths, count, repairTarget }: PacketBatch): void {
+    for (let i = 0; i < count; i++) {
+      const offset = offsets[i]!;
+      const length = lengths[i]!;
+      if (repairTarget === null) this.knet.multicast(bytes, offset, length);
+      else
+        this.knet.send(
+          repairTarget.nodeId,
+          bytes.subarray(offset, offset + length),
+          repairTarget.fragmentCopies,
+        );
+    }
   }
 
   multicastControl(packet: Uint8Array): void {

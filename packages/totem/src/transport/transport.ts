@@ -154,8 +154,8 @@ export interface Transport extends ReplayProtection, LinkMonitoring {
   /** Starts passing packets to `receiver`. Packets that arrived earlier are lost. */
   start(receiver: TransportReceiver): void;
   /**
-   * Sends every packet of the batch to every other member. The batch is valid only during the call, but the bytes that
-   * it points to stay unchanged until all members have them.
+   * Sends every packet of the batch to every other member, or at least to its `repairTarget`. The batch is valid only
+   * during the call, but the bytes that it points to stay unchanged until all members have them.
    */
   multicast(batch: PacketBatch): void;
   /** Sends one packet to every other member. The caller does not modify it afterwards. */

@@ -170,7 +170,10 @@ class UdpuTransport extends DatagramTransport<PeerSocket> implements Transport {
   }
 
   multicast(batch: PacketBatch): void {
-    this.sockets?.multicast(this.#recipients, this.seal.sealBatch(batch));
+    const { repairTarget } = batch;
+    const recipients =
+      repairTarget === null ? this.#recipients : this.#recipients.filter((id) => id === repairTarget.nodeId);
+    this.sockets?.multicast(recipients, this.seal.sealBatch(batch));
   }
 
   multicastControl(packet: Uint8Array): void {
