@@ -11,6 +11,12 @@ import type { ReplayReport } from "./replay-report.ts";
 
 /** At each multiple of this message number all hosts are pinged, so that idle ones keep up (spec knet 5.1). */
 const FORCED_PING_SEQUENCES = 8191;
+/**
+ * For how long segmentation offload is not used after a message has needed extra copies (spec knet 8). Some drivers drop
+ * segmented datagrams without an error, while pings still pass. Ordinary packet loss looks the same, so the offload is
+ * tried again. With a faulty driver, each such attempt delays the ring by a few token rotations.
+ */
+const SEGMENTATION_PAUSE_MS = 10 * 60_000;
 
 /** What the sender, the receiver and the link monitor of one host share. */
 export interface KnetParts {
@@ -38,10 +44,13 @@ export class FrameSender {
     offsets: new Uint32Array(FRAGMENTS_MAX),
     lengths: new Uint32Array(FRAGMENTS_MAX),
     count: 0,
+    maySegment: false,
   };
   /** Whether a socket still reads the bytes of `#datagrams`, so that the next message needs others. */
   #isBufferInUse = false;
   #sequence = 0;
+  /** The time from which multicasts may use segmentation offload. */
+  #segmentationResumesMs = Number.NEGATIVE_INFINITY;
   /** The callback for refused data by link number, which is kept so that sending allocates none. */
   readonly #dataRefused: SendRefused[] = [];
 
@@ -66,6 +75,8 @@ export class FrameSender {
     count(this.#counters.toSelf, length);
     if (this.#table.routes.length === 0) return;
     this.#seal(message, offset, length, ALL_RECEIVERS);
+    this.#datagrams.maySegment =
+      this.#datagrams.count > 1 && this.#environment.now() >= this.#segmentationResumesMs;
     if (this.#table.topology.policy === "rr") {
       for (const host of this.#table.recipients) this.#sendTo(host);
     } else for (const route of this.#table.routes) this.#send(route);
@@ -76,9 +87,19 @@ export class FrameSender {
     const host = this.#table.hosts.get(hostId);
     if (!host?.reachable) return false;
     this.#seal(message, offset, length, hostId);
+    // The loss of a unicast, such as the commit token of a large ring, would never suspend a faulty offload.
+    this.#datagrams.maySegment = false;
     const copies = this.#datagrams.count > 1 ? fragmentCopies : 1;
+    if (copies > 1) this.#suspendSegmentation(host);
     for (let i = 0; i < copies; i++) this.#sendTo(host);
     return true;
+  }
+
+  /** @param host the host that keeps missing a message */
+  #suspendSegmentation(host: Host): void {
+    this.#segmentationResumesMs = this.#environment.now() + SEGMENTATION_PAUSE_MS;
+    for (const link of host.active)
+      this.#environment.segmentationSuspended?.(link.number, SEGMENTATION_PAUSE_MS);
   }
 
   #sendTo(host: Host): void {

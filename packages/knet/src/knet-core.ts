@@ -107,7 +107,8 @@ export class KnetCore {
 
   /**
    * Sends a message to one host, and returns whether the host is reachable.
-   * @param fragmentCopies how often to send each datagram if the message needs several, all of which must arrive
+   * @param fragmentCopies how often to send each datagram if the message needs several, all of which must arrive. Use
+   *   more than 1 for a message that keeps getting lost; that also suspends segmentation offload for ten minutes.
    * @throws RangeError as `multicast` does
    */
   send(

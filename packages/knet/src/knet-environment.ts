@@ -36,6 +36,8 @@ export interface Datagrams {
   readonly offsets: Uint32Array;
   readonly lengths: Uint32Array;
   count: number;
+  /** Whether the socket may pass several of the datagrams to the kernel as one (UDP segmentation offload). Default true. */
+  maySegment?: boolean;
 }
 
 /** Is called for datagrams to a host that this machine refuses to send, with their number and a code such as `EPERM`. */
@@ -78,6 +80,8 @@ export interface KnetEnvironment extends HostEvents {
    * `portUnreachable`, as with Node's own.
    */
   readonly sendConnected?: ((link: number, hostId: number, datagram: Uint8Array) => void) | undefined;
+  /** Called when messages on a link keep getting lost, so that their datagrams are not segmented for `ms` milliseconds. */
+  segmentationSuspended?(link: number, ms: number): void;
   /** The current MTU of the route to an address on a link, including the IP header. If it is unknown, 1500 is tried. */
   routeMtuBytes?(link: number, address: string): number | null;
   /** Called with each received message. The message is valid only during the call. */

@@ -2,6 +2,7 @@ import { isIPv4, SocketAddress } from "node:net";
 import type { ByteSpan } from "@corosync/codec";
 import type { PacketEnvelope } from "@corosync/crypto";
 import { BARE_ENVELOPE, fillSystemRandom } from "@corosync/crypto/internal";
+import { findLocalAddress } from "@corosync/host-network";
 import type { LogLevel } from "@corosync/support";
 import { checkArgument, expecting, FUNCTION_OR_NULL, OBJECT } from "@corosync/support";
 import {
@@ -123,6 +124,8 @@ export class Knet implements AsyncDisposable {
   readonly #log: KnetEnvironment["log"];
   readonly #links: (LocalLink | undefined)[] = [];
   readonly #ticks: NodeJS.Timeout;
+  /** The links for which the log has reported that segmentation offload is suspended. */
+  readonly #suspensionsLogged = new Set<number>();
   readonly #reached = new Set<number>();
   #waiting: { readonly hostId: number; readonly resolve: () => void }[] = [];
   #network: KnetNetwork = { hosts: [], links: [] };
@@ -147,6 +150,7 @@ export class Knet implements AsyncDisposable {
         : (link, hostId, datagram) => {
             if (this.#unblocked(link, [hostId]).length > 0) this.#socket(link)?.send(hostId, datagram);
           },
+      segmentationSuspended: (link, ms) => this.#logSuspension(link, ms),
       routeMtuBytes: (link, address) => this.#socket(link)?.routeMtuBytes(address) ?? null,
       deliver: options.received ?? (() => {}),
       reachable: (hostId, reachable) => this.#notifyReachable(hostId, reachable),
@@ -172,6 +176,19 @@ export class Knet implements AsyncDisposable {
     return this.#links[link]?.binding?.sockets ?? null;
   }
 
+  /** Logs the first suspension on each link. Node's own sockets do not use the offload, so nothing changes for them. */
+  #logSuspension(link: number, ms: number): void {
+    const address = this.#links[link]?.address;
+    if (!this.#options.openDatagramSocket || address === undefined || this.#suspensionsLogged.has(link))
+      return;
+    this.#suspensionsLogged.add(link);
+    const device = findLocalAddress(address)?.interfaceName ?? "INTERFACE";
+    this.#log(
+      "notice",
+      `link: ${link} keeps losing long messages, so UDP segmentation offload is suspended until no such loss has occurred for ${ms / 60_000} minutes. If the loss ends now, the network driver may be dropping segmented datagrams. This command shows the setting: ethtool -k ${device} | grep tx-udp-segmentation`,
+    );
+  }
+
   /**
    * Sends 1 to 65536 bytes of a buffer to every reachable host. The buffer may be reused after the call.
    * @throws RangeError for any other length
@@ -182,7 +199,8 @@ export class Knet implements AsyncDisposable {
 
   /**
    * Sends 1 to 65536 bytes to one host, and returns whether the host is reachable.
-   * @param fragmentCopies how often to send each datagram if the message needs several, all of which must arrive
+   * @param fragmentCopies how often to send each datagram if the message needs several, all of which must arrive. Use
+   *   more than 1 for a message that keeps getting lost; that also suspends segmentation offload for ten minutes.
    */
   send(hostId: number, message: Uint8Array, fragmentCopies = 1): boolean {
     return !this.#closed && this.core.send(hostId, message, 0, message.length, fragmentCopies);

@@ -938,3 +938,47 @@ describe("faults of links and hosts (spec knet 5.7)", () => {
     expect(suspicions(network)).toContain("2 is suspected: restarted");
   });
 });
+
+describe("a driver that drops segmented datagrams (spec knet 8)", () => {
+  const PAUSE_MS = 10 * 60_000;
+
+  function faultyPair() {
+    const network = connected(2, 1);
+    network.links[0]!.dropsSegmented = true;
+    const { core } = network.host(1);
+    const arrives = (send: () => void): boolean => {
+      const { received } = network.host(2);
+      received.length = 0;
+      send();
+      network.run(10);
+      return received.length === 1;
+    };
+    return {
+      network,
+      multicastArrives: () => arrives(() => core.multicast(pattern(5000))),
+      unicastArrives: (copies: number, bytes = 5000) =>
+        arrives(() => core.send(2, pattern(bytes), 0, bytes, copies)),
+    };
+  }
+
+  it("loses no unicast", () => {
+    expect(faultyPair().unicastArrives(1)).toBe(true);
+  });
+
+  it("loses no multicast for ten minutes after a message has needed extra copies", () => {
+    const { network, multicastArrives, unicastArrives } = faultyPair();
+    expect(multicastArrives()).toBe(false);
+    expect(unicastArrives(2)).toBe(true);
+    network.run(PAUSE_MS - 100);
+    expect(multicastArrives()).toBe(true);
+    network.run(100);
+    expect(multicastArrives()).toBe(false);
+  });
+
+  it("is not suspected because of an ordinary unicast, or of a message that fits one datagram", () => {
+    const { multicastArrives, unicastArrives } = faultyPair();
+    unicastArrives(1);
+    unicastArrives(3, 100);
+    expect(multicastArrives()).toBe(false);
+  });
+});

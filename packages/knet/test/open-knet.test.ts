@@ -85,6 +85,15 @@ describe.each(Object.entries(SOCKETS))("hosts on loopback, with %s", (_name, ope
     },
   );
 
+  it("log the suspension of segmentation offload once, if their sockets use it", async () => {
+    const network = await networkOf(2, 1);
+    const [one] = await Promise.all([1, 2].map((hostId) => open(hostId, network, { openDatagramSocket })));
+    await one!.knet.reached(2);
+    for (let i = 0; i < 2; i++) one!.knet.send(2, pattern(65_536), 2);
+    const line = expect.stringMatching(/^link: 0 keeps losing .* 10 minutes\. .* ethtool -k lo \| grep/);
+    expect(one!.log.filter((text) => text.includes("offload"))).toEqual(openDatagramSocket ? [line] : []);
+  });
+
   it("receive broadcast and unicast messages of every length", async () => {
     const network = await networkOf(3, 2);
     const ends = await Promise.all([1, 2, 3].map((hostId) => open(hostId, network, { openDatagramSocket })));

@@ -21,6 +21,8 @@ export interface VirtualLink {
   loses: (datagram: Uint8Array) => boolean;
   /** How many times each datagram arrives. */
   copies: number;
+  /** Whether the senders' driver silently drops the datagrams that it is asked to segment. */
+  dropsSegmented: boolean;
   /** Hosts that receive nothing, as if their port were closed. */
   readonly dropsTo: Set<number>;
 }
@@ -72,6 +74,7 @@ export class VirtualLinks {
       heldUntilMs: 0,
       loses: () => false,
       copies: 1,
+      dropsSegmented: false,
       dropsTo: new Set<number>(),
     }));
     this.topology = {
@@ -154,6 +157,7 @@ export class VirtualLinks {
     refused?: () => void,
   ): boolean {
     const { cut, passesBytes, delayMs, heldUntilMs, loses, copies, dropsTo } = this.links[link]!;
+    if (this.links[link]!.dropsSegmented && datagrams.count > 1 && datagrams.maySegment) return false;
     for (const hostId of to) {
       for (let i = 0; i < datagrams.count; i++) {
         const at = datagrams.offsets[i]!;

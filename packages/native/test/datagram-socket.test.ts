@@ -72,7 +72,11 @@ describe.runIf(open !== null)("a datagram socket", () => {
     },
   );
 
-  it("receives a segmented datagram in one turn", async () => {
+  // One call reads at most 32 datagrams, and a segmented datagram counts as one.
+  it.each([
+    { what: "a segmented datagram in one turn", maySegment: true, turnCount: 1 },
+    { what: "packets that must not be segmented as single datagrams", maySegment: false, turnCount: 2 },
+  ])("receives $what", async ({ maySegment, turnCount }) => {
     const port = await freePort("127.8.5.1");
     const { socket } = member("127.8.5.1", port);
     let turn = 0;
@@ -83,10 +87,10 @@ describe.runIf(open !== null)("a datagram socket", () => {
     });
     socket.setDestinations(["127.8.5.2"], port);
     const lengths = [...Array<number>(45).fill(1400), 9];
-    socket.multicast(packets(...lengths));
+    socket.multicast({ ...packets(...lengths), maySegment });
     await waitFor(() => received.length === lengths.length);
     expect(received.map(shape)).toEqual(lengths.map((length, i) => `${length} x ${i + 1}`));
-    expect(new Set(turns).size).toBe(1);
+    expect(new Set(turns).size).toBe(turnCount);
   });
 
   it("sends to a subset of the destinations", async () => {

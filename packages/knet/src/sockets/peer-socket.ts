@@ -6,6 +6,8 @@ export interface DatagramBatch {
   readonly offsets: ArrayLike<number>;
   readonly lengths: ArrayLike<number>;
   readonly count: number;
+  /** Whether several of the datagrams may be passed to the kernel as one (UDP segmentation offload). Default true. */
+  readonly maySegment?: boolean;
 }
 
 /** A numeric IP address without a zone, and a UDP port. */

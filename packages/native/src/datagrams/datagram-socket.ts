@@ -4,6 +4,8 @@ export interface PacketSlices {
   readonly offsets: ArrayLike<number>;
   readonly lengths: ArrayLike<number>;
   readonly count: number;
+  /** Whether several of the packets may be passed to the kernel as one (UDP segmentation offload). Default true. */
+  readonly maySegment?: boolean;
 }
 
 /**

@@ -131,7 +131,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
   /** Sends each run to the destinations from `first` to before `end`, except for the first `skipped` messages. */
   #sendFrom(packets: PacketSlices, first: number, end: number, skipped: number, refused?: Refused): void {
     const runs = this.#runs;
-    runs.divide(packets, this.#segmentation);
+    runs.divide(packets, this.#segmentation && packets.maySegment !== false);
     const total = this.#fillHeaders(first, end);
     for (let next = skipped; next < total; ) {
       const sent = this.congested ? -EAGAIN : this.#send(next, total);
