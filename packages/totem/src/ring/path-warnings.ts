@@ -1,9 +1,19 @@
 /** The wording for a broken path. The ring, knet and the replay filter can each be the first to notice one. */
 
-/** The errors of a send whose cause is on this machine. Others may come from a peer's ICMP messages, or from load. */
+/** The errors of a send that do not show a fault of this host. Every other error does. */
+const OTHER_CAUSES: ReadonlySet<string> = new Set([
+  // These errors come from load, and pass.
+  ...["EAGAIN", "ENOBUFS", "ENOMEM"],
+  // These errors report an ICMP message from the peer or from a router.
+  ...["ECONNREFUSED", "EHOSTDOWN", "EMSGSIZE", "ENONET", "ENOPROTOOPT", "EPROTO"],
+]);
+
+/** The advice for the usual errors whose cause is on this host. */
 const LOCAL_CAUSES: ReadonlyMap<string, string> = new Map([
   ["EPERM", "Operation not permitted. Check this host's firewall for outgoing packets."],
+  ["EACCES", "Permission denied. Check this host's security policy, and look for a prohibit route."],
   ["ENETUNREACH", "Network is unreachable. Check this host's addresses and routes."],
+  ["EHOSTUNREACH", "No route to host. Look for an unreachable route on this host."],
   ["EINVAL", "Invalid argument. Check this host's addresses, and look for a blackhole route."],
 ]);
 
@@ -12,8 +22,9 @@ const LOCAL_CAUSES: ReadonlyMap<string, string> = new Map([
  * @param code the error of the latest send to that node, if it failed
  */
 export function sendRefusalText(nodeId: number, code: string | null | undefined, where = ""): string | null {
-  const cause = LOCAL_CAUSES.get(code ?? "");
-  return cause === undefined ? null : `This host refuses to send to node ${nodeId}${where}: ${cause}`;
+  if (!code || OTHER_CAUSES.has(code)) return null;
+  const cause = LOCAL_CAUSES.get(code) ?? `${code}. Check this host's interfaces, addresses and routes.`;
+  return `This host refuses to send to node ${nodeId}${where}: ${cause}`;
 }
 
 /** @param where names the link, such as " on link 1", if there are several */

@@ -189,7 +189,11 @@ class UdpuTransport extends DatagramTransport<PeerSocket> implements Transport {
   }
 
   sendError(nodeId: number): string | null {
-    return this.#sendErrors.get(nodeId) ?? null;
+    const code = this.#sendErrors.get(nodeId) ?? null;
+    // Node's own sockets are connected here. They report the ICMP message of a peer's firewall with the same codes as a
+    // route on this host that rejects the packets.
+    const isAmbiguous = code === "EHOSTUNREACH" || code === "EACCES";
+    return isAmbiguous && this.#options.openDatagramSocket === null ? null : code;
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
