@@ -221,7 +221,7 @@ describe("cfg in the daemon", () => {
     await (await start(nodes[0])).logged("Sync members[2]: 1 2");
   });
 
-  it("ends a node at once with status 255", async () => {
+  it("ends a node at once with status 255, and records which node asked for it", async () => {
     const { nodes, daemons } = await pair();
     const { cfg } = await clientOf(nodes[0]);
     await cfg.kill(2, "test of kill");
@@ -230,6 +230,14 @@ describe("cfg in the daemon", () => {
     expect(stderr).toMatch(/notice {2}\[CFG {3}\] Killed by node 1 : test of kill\n/);
     expect(stderr).not.toContain("Unloading all Corosync service engines");
     await expect(cfg.kill(9, "nobody")).rejects.toMatchObject({ code: "CS_ERR_NOT_EXIST" });
+
+    await start(nodes[1]);
+    const restarted = await clientOf(nodes[1]);
+    await waitFor(async () =>
+      expect((await restarted.membershipHistory())?.flatMap((one) => one.observations ?? [])).toContainEqual(
+        expect.objectContaining({ kind: "previousExit", code: 255, killedBy: 1 }),
+      ),
+    );
   });
 
   it("shuts a node down with status 0, and notifies the others", async () => {

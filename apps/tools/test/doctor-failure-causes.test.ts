@@ -232,6 +232,15 @@ it.each<[incident: string, alpha: Records, gamma: Records, cause: RegExp]>([
   expect(causes({ 1: first, 3: third })).toEqual([expect.stringMatching(cause)]);
 });
 
+it("names the node that had a daemon killed", () => {
+  const started = ring(1012, [3], { joined: [3], seen: { kind: "previousExit", code: 255, killedBy: 2 } });
+  const histories = { 1: alpha({ seen: PORT_CLOSED }), 3: [FIRST, started] };
+  expect(causes(histories)).toEqual([
+    "kill-request: a program on beta had the daemon on gamma killed, as corosync-cfgtool -k does",
+  ]);
+  expect(evidence(histories)).toContain("gamma: started; the previous daemon was killed on request of beta");
+});
+
 it("draws no conclusion from the silence that one side has recorded", () => {
   for (const histories of [{ 1: alpha() }, { 3: fenced() }])
     expect(causes(histories)).toEqual(["unknown: no cause was recorded"]);

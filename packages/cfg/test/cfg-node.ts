@@ -72,7 +72,7 @@ export class CfgNode extends TestNode {
       activateCrypto: () => this.done.push("activate"),
       cleanUpCrypto: () => this.done.push("cleanup"),
       shutDown: () => this.done.push("shutdown"),
-      die: () => this.done.push("die"),
+      die: (killerId) => this.done.push(`die for ${killerId}`),
     };
     this.engine = this.start(createCfgEngine({ ...machine, ...environment }));
   }

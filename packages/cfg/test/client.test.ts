@@ -73,7 +73,7 @@ describe("the client of cfg", () => {
     await expect(client.kill(2, "because")).rejects.toMatchObject({ code: "CS_ERR_NOT_EXIST" });
     node.map.setString("runtime.members.1.status", "joined");
     await client.kill(1, "because");
-    expect(node.done).toEqual(["die"]);
+    expect(node.done).toEqual(["die for 1"]);
     await expect(client.kill(1, "x".repeat(256))).rejects.toThrow(RangeError);
   });
 

@@ -17,6 +17,7 @@ export { ScheduleMisses } from "./statistics/schedule-misses.ts";
 export { type ClearSubject, count, type Statistic, StatisticsMap } from "./statistics/statistics-map.ts";
 export {
   exitsHeader,
+  killedText,
   type NodeStatus,
   nodelistOfStatus,
   otherHostOfExits,

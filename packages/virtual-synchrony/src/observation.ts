@@ -54,6 +54,8 @@ export type MembershipObservation =
   | {
       readonly kind: "previousExit";
       readonly code: number | null;
+      /** The node on which a program asked for the daemon to be killed, as `corosync-cfgtool -k` does. */
+      readonly killedBy?: number;
       /** Absent if the daemon recorded its exit, or if the boot is not known. */
       readonly boot?: {
         /** The id that `journalctl -b` takes. */
@@ -97,12 +99,13 @@ export function describeObservation(seen: MembershipObservation, name = byId): s
     case "quorumRegained":
       return "quorum was regained";
     case "previousExit":
-      return `the previous daemon ${describeExit(seen)}`;
+      return `the previous daemon ${describeExit(seen, name)}`;
   }
 }
 
 /** Says how a daemon ended, as the rest of a sentence whose subject is that daemon. */
-export function describeExit({ code, boot }: PreviousExit): string {
+export function describeExit({ code, boot, killedBy }: PreviousExit, name = byId): string {
+  if (killedBy !== undefined) return `was killed on request of ${name(killedBy)}`;
   if (code !== null) return code === 0 ? "was shut down" : `exited with status ${code}`;
   if (boot === undefined) return "was killed, or its host went down";
   const how = boot.hasEnded

@@ -75,7 +75,10 @@ export class ExitRecord {
     const lines = (await this.#readOwn()).filter((one) => this.#parse([one]).length > 0).slice(1 - RUNS_MAX);
     const ends = this.#parse(lines);
     const last = ends.findLast(({ reason }) => !reason.startsWith(FAILED_START));
-    if (last !== undefined) this.#previous = { code: last.code, ...(last.boot && { boot: last.boot }) };
+    if (last !== undefined) {
+      const { code, boot, killedBy } = last;
+      this.#previous = { code, ...(boot && { boot }), ...(killedBy !== undefined && { killedBy }) };
+    }
     this.#earlier = lines.map((one, index) =>
       /^\S+ running /.test(one) ? line("lost", ends[index]!.reason) : one.slice(0, LINE_CHARACTERS_MAX),
     );

@@ -121,7 +121,7 @@ function daemonPlatform({ nodeId, map, file }: NodeSettings, daemon: DaemonConte
       },
     },
     stop: (reason, detail) =>
-      daemon.stop.request(exitOf(reason) ?? { kind: "requested", text: null, detail }),
+      daemon.stop.request(exitOf(reason, detail) ?? { kind: "requested", text: null, detail }),
     ...(daemon.describeFiles && { describeFiles: daemon.describeFiles }),
     ...(daemon.history && { history: daemon.history }),
     reopenLogFiles: daemon.reopenLogFiles,
@@ -131,9 +131,9 @@ function daemonPlatform({ nodeId, map, file }: NodeSettings, daemon: DaemonConte
 }
 
 /** Returns null for a normal exit. */
-function exitOf(reason: StopReason): DaemonExit | null {
+function exitOf(reason: StopReason, detail = ""): DaemonExit | null {
   if (reason === "shutdown") return null;
-  if (reason === "killed") return new DaemonExit(EXIT.killed, "");
+  if (reason === "killed") return new DaemonExit(EXIT.killed, detail);
   if (reason === "loadTest") return new DaemonExit(EXIT.loadTest, "The load test has finished");
   return new DaemonExit(EXIT.storeRingId, reason.message);
 }

@@ -34,6 +34,7 @@ interface Context {
   readonly linkCount: number;
   /** Whether any member lived to record the end of the ring. */
   readonly isWitnessed: boolean;
+  readonly name: (nodeId: number) => string;
 }
 
 /** Returns the cause in words, or a falsy value if the facts do not show it. */
@@ -45,6 +46,10 @@ type Rule = (node: NodeFacts, context: Context) => string | false | undefined;
  * was, so the end of a daemon counts only if that daemon did not keep running.
  */
 const RULES = {
+  "kill-request": ({ exit, keptRunning }, { who, name }) =>
+    !keptRunning &&
+    exit?.killedBy !== undefined &&
+    `a program on ${name(exit.killedBy)} had the daemon on ${who} killed, as corosync-cfgtool -k does`,
   exited: ({ exit, keptRunning }, { who }) =>
     !keptRunning &&
     typeof exit?.code === "number" &&
@@ -155,7 +160,7 @@ export function causeOfFailure(
     const rest = nodes.filter((node) => !found.includes(node)).map(({ nodeId }) => name(nodeId));
     const others = rest.length === 1 ? listed(rest) : "the other nodes";
     const sides = rest.length === 0 ? who : `${who} and ${others}`;
-    return { who, others, sides, linkCount, isWitnessed: witnesses.length > 0 };
+    return { who, others, sides, linkCount, isWitnessed: witnesses.length > 0, name };
   };
   for (const [cause, rule] of Object.entries(RULES) as [FailureCauseName, Rule][]) {
     const found = suspects.filter((node) => rule(node, contextOf([node])));

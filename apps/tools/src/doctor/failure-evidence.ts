@@ -45,7 +45,7 @@ export function notesOf(node: NodeFacts, account: Account, { witnesses }: Failur
   }
   notes.sort((a, b) => Number(a.time) - Number(b.time));
   if (restart !== null) {
-    const how = exit === null ? "" : `; ${describeObservation({ kind: "previousExit", ...exit })}`;
+    const how = exit === null ? "" : `; ${describeObservation({ kind: "previousExit", ...exit }, name)}`;
     notes.push({ time: restart.time, text: `started${how}` });
   }
   if (losses.length === 0 && exit === null) notes.push({ time: null, text: "left no record of the loss" });

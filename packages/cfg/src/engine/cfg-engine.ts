@@ -114,7 +114,7 @@ function killDelivered(
   }
   if (fields.nodeId !== host.nodeId) return;
   host.log("notice", `Killed by node ${nodeId} : ${logText(fields.reason)}`);
-  environment.die();
+  environment.die(nodeId);
 }
 
 function reloadDelivered(

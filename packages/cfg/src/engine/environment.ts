@@ -37,6 +37,6 @@ export interface CfgEnvironment {
   cleanUpCrypto(): void;
   /** Unloads the services and exits normally. It is called when this node's shutdown message is delivered. */
   shutDown(): void;
-  /** Exits at once with status 255, without notifying the other nodes. */
-  die(): void;
+  /** Exits at once with status 255, without notifying the other nodes. A client on node `killerId` has asked for it. */
+  die(killerId: number): void;
 }

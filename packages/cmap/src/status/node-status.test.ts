@@ -1,5 +1,12 @@
 import { expect, it } from "vitest";
-import { exitsHeader, otherHostOfExits, parseExits, parseNodeStatus, runningText } from "./node-status.ts";
+import {
+  exitsHeader,
+  killedText,
+  otherHostOfExits,
+  parseExits,
+  parseNodeStatus,
+  runningText,
+} from "./node-status.ts";
 import { statusFromMaps } from "./status-from-maps.ts";
 
 const MAPS = {
@@ -127,4 +134,9 @@ it("has no negative age after the clock was set back", () => {
     ["runtime.state_dir.stalled_since", 9000],
   ]);
   expect(statusFromMaps(1, values, 1000)).toMatchObject({ pauses: [], stall: { ms: 0 } });
+});
+
+it("reads from last_exits which node had the daemon killed", () => {
+  const [exit] = parseExits([`2027-01-02T03:00:00.000Z 255 ${killedText(12)}`], Date.now(), null);
+  expect(exit).toMatchObject({ code: 255, killedBy: 12 });
 });

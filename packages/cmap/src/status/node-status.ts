@@ -252,6 +252,11 @@ export function runningText(pid: number, bootId: string | null): string {
   return `as process ${pid}${bootId === null ? "" : ` in boot ${bootId}`}`;
 }
 
+/** Returns what `last_exits` says about a run that was killed on request. `parseExits` reads the node id from it. */
+export function killedText(killerId: number): string {
+  return `Killed on request of node ${killerId}, as by corosync-cfgtool -k`;
+}
+
 /**
  * Parses the lines of the daemon's file `last_exits`. A run that is still marked `running` is taken to have died.
  * @param now the time of day, in ms since 1970
@@ -263,7 +268,9 @@ export function parseExits(lines: readonly string[], now: number, bootId: string
     const elapsedMs = now - Date.parse(time);
     if (reason === undefined || Number.isNaN(elapsedMs)) return [];
     const agoMs = elapsedMs < 0 ? null : elapsedMs;
-    if (/^\d/.test(status)) return { agoMs, code: Number(status), reason };
+    const killer = /^Killed on request of node (\d+)/.exec(reason)?.[1];
+    if (/^\d/.test(status))
+      return { agoMs, code: Number(status), reason, ...(killer && { killedBy: Number(killer) }) };
     const id = /\b[0-9a-f]{32}\b/.exec(reason)?.[0];
     const exit = { code: null, ...(id && bootId && { boot: { id, hasEnded: id !== bootId } }) };
     return { ...exit, agoMs, reason: status === "lost" ? reason : `The daemon ${describeExit(exit)}` };

@@ -1,4 +1,5 @@
 import type { CfgEnvironment } from "@corosync/cfg";
+import { killedText } from "@corosync/cmap/internal";
 import type { Configuration } from "@corosync/config";
 import type { TotemDriver } from "@corosync/totem/internal";
 import { nodeAddresses, nodeStatus, ringStatus } from "./link-status.ts";
@@ -12,7 +13,7 @@ interface CfgNode {
   readonly file: Configuration | null;
   readonly crypto: RingCrypto | null;
   readonly reloader: Reloader | null;
-  die(): void;
+  die(detail: string): void;
 }
 
 /** Connects the requests of the cfg service to the node with the id `self`. */
@@ -34,6 +35,6 @@ export function cfgEnvironment(self: number, node: CfgNode, platform: NodePlatfo
     },
     cleanUpCrypto: () => crypto?.cleanUp(),
     shutDown: () => platform.stop("shutdown"),
-    die: () => node.die(),
+    die: (killerId) => node.die(killedText(killerId)),
   };
 }

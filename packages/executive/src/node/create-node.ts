@@ -301,10 +301,10 @@ class RunningNode implements ClusterNode {
     };
   }
 
-  die(): void {
+  die(detail?: string): void {
     // A killed node must not send anything more, not even before the platform has stopped it.
     void this.ring.close();
-    this.#platform.stop("killed");
+    this.#platform.stop("killed", detail);
   }
 
   #createExecutive(services: readonly ServiceEngine[]): Executive {

@@ -160,7 +160,8 @@ export interface NodePlatform {
   readonly rollout?: RolloutPlatform;
   /**
    * Asks the owner of the node to stop it. It is called during a delivery, so stop the node in a later turn.
-   * @param detail says why a "shutdown" is needed, unless a client has asked for it
+   * @param detail says why a "shutdown" is needed, unless a client has asked for it. For "killed", it names the node
+   * that has asked.
    */
   stop(reason: StopReason, detail?: string): void;
   /** Starts to watch the machine, for the node's report and its membership history. */

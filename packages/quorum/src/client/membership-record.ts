@@ -64,7 +64,13 @@ const OBSERVATION = v.variant("kind", [
   v.object({ time, kind: v.literal("quorumExpired"), nodeIds: IDS, ms: number }),
   v.object({ time, kind: v.literal("quorumLost"), withoutDeviceVote: v.exactOptional(v.literal(true)) }),
   v.object({ time, kind: v.picklist(["quorumRegained", "diskStalled"]) }),
-  v.object({ time, kind: v.literal("previousExit"), code: v.nullable(number), boot: v.exactOptional(BOOT) }),
+  v.object({
+    time,
+    kind: v.literal("previousExit"),
+    code: v.nullable(number),
+    killedBy: v.exactOptional(number),
+    boot: v.exactOptional(BOOT),
+  }),
 ]);
 
 /** A kind that only a newer daemon knows is left out, so that it does not cost the whole record. */
