@@ -73,6 +73,8 @@ export interface Difference {
   readonly versions?: Readonly<Record<number, number>>;
   /** The traffic by address. Null means no traffic in either direction. */
   readonly peers?: Readonly<Record<string, PeerTraffic | null>>;
+  /** The wrong UDP checksums that the kernel counted during the capture. */
+  readonly checksumErrors?: number;
   readonly probes?: Readonly<Record<string, Partial<Probe>>>;
 }
 
@@ -179,6 +181,7 @@ export function evidence(difference: Difference = {}): Evidence {
     traffic: {
       listenedMs: 2500,
       hasKey: true,
+      checksumErrors: difference.checksumErrors ?? 0,
       peers: Object.fromEntries(heard) as Record<string, PeerTraffic>,
     },
     probes: Object.fromEntries(

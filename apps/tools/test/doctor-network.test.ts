@@ -212,6 +212,32 @@ describe("packets that fail authentication", () => {
   });
 });
 
+describe("wrong UDP checksums", () => {
+  const unanswered = (wrongChecksums: number, checksumErrors: number, pongs = 0): Difference => ({
+    missing: [3],
+    peers: { "192.0.2.3": { ...traffic(3, { pongs: 0 }, { pongs }), wrongChecksums } },
+    checksumErrors,
+  });
+
+  it("are named with their sender, and no firewall is blamed", () => {
+    const { names, text } = diagnosed(unanswered(12, 12));
+    expect(names).toEqual(["checksum-mismatch"]);
+    expect(text).toMatch(/Packets from node 3 \(n3\) arrive with wrong UDP checksums.*on node 3: ethtool/s);
+  });
+
+  it("are found without knet's pings, too", () => {
+    expect(diagnosed({ ...unanswered(12, 12), daemon: { links: [] } }).names).toEqual(["checksum-mismatch"]);
+  });
+
+  it.each([
+    ["the kernel accepts them, as on a virtual interface", unanswered(12, 0), "local-packet-drop"],
+    ["they come from another sender", unanswered(0, 12), "local-packet-drop"],
+    ["this node answers the pings", unanswered(12, 12, 6), "one-way-link"],
+  ])("are not the cause if %s", (_title, difference, name) => {
+    expect(diagnosed(difference).names).toEqual([name]);
+  });
+});
+
 describe("a link that a daemon calls slow", () => {
   const slow = { queueDelayMs: 600, isInUse: false, pongs: 120, lossPercent: 0 };
 

@@ -8,7 +8,7 @@ import { hasStrictReversePath, listInterfaces, readFaultCounts } from "./interfa
 import { lookUpRoute, systemSearchPath } from "./iproute.ts";
 import { type Kernel, SYSTEM_KERNEL } from "./kernel.ts";
 import { isArpUnanswered, routeMtuBytes } from "./routes.ts";
-import { boundUdpSockets } from "./sockets.ts";
+import { boundUdpSockets, udpChecksumErrors } from "./sockets.ts";
 
 const DEVICES = {
   lo: { flags: "0x9", operstate: "unknown", mtu: 65_536, ifindex: 1 },
@@ -221,6 +221,16 @@ it("reads the addresses of UDP sockets as numbers in the machine's byte order", 
     { address: "fd00::1", port: 5405, unsentBytes: 0 },
   ]);
   expect(boundUdpSockets(WITHOUT_PROC)).toEqual([]);
+});
+
+it("adds up the wrong UDP checksums of IPv4 and IPv6, but not those of other protocols", () => {
+  const tables: Record<string, string> = {
+    "/proc/net/snmp":
+      "Tcp: InCsumErrors\nTcp: 100\nUdp: InErrors InCsumErrors\nUdp: 9 4\nUdpLite: InCsumErrors\nUdpLite: 200\n",
+    "/proc/net/snmp6": "Icmp6InCsumErrors   \t300\nUdp6InCsumErrors    \t3\n",
+  };
+  expect(udpChecksumErrors({ ...LINUX, read: (path) => tables[path] ?? null })).toBe(7);
+  expect(udpChecksumErrors(WITHOUT_PROC)).toBe(0);
 });
 
 describe("with many routes", () => {

@@ -11,4 +11,4 @@ export { localAddressesWithInterfaces, lookUpRoute, type Route, systemSearchPath
 export type { Kernel } from "./kernel.ts";
 export type { Prefix } from "./prefix.ts";
 export { isArpUnanswered, isLinkLocal, routeMtuBytes } from "./routes.ts";
-export { type BoundSocket, boundUdpSockets } from "./sockets.ts";
+export { type BoundSocket, boundUdpSockets, udpChecksumErrors } from "./sockets.ts";

@@ -26,3 +26,11 @@ export function boundUdpSockets(kernel: Kernel = SYSTEM_KERNEL): readonly BoundS
     };
   });
 }
+
+/** The number of UDP datagrams, over IPv4 and IPv6, that the kernel has dropped for a wrong checksum; 0 if it is not shown. */
+export function udpChecksumErrors(kernel: Kernel = SYSTEM_KERNEL): number {
+  // The table of IPv4 has a line of names and a line of values for each protocol. That of IPv6 has a line for each counter.
+  const [names = [], values = []] = readTable(kernel, "snmp").filter(([protocol]) => protocol === "Udp:");
+  const ipv6 = readTable(kernel, "snmp6").find(([name]) => name === "Udp6InCsumErrors");
+  return Number(values[names.indexOf("InCsumErrors")] ?? 0) + Number(ipv6?.[1] ?? 0);
+}

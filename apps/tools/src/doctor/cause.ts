@@ -40,6 +40,7 @@ export const CAUSES = {
   "node-id-mismatch": "present",
   "nodelist-mismatch": "present",
   "duplicate-address": "present",
+  "checksum-mismatch": "present",
   "damaged-packets": "present",
   "local-packet-drop": "present",
   "one-way-link": "present",

@@ -199,6 +199,8 @@ export interface Traffic {
   readonly listenedMs: number;
   /** Whether the doctor has the key that the file names, or needs none. */
   readonly hasKey: boolean;
+  /** The UDP datagrams from any sender that the kernel dropped meanwhile, because their checksums were wrong. */
+  readonly checksumErrors?: number;
   /** The traffic by remote address, including addresses that are not in the nodelist. */
   readonly peers: Readonly<Record<string, PeerTraffic>>;
 }
@@ -210,6 +212,8 @@ export interface PeerTraffic {
   readonly closedPorts: readonly number[];
   /** Whether all of the peer's packets were addressed to a hardware address that is not this machine's. */
   readonly isForOtherHost: boolean;
+  /** The received packets whose UDP checksum is wrong. A virtual interface also shows valid packets without a finished checksum. */
+  readonly wrongChecksums?: number;
   /** The indexes of the interfaces on which the peer's ARP packets arrived. */
   readonly arpInterfaces: readonly number[];
 }

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Authkey } from "@corosync/crypto";
+import { udpChecksumErrors } from "@corosync/host-network";
 import { loadNative } from "@corosync/native";
 import type { PacketTap } from "@corosync/native/internal";
 import type { Settings, Traffic } from "./evidence.ts";
@@ -43,6 +44,7 @@ export async function listen(
       links.map(({ port }) => port),
       others.map(({ address }) => address),
     );
+    const errorsBefore = udpChecksumErrors();
     for (const end = performance.now() + listenMs; performance.now() < end; await sleep(READ_INTERVAL_MS))
       // On a busy interface the packets never run out.
       for (const pause = performance.now() + READ_MAX_MS; performance.now() < pause; ) {
@@ -50,7 +52,11 @@ export async function listen(
         if (packet === null) break;
         record.add(packet);
       }
-    return { ...record.summary(Math.round(listenMs)), hasKey: key !== null || hash === "none" };
+    return {
+      ...record.summary(Math.round(listenMs)),
+      hasKey: key !== null || hash === "none",
+      checksumErrors: udpChecksumErrors() - errorsBefore,
+    };
   } finally {
     tap.close();
   }

@@ -50,6 +50,7 @@ function whyBroken(
   return (
     mismatchInPackets(peer, evidence, settings) ??
     wrongHardwareAddress(peer) ??
+    wrongChecksums(peer, evidence) ??
     (isHeard
       ? oneWay(peer, evidence, daemon)
       : (wrongInterface(peer, evidence) ?? reachedByOthers(peer, daemon) ?? closedPort(peer, daemon)))
@@ -66,6 +67,26 @@ function wrongHardwareAddress({ nodeId, address, localAddress, traffic }: PeerLi
       `Packets from ${who} go to a hardware address that is not this machine's: the neighbor entry for ${localAddress} is wrong there, or two machines claim that address.`,
     evidence: [`All ${traffic.received.total} packets from ${address} were in frames for another interface.`],
     commands: [there(nodeId, `ip neighbor show ${localAddress}; arping -c 3 ${localAddress}`)],
+  };
+}
+
+/**
+ * Two observations are needed. The kernel's counter does not name the sender. The capture does, but on a virtual
+ * interface it also shows unfinished checksums that the kernel accepts.
+ */
+function wrongChecksums({ nodeId, address, traffic }: PeerLink, evidence: Evidence): Found | null {
+  const dropped = evidence.traffic?.checksumErrors;
+  // An answer to a ping shows that the kernel accepts the packets of this node.
+  if (!dropped || !traffic?.wrongChecksums || traffic.sent.pongs > 0) return null;
+  return {
+    name: "checksum-mismatch",
+    text: (who) =>
+      `Packets from ${who} arrive with wrong UDP checksums, so this machine drops them. Check the checksum offloading of the sending network card, and any device that rewrites packets on the way.`,
+    evidence: [
+      `${traffic.wrongChecksums} of ${traffic.received.total} packets from ${address} had a wrong checksum.`,
+      `The kernel's UDP counter InCsumErrors rose by ${dropped} during the capture.`,
+    ],
+    commands: [there(nodeId, `ethtool --show-offload INTERFACE   # the interface that has ${address}`)],
   };
 }
 

@@ -103,3 +103,23 @@ it("records closed ports and ignores unrelated traffic", () => {
   ];
   expect(record(strange)).toEqual({});
 });
+
+it.each([
+  ["192.0.2.3", "4500001f0000000040110000c0000203c0000201", "151d151d000b8d36616263"],
+  [
+    "2001:db8::3",
+    "60000000000b114020010db800000000000000000000000320010db8000000000000000000000001",
+    "151d151d000bb5c5616263",
+  ],
+])("counts the packets from %s whose UDP checksum is wrong", (sender, ipHeader, udp) => {
+  const wrongChecksums = (hex: string) =>
+    record([Uint8Array.from(Buffer.from(ipHeader + hex, "hex"))])[sender]?.wrongChecksums;
+  expect(wrongChecksums(udp)).toBe(0);
+  // Ethernet pads a short frame.
+  expect(wrongChecksums(`${udp}ffee`)).toBe(0);
+  expect(wrongChecksums(udp.replace(/63$/, "64"))).toBe(1);
+});
+
+it("does not count an omitted UDP checksum as wrong", () => {
+  expect(record([datagram(3, 1, 5405, PING)])["192.0.2.3"]?.wrongChecksums).toBe(0);
+});

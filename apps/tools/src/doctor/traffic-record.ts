@@ -34,6 +34,7 @@ interface Peer {
   readonly closedPorts: Set<number>;
   readonly arpInterfaces: Set<number>;
   hasAddressedThisHost: boolean;
+  wrongChecksums: number;
 }
 
 /** Counts the packets from and to each address, on the cluster's ports or between its nodes. */
@@ -77,6 +78,7 @@ export class TrafficRecord {
     if (peer === null) return;
     // A bridge's port sees a packet for the bridge as one for another host, before the bridge sees it as its own.
     if (!outgoing && !isForOtherHost) peer.hasAddressedThisHost = true;
+    if (!outgoing && hasWrongChecksum(ipPacket(bytes)!)) peer.wrongChecksums++;
     const packets = outgoing ? peer.sent : peer.received;
     packets.total++;
     if (packet.type === "ping") packets.pings++;
@@ -98,6 +100,7 @@ export class TrafficRecord {
       closedPorts: new Set<number>(),
       arpInterfaces: new Set<number>(),
       hasAddressedThisHost: false,
+      wrongChecksums: 0,
     };
     this.#peers.set(address, peer);
     return peer;
@@ -105,12 +108,16 @@ export class TrafficRecord {
 
   summary(listenedMs: number): Omit<Traffic, "hasKey"> {
     const peers: Record<string, PeerTraffic> = {};
-    for (const [address, { received, sent, closedPorts, arpInterfaces, hasAddressedThisHost }] of this.#peers)
+    for (const [
+      address,
+      { received, sent, closedPorts, arpInterfaces, hasAddressedThisHost, wrongChecksums },
+    ] of this.#peers)
       peers[address] = {
         received: plain(received),
         sent: plain(sent),
         closedPorts: [...closedPorts],
         arpInterfaces: [...arpInterfaces],
+        wrongChecksums,
         isForOtherHost: received.total > 0 && !hasAddressedThisHost,
       };
     return { listenedMs, peers };
@@ -154,6 +161,8 @@ interface IpPacket {
   readonly protocol: number;
   readonly source: string;
   readonly destination: string;
+  /** The bytes of the source address, followed by those of the destination. */
+  readonly addresses: Uint8Array;
   readonly content: Uint8Array;
 }
 
@@ -174,6 +183,7 @@ function ipPacket(bytes: Uint8Array): IpPacket | null {
     protocol: bytes[isIpv4 ? 9 : 6]!,
     source: address(sourceAt),
     destination: address(sourceAt + addressBytes),
+    addresses: bytes.subarray(sourceAt, sourceAt + 2 * addressBytes),
     content: bytes.subarray(isIpv4 ? (bytes[0]! & 15) * 4 : 40),
   };
 }
@@ -186,6 +196,17 @@ function udpDatagram(bytes: Uint8Array): Datagram | null {
   const lengthBytes = view.getUint16(4);
   const payload = lengthBytes > content.length ? null : content.slice(UDP_HEADER_BYTES, lengthBytes);
   return { source, destination, port: view.getUint16(2), payload };
+}
+
+/** Checks a complete UDP datagram. The sum is the same for IPv4 (RFC 768) and IPv6 (RFC 8200, section 8.1). */
+function hasWrongChecksum({ addresses, content }: IpPacket): boolean {
+  const view = new DataView(content.buffer, content.byteOffset, content.length);
+  const lengthBytes = view.getUint16(4);
+  const sumOfWords = (bytes: Uint8Array) =>
+    bytes.reduce((sum, byte, at) => sum + (at % 2 === 0 ? byte << 8 : byte), 0);
+  const sum = sumOfWords(addresses) + UDP + lengthBytes + sumOfWords(content.subarray(0, lengthBytes));
+  // A sender that computes no checksum writes 0.
+  return view.getUint16(6) !== 0 && sum % 0xffff !== 0;
 }
 
 /** Returns the datagram quoted in a "port unreachable" message, or null for any other packet. */
