@@ -385,3 +385,63 @@ describe("a wrong key", () => {
     ]);
   });
 });
+
+describe("a fault of paths", () => {
+  const LOSSY = { kind: "lossy", nodeIds: [3], link: 0, percent: 70 } as const;
+  const alsoToBeta = (seen: typeof DELAYED | typeof LOSSY) =>
+    alpha({ seen }).with(1, noting(alpha({ seen })[1]!, 1000, { ...seen, nodeIds: [2] }));
+  const gamma = (change: Change) => [FIRST, ring(1000, [3], change)];
+  /** Alpha loses gamma, and beta a few seconds later. */
+  const inSteps = (change: Change) => [FIRST, ring(1000, [1, 2], change), ring(1005, [1], { silent: [2] })];
+
+  it.each<[incident: string, Histories, name: string]>([
+    ["the remaining nodes answered each other late too", { 1: alsoToBeta(DELAYED), 3: fenced() }, "delay"],
+    ["they lost packets too", { 1: alsoToBeta(LOSSY), 3: fenced() }, "packet-loss"],
+    [
+      "they lost each other too",
+      { 1: inSteps({ silent: [3] }), 3: gamma({ oneWayLink: [1, 2] }) },
+      "unheard",
+    ],
+    ["the ring fell apart after a one-way path", { 1: inSteps({ oneWayLink: [3] }) }, "deaf"],
+    ["the ring fell apart after a quarantine", { 1: inSteps({ quarantined: [3] }) }, "unstable"],
+    [
+      "the ring fell apart after a partial partition",
+      { 1: inSteps({ partialPartition: [3] }) },
+      "partial-partition",
+    ],
+    [
+      "late answers concern several suspects",
+      { 1: [FIRST, ring(1000, [1], { oneWayLink: [2, 3], seen: DELAYED })] },
+      "delay",
+    ],
+    [
+      "the other nodes left no record",
+      { 3: gamma({ leftBehind: [1, 2], cause: "failedToReceive" }) },
+      "missed-messages",
+    ],
+  ])("names no host, but the switch, if %s", (_, histories, name) => {
+    const [first] = failuresOf(histories);
+    const text = expect.stringMatching(/between the nodes.*a switch may be the cause$/);
+    expect(first?.cause).toEqual({ name, nodeIds: [1, 2, 3], text });
+  });
+
+  it.each<Histories>([
+    { 1: alpha(), 3: gamma({ oneWayLink: [1], partialPartition: [2] }) },
+    { 1: [FIRST, ring(1000, [1, 2], { oneWayLink: [3] })], 3: gamma({ silent: [1], partialPartition: [2] }) },
+  ])("does not blame a host for a one-way path if another of its paths worked (%#)", (histories) => {
+    expect(causes(histories)).toEqual([
+      "partial-partition: only some of the paths between gamma and the other nodes worked",
+    ]);
+  });
+
+  it("names both nodes of a pair, which has no other paths", () => {
+    const pair = ring(4, [1, 2], { joined: [2] });
+    expect(causes({ 1: [pair, ring(1000, [1], { oneWayLink: [2] })] })).toEqual([
+      "unheard: some paths between alpha and beta worked in only one direction; a switch may be the cause",
+    ]);
+  });
+
+  it("names a host that heard all nodes while none heard it, even without their records", () => {
+    expect(failuresOf({ 3: gamma({ oneWayLink: [1, 2] }) })[0]?.cause.nodeIds).toEqual([3]);
+  });
+});

@@ -3,9 +3,11 @@ import type { Route } from "@corosync/host-network";
 import { plainValue } from "@corosync/icmap/internal";
 import { describe, expect, it } from "vitest";
 import { diagnose } from "../src/doctor/diagnose.ts";
+import type { DaemonAnswers, NodeReport } from "../src/doctor/evidence.ts";
 import { compareFile } from "../src/doctor/file-comparison.ts";
 import { reportText } from "../src/doctor/report.ts";
 import { type Difference, device, evidence, ring, traffic } from "./doctor-evidence.ts";
+import { link, node } from "./node-status.ts";
 
 const via = (interfaceName: string): Route => ({
   kind: "unicast",
@@ -236,6 +238,55 @@ describe("wrong UDP checksums", () => {
   ])("are not the cause if %s", (_title, difference, name) => {
     expect(diagnosed(difference).names).toEqual([name]);
   });
+});
+
+describe("a fault of all paths of this node", () => {
+  const lossy = { "1-2": { pongs: 120 }, "1-3": { pongs: 120 } };
+
+  it("is put down to this node if the path between the other nodes is sound", () => {
+    const { text } = diagnosed({ links: lossy });
+    expect(text).toContain("Cause: The network connection of this node (link 0) loses packets");
+    expect(text).not.toContain("switch");
+  });
+
+  it.each<[string, Difference]>([
+    ["has lost some of its recent pings", { links: { ...lossy, "3-2": { lossPercent: 8 } } }],
+    ["is slow", { links: { ...lossy, "2-3": { roundTripMs: 900 } } }],
+    ["is down", { links: { ...lossy, "2-3": { connected: false, pings: 2, pongs: 0 } } }],
+    ["has just stopped answering", { links: { ...lossy, "2-3": { pongs: 0 } } }],
+    [
+      "is not known for a fourth member",
+      { links: lossy, daemon: { nodes: [1, 2, 3, 4].map((id) => node(id)) } },
+    ],
+    ["is not known", { links: lossy, reports: { 2: null, 3: null } }],
+  ])("lies between the nodes if the path between the other nodes %s", (_title, difference) => {
+    expect(diagnosed(difference).text).toMatch(
+      /Cause: The network connection between this node, node 2 .* A switch between these nodes may be the cause/,
+    );
+  });
+
+  it("is not put down to a switch if it is only a distance", () => {
+    const distant = { sent: 150, answered: 150, medianMs: 30 };
+    const { text } = diagnosed({
+      daemon: { echoes: { 2: distant, 3: distant } },
+      links: { "2-3": { latencyMs: 30 } },
+    });
+    expect(text).toContain("Note: The network connection between");
+    expect(text).not.toContain("switch");
+  });
+});
+
+it("broken paths without a common node point to a switch before any node", () => {
+  const down = { connected: false, pongs: 0 };
+  const fourth = { ...evidence().daemon, nodeId: 4, links: [link(2, down)] } as NodeReport;
+  const seen = evidence(BROKEN);
+  const daemon = seen.daemon as DaemonAnswers & { state: "answers" };
+  const names = (...more: NodeReport[]) =>
+    diagnose({ ...seen, daemon: { ...daemon, others: [...daemon.others, ...more] } }).causes.map(
+      ({ name }) => name,
+    );
+  expect(names()).toEqual(["one-way-link"]);
+  expect(names(fourth)).toEqual(["several-paths", "one-way-link", "path-broken"]);
 });
 
 describe("a link that a daemon calls slow", () => {

@@ -42,6 +42,7 @@ export const CAUSES = {
   "duplicate-address": "present",
   "checksum-mismatch": "present",
   "damaged-packets": "present",
+  "several-paths": "present",
   "local-packet-drop": "present",
   "one-way-link": "present",
   "packets-refused": "present",

@@ -18,7 +18,7 @@ const REBOOT_MS = 30 * 60_000;
 export interface FailureCause {
   /** The name of its rule, or `unknown`. */
   readonly name: FailureCauseName | "unknown";
-  /** The nodes at which it lies. */
+  /** The nodes at which it lies, or between which. */
   readonly nodeIds: readonly number[];
   readonly text: string;
 }
@@ -108,15 +108,18 @@ const RULES = {
       `link ${loss.link} between ${sides} lost many packets (${loss.percent} % of the pings)`
     );
   },
+  // A node that has recorded a partial partition still had a path that worked in both directions.
   unheard: ({ lost, lostByOthers }, { who }) =>
     has(lost, "oneWayLink") &&
+    !has(lost, "partialPartition") &&
     (has(lostByOthers, "silent") || lost.every(({ kind }) => kind === "oneWayLink")) &&
     `the packets from ${who} did not arrive, although those to ${who} did`,
-  deaf: ({ lostByOthers }, { who }) =>
-    has(lostByOthers, "oneWayLink") && `the packets to ${who} did not arrive, although those from ${who} did`,
-  "partial-partition": (node, { who }) =>
-    has(allReasons(node), "partialPartition") &&
-    `the network connected ${who} to only some of the other nodes`,
+  deaf: ({ lost, lostByOthers }, { who }) =>
+    has(lostByOthers, "oneWayLink") &&
+    !has(lost, "partialPartition") &&
+    `the packets to ${who} did not arrive, although those from ${who} did`,
+  "partial-partition": (node, { sides }) =>
+    has(allReasons(node), "partialPartition") && `only some of the paths between ${sides} worked`,
   unstable: (node, { who }) =>
     has(allReasons(node), "quarantined", "thisNodeQuarantined", "unreliablePath") &&
     `the connection or the host of ${who} was unstable`,
@@ -147,6 +150,21 @@ const RULES = {
 type FailureCauseName = keyof typeof RULES;
 
 /**
+ * A fault of a switch can disturb many paths, and which node leaves the ring first is then chance. These rules see only
+ * a fault of paths, so they name a node only if the other paths were sound. Otherwise these texts are used,
+ * in a context that singles out no node.
+ */
+const BETWEEN_NODES: Partial<Record<FailureCauseName, Rule>> = {
+  delay: RULES.delay,
+  "packet-loss": RULES["packet-loss"],
+  unheard: (_, { sides }) => `some paths between ${sides} worked in only one direction`,
+  deaf: (_, { sides }) => `some paths between ${sides} worked in only one direction`,
+  "partial-partition": RULES["partial-partition"],
+  unstable: (_, { sides }) => `the network between ${sides} was unstable, or a host was`,
+  "missed-messages": (_, { sides }) => `messages between ${sides} kept getting lost`,
+};
+
+/**
  * Chooses the likely cause of a failure.
  * @param linkCount the number of links that each node has
  */
@@ -166,9 +184,29 @@ export function causeOfFailure(
     const found = suspects.filter((node) => rule(node, contextOf([node])));
     // With several nodes, the details are those of the first. The evidence has the others'.
     const text = found[0] && rule(found[0], contextOf(found));
-    if (text) return { name: cause, nodeIds: found.map(({ nodeId }) => nodeId), text };
+    if (!text) continue;
+    const between = BETWEEN_NODES[cause];
+    if (between === undefined || (found.length === 1 && wereOtherPathsSound(found[0]!, nodes)))
+      return { name: cause, nodeIds: found.map(({ nodeId }) => nodeId), text };
+    const nodeIds = nodes.map(({ nodeId }) => nodeId);
+    const sides = nodeIds.length === 2 ? listed(nodeIds.map(name)) : "the nodes";
+    const context = { ...contextOf(nodes), sides, who: `one of ${sides}` };
+    return { name: cause, nodeIds, text: `${between(found[0]!, context)}; a switch may be the cause` };
   }
   return { name: "unknown", nodeIds: [], text: "no cause was recorded" };
+}
+
+/** Whether the records show that the fault was confined to the paths of one node. */
+function wereOtherPathsSound(node: NodeFacts, nodes: readonly NodeFacts[]): boolean {
+  const others = nodes.filter((one) => one !== node);
+  const namesAnother = ({ nodeIds }: { readonly nodeIds: readonly number[] }) =>
+    others.some(({ nodeId }) => nodeIds.includes(nodeId));
+  const hadOwnFault = ({ lost, observations }: NodeFacts) =>
+    lost.some(namesAnother) ||
+    observations.some((one) => (one.kind === "delayed" || one.kind === "lossy") && namesAnother(one));
+  // Without a record of the other nodes, it is enough that this node heard all of them while none heard this node.
+  const isRecorded = node.lostByOthers.length > 0 || node.lost.every(({ kind }) => kind === "oneWayLink");
+  return others.length > 1 && isRecorded && !others.some(hadOwnFault);
 }
 
 /** Words the cause `wrong-key`. */

@@ -1,5 +1,5 @@
 import { type Cause, type CauseName, here, onNode, problem } from "./cause.ts";
-import type { DaemonAnswers, Evidence, NodeReport } from "./evidence.ts";
+import type { DaemonAnswers, Evidence, LinkReport, NodeReport } from "./evidence.ts";
 import { hasMember, isBroken, isDelayed, peerLinks, reportOf, reportsOf, STALL_MS } from "./peer-link.ts";
 import { isStarved, wasPaused } from "./reported-causes.ts";
 import type { Symptom } from "./symptoms.ts";
@@ -35,7 +35,7 @@ export function causesOnPaths(evidence: Evidence, symptoms: readonly Symptom[]):
   const causes: Cause[] = [];
   if (delayed.length > 0) {
     const text = `has delayed packets by up to ${duration(Math.max(...delayed.map(({ value }) => value)))}. Look for traffic that saturates it, such as a backup or a migration.`;
-    causes.push(pathCause("link-delay", text, delayed, evidence));
+    causes.push(pathCause("link-delay", text, delayed, evidence, daemon));
   }
   if (slow.length > 0) {
     const worstMs = Math.max(...slow.map(({ value }) => value));
@@ -45,14 +45,14 @@ export function causesOnPaths(evidence: Evidence, symptoms: readonly Symptom[]):
       ({ name }) => canStallRing || name === "slow-link" || (name === "slow-messages" && worstMs >= SLOW_MS),
     );
     const text = `has a high latency: a round trip takes ${duration(worstMs)}, and the token must visit ${daemon.nodes.length} nodes in ${tokenMs} ms.`;
-    causes.push({
-      ...pathCause("latency", text, slow, evidence),
-      severity: isHarmful ? "problem" : "advice",
-    });
+    causes.push(pathCause("latency", text, slow, evidence, daemon, isHarmful ? "problem" : "advice"));
   }
   if (lossy.length > 0) {
     const text = `loses packets: up to ${Math.round(Math.max(...lossy.map(({ value }) => value)))} % of the round trips fail.`;
-    causes.push(...interfaceErrors(evidence, daemon, lossy), pathCause("packet-loss", text, lossy, evidence));
+    causes.push(
+      ...interfaceErrors(evidence, daemon, lossy),
+      pathCause("packet-loss", text, lossy, evidence, daemon),
+    );
   }
   // Where packets are lost or late anyway, a large one proves nothing.
   const sizes =
@@ -149,22 +149,62 @@ function interfaceErrors(
   );
 }
 
-/** Describes a fault of several paths by what they have in common. */
-function pathCause(name: CauseName, text: string, found: readonly Measured[], evidence: Evidence): Cause {
+/**
+ * Describes a fault of several paths. This node measures its own paths best, so it is on all faulty paths even if a
+ * switch disturbs the whole cluster. A node is therefore named only if the paths without it are known to be sound.
+ */
+function pathCause(
+  name: CauseName,
+  text: string,
+  found: readonly Measured[],
+  evidence: Evidence,
+  daemon: DaemonAnswers,
+  severity: Cause["severity"] = "problem",
+): Cause {
   const nodeIds = distinct(found.flatMap((one) => one.nodeIds));
   const common = nodeIds.filter((nodeId) => found.every((one) => one.nodeIds.includes(nodeId)));
   const links = distinct(found.flatMap(({ link }) => link ?? [])).toSorted();
+  const running = distinct([
+    ...nodeIds,
+    ...daemon.nodes.flatMap(({ nodeId, isMember }) => (isMember || reportOf(daemon, nodeId) ? nodeId : [])),
+  ]);
+  const others = running.filter((nodeId) => !common.includes(nodeId));
+  const suspect = common.length === 1 && arePathsSound(daemon, others, links) ? common[0] : undefined;
   const where =
-    common.length === 1 ? `of ${nodeName(evidence, common[0]!)}` : `between ${nodeNames(evidence, nodeIds)}`;
+    suspect === undefined ? `between ${nodeNames(evidence, nodeIds)}` : `of ${nodeName(evidence, suspect)}`;
+  const hint =
+    suspect === undefined && severity === "problem" ? " A switch between these nodes may be the cause." : "";
   const which = links.length === 0 ? "" : ` (${links.length > 1 ? "links" : "link"} ${listed(links)})`;
   const check = "ip -statistics link; tc -statistics qdisc";
   const cause = problem(
     name,
-    `The network connection ${where}${which} ${text}`,
+    `The network connection ${where}${which} ${text}${hint}`,
     found.slice(0, 6).map(({ seen }) => seen),
-    common.length === 1 ? onNode(evidence, common[0]!, check) : here(check),
+    suspect === undefined ? here(check) : onNode(evidence, suspect, check),
   );
-  return { ...cause, nodeIds };
+  return { ...cause, severity, nodeIds };
+}
+
+/**
+ * Whether each path among some nodes has been measured from at least one end, and shows no loss or delay.
+ * @param links the links to examine; if there are none, the links in use
+ */
+function arePathsSound(daemon: DaemonAnswers, nodeIds: readonly number[], links: readonly number[]): boolean {
+  const measurements = (from: number, to: number) =>
+    (reportOf(daemon, from)?.links ?? []).filter(
+      ({ nodeId, link, isInUse }) => nodeId === to && (links.length === 0 ? isInUse : links.includes(link)),
+    );
+  return nodeIds.every((one, index) =>
+    nodeIds.slice(index + 1).every((other) => {
+      const both = [...measurements(one, other), ...measurements(other, one)];
+      return both.length > 0 && both.every(isSound);
+    }),
+  );
+}
+
+/** Other nodes send only a few pings during the measurement, so their longer record of losses is needed too. */
+function isSound({ connected, pings, pongs, lossPercent, roundTripMs, latencyMs }: LinkReport): boolean {
+  return connected && pings - pongs < LOST_MIN && !lossPercent && (roundTripMs ?? latencyMs) < UNUSUAL_MS;
 }
 
 function largePackets(evidence: Evidence): readonly Cause[] {

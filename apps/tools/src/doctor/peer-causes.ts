@@ -28,11 +28,29 @@ export function causesBetweenNodes(evidence: Evidence): readonly Cause[] {
     if (mayBeChance && isUnstablePair(daemon, daemon.nodeId, peer.nodeId)) return [];
     return [{ ...one, peer }];
   });
+  // A node that misses another's multicasts says nothing about the path between the two.
+  const ofOthers = settings.transport === "udp" ? [] : linksOfOthers(evidence, daemon);
+  const ownPaths = found
+    .filter(({ name }) => name === "one-way-link" || name === "path-broken")
+    .map(({ peer }) => [daemon.nodeId, peer.nodeId]);
   return [
+    ...severalPaths([...ownPaths, ...ofOthers.map(({ pair }) => pair)], evidence),
     ...mergeFindings(found, peers, evidence, settings),
-    // A node that misses another's multicasts says nothing about the path between the two.
-    ...(settings.transport === "udp" ? [] : linksOfOthers(evidence, daemon)),
+    ...ofOthers.map(({ cause }) => cause),
     ...causesInOtherPackets(evidence, settings),
+  ];
+}
+
+/** If the broken paths have no node in common, the node at the end of the first path is no better suspect than a switch. */
+function severalPaths(paths: readonly (readonly number[])[], evidence: Evidence): readonly Cause[] {
+  const nodeIds = distinct(paths.flat()).toSorted((a, b) => a - b);
+  if (paths.length === 0 || nodeIds.some((nodeId) => paths.every((path) => path.includes(nodeId)))) return [];
+  return [
+    problem(
+      "several-paths",
+      `Several paths between ${nodeNames(evidence, nodeIds)} fail, and no node is on all of them. A switch may be the cause, for example if one leg of a trunk drops its share of the traffic.`,
+      distinct(paths.map((path) => `The path between ${nodeNames(evidence, path)} fails.`)).slice(0, 6),
+    ),
   ];
 }
 
@@ -219,8 +237,8 @@ function mergeFindings(
 }
 
 /** Finds pairs of other nodes that both answer this one, but do not reach each other. */
-function linksOfOthers(evidence: Evidence, daemon: DaemonAnswers): readonly Cause[] {
-  const causes = new Map<string, Cause>();
+function linksOfOthers(evidence: Evidence, daemon: DaemonAnswers) {
+  const causes = new Map<string, { readonly pair: readonly number[]; readonly cause: Cause }>();
   for (const { nodeId, links, excluded } of daemon.others) {
     const unheard =
       links.length > 0
@@ -241,15 +259,15 @@ function linksOfOthers(evidence: Evidence, daemon: DaemonAnswers): readonly Caus
       const own = daemon.links.filter((one) => pair.includes(one.nodeId));
       if (own.some((one) => down.includes(one.link) && (isDown(one) || one.pongs < 0.9 * one.pings)))
         continue;
-      causes.set(
-        `${pair}`,
-        problem(
+      causes.set(`${pair}`, {
+        pair,
+        cause: problem(
           "path-broken",
           `${capitalized(nodeNames(evidence, pair))} do not reach each other${where}, although both run and reach this node.`,
           [`${capitalized(nodeName(evidence, nodeId))} reports that it gets no answer from node ${other}.`],
           ...pair.map((id) => onNode(evidence, id, "corosync-doctor")),
         ),
-      );
+      });
     }
   }
   return [...causes.values()];

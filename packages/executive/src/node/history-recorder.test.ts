@@ -107,6 +107,22 @@ it.each([
   );
 });
 
+it.each([
+  { faulty: [2, 3], noted: [[2], [3], [2], [3]] },
+  { faulty: [2], noted: [[2], [2]] },
+  { faulty: [3], noted: [] },
+])("notes loss and delay to a remaining member only beside those to a lost one: %o", ({ faulty, noted }) => {
+  const { node, form } = setUp();
+  const fault = {
+    lossPercent: 60,
+    answers: true,
+    lastingDelay: { latest: { ms: 2000, endMs: performance.now() } },
+  };
+  const hosts = new Map(faulty.map((hostId) => [hostId, { links: [{ number: 0, hostId, ...fault }] }]));
+  node.ring.transport = { knet: { core: { hosts } } };
+  expect(form("silent", [1, 3]) ?? []).toMatchObject(noted.map((nodeIds) => ({ nodeIds })));
+});
+
 it("stores a long pause and a stalled disk at once, because the node may form no further ring", async () => {
   const save = vi.fn();
   const { recorder, records } = setUp({}, { earlier: Promise.resolve({ lines: [], exit: null }), save });

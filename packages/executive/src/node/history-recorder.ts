@@ -186,7 +186,7 @@ export class HistoryRecorder implements HostListener {
   }
 
   #addLoss(change: ConfigurationChange, lost: readonly number[], previousRingMs: number): void {
-    const { ring, host } = this.#node;
+    const { host } = this.#node;
     const nowMs = this.#platform.loop.now();
     const sinceMs = Math.max(previousRingMs, nowMs - this.#evidenceMs);
     const carrierLosses = [...this.#carrierLosses].flatMap(([address, { device, atMs }]) =>
@@ -194,7 +194,7 @@ export class HistoryRecorder implements HostListener {
     );
     const seen = [
       ...(host === null ? [] : interfaceObservations(host, this.#ownAddresses(), carrierLosses)),
-      ...packetLossObservations(ring, lost, sinceMs),
+      ...this.#onPaths(packetLossObservations, lost, change.members, sinceMs),
     ];
     const closed = [...this.#closedPorts].filter(
       ([id, { lastMs }]) => lost.includes(id) && lastMs >= sinceMs,
@@ -206,7 +206,7 @@ export class HistoryRecorder implements HostListener {
     }
     this.#addRecord(change, seen);
     this.#logLinkFaults(seen);
-    this.#checkDelay(lost, sinceMs, nowMs + this.#evidenceMs);
+    this.#checkDelay(lost, change.members, sinceMs, nowMs + this.#evidenceMs);
   }
 
   get #evidenceMs(): number {
@@ -219,12 +219,30 @@ export class HistoryRecorder implements HostListener {
   }
 
   /** The answers that show a long delay may still be on their way when the ring forms, so this repeats until `endMs`. */
-  #checkDelay(lost: readonly number[], sinceMs: number, endMs: number): void {
+  #checkDelay(lost: readonly number[], members: readonly number[], sinceMs: number, endMs: number): void {
     const { loop } = this.#platform;
-    const seen = delayObservations(this.#node.ring, lost, sinceMs);
+    const seen = this.#onPaths(delayObservations, lost, members, sinceMs);
     if (seen.length > 0) this.#amend(seen);
     else if (loop.now() < endMs)
-      this.#cancelDelayCheck = loop.setTimer(DELAY_CHECK_MS, () => this.#checkDelay(lost, sinceMs, endMs));
+      this.#cancelDelayCheck = loop.setTimer(DELAY_CHECK_MS, () =>
+        this.#checkDelay(lost, members, sinceMs, endMs),
+      );
+  }
+
+  /**
+   * Returns a fault of the paths to the lost nodes. If there is one, the paths to the remaining members are examined
+   * too: the same fault there shows that the cause lies in the network, and not at the lost nodes.
+   */
+  #onPaths(
+    observe: typeof delayObservations,
+    lost: readonly number[],
+    members: readonly number[],
+    sinceMs: number,
+  ): MembershipObservation[] {
+    const { ring } = this.#node;
+    const seen = observe(ring, lost, sinceMs);
+    const remaining = members.filter((nodeId) => nodeId !== this.#nodeId && !lost.includes(nodeId));
+    return seen.length === 0 ? [] : [...seen, ...observe(ring, remaining, sinceMs)];
   }
 
   /** Adds observations to the record of the current ring. */

@@ -38,24 +38,24 @@ function kindOfFault(fault: string | undefined): "noCarrier" | "addressMissing" 
   return fault === "address-missing" ? "addressMissing" : "interfaceDown";
 }
 
-/** Returns for each knet link the nodes among `lost` whose answers were delayed after `sinceMs`, and the least delay. */
+/** Returns for each knet link the nodes among `nodeIds` whose answers were delayed after `sinceMs`, and the least delay. */
 export function delayObservations(
   ring: TotemDriver,
-  lost: readonly number[],
+  nodeIds: readonly number[],
   sinceMs: number,
 ): MembershipObservation[] {
-  return leastOfEachLink(ring, lost, ({ lastingDelay: { latest } }) =>
+  return leastOfEachLink(ring, nodeIds, ({ lastingDelay: { latest } }) =>
     latest !== null && latest.endMs >= sinceMs && isNotable(latest.ms, ring) ? latest.ms : null,
   ).map(({ least, ...where }) => ({ kind: "delayed", ...where, ms: least }));
 }
 
-/** Returns for each knet link the nodes among `lost` to which many pings were lost, and the least loss. */
+/** Returns for each knet link the nodes among `nodeIds` to which many pings were lost, and the least loss. */
 export function packetLossObservations(
   ring: TotemDriver,
-  lost: readonly number[],
+  nodeIds: readonly number[],
   sinceMs: number,
 ): MembershipObservation[] {
-  return leastOfEachLink(ring, lost, ({ lossPercent, answers, failuresMs }) => {
+  return leastOfEachLink(ring, nodeIds, ({ lossPercent, answers, failuresMs }) => {
     // A link that has long been dead still shows the loss that it had then.
     const isCurrent = answers || failuresMs.some((atMs) => atMs >= sinceMs);
     return isCurrent && lossPercent >= NOTABLE_LOSS_PERCENT ? lossPercent : null;
