@@ -5,6 +5,8 @@ import { describe, expect, it } from "vitest";
 import { diagnose } from "../src/doctor/diagnose.ts";
 import type { DaemonAnswers, NodeReport } from "../src/doctor/evidence.ts";
 import { compareFile } from "../src/doctor/file-comparison.ts";
+import { readMacAddresses } from "../src/doctor/host-evidence.ts";
+import { peerLinks } from "../src/doctor/peer-link.ts";
 import { reportText } from "../src/doctor/report.ts";
 import { type Difference, device, evidence, ring, traffic } from "./doctor-evidence.ts";
 import { link, node } from "./node-status.ts";
@@ -287,6 +289,58 @@ it("broken paths without a common node point to a switch before any node", () =>
     );
   expect(names()).toEqual(["one-way-link"]);
   expect(names(fourth)).toEqual(["several-paths", "one-way-link", "path-broken"]);
+});
+
+describe("a MAC address that two nodes have", () => {
+  const MAC = "02:00:00:00:00:23";
+  const host = { macAddresses: { "1.0": "02:00:00:00:00:01", "2.0": MAC, "3.0": MAC } };
+  const lossy = { "1-2": { pongs: 120 }, "1-3": { pings: 150, pongs: 40 } };
+  const cloned: Difference = { host, missing: [3], links: lossy };
+  const members = [2, 3].map((nodeId) => ({ nodeId, address: "192.0.2.2", port: 5405 + nodeId }));
+  const behindOneAddress = { link: 0, port: 5405, localAddress: "192.0.2.1", members };
+  const withoutKnet = { links: [] };
+  const lossyEchoes = { sent: 150, answered: 100, medianMs: 1 };
+  const udpu: Difference = {
+    ...{ host, missing: [3], reports: { 1: withoutKnet, 2: withoutKnet, 3: withoutKnet } },
+    daemon: { echoes: { 2: lossyEchoes, 3: lossyEchoes } },
+  };
+
+  it("is read from this node's interface and from its neighbor table", async () => {
+    const read = async () => ({ own: "own", neighbors: { "192.0.2.3": MAC, "192.0.2.99": MAC } });
+    expect(await readMacAddresses(peerLinks(evidence()), 1, read)).toStrictEqual({
+      "1.0": "own",
+      "3.0": MAC,
+    });
+  });
+
+  it("is the first cause, with a warning about routers, and the third node is not blamed", () => {
+    const { names, text } = diagnosed(cloned);
+    expect(names).toEqual(["shared-mac-address", "packet-loss"]);
+    expect(text).toMatch(`Node 2 (n2) and node 3 (n3) seem to have the same MAC address on link 0, ${MAC}`);
+    expect(text).toContain("a router or a cloud may also answer");
+    expect(text).not.toContain("connection of this node");
+  });
+
+  it.each<[string, Difference]>([
+    ["without knet", udpu],
+    [
+      "if this node is one of the two",
+      { host: { macAddresses: { "1.0": MAC, "3.0": MAC } }, missing: [3], links: { "2-3": { pongs: 2 } } },
+    ],
+  ])("is found %s", (_title, difference) => {
+    expect(diagnosed(difference).names[0]).toBe("shared-mac-address");
+  });
+
+  it.each<[string, Difference]>([
+    ["the cluster is healthy", { host }],
+    ["one of the two is down", { host, missing: [3], links: { "1-2": { pongs: 120 } } }],
+    ["the path to one of the two is sound", { ...cloned, links: { "1-3": lossy["1-3"] } }],
+    ["the two have one IP address, too", { ...cloned, settings: { links: [behindOneAddress] } }],
+    ["the two reach each other", { host, links: lossy }],
+    ["the two are in one ring without knet", { ...udpu, missing: [] }],
+  ])("is taken for that of a router if %s", (_title, difference) => {
+    expect(diagnosed(difference).names).not.toContain("shared-mac-address");
+  });
 });
 
 describe("a link that a daemon calls slow", () => {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { findLocalAddress, isTentative, localAddresses } from "./addresses.ts";
 import { hasStrictReversePath, listInterfaces, readFaultCounts } from "./interfaces.ts";
-import { lookUpRoute, systemSearchPath } from "./iproute.ts";
+import { lookUpRoute, readHardwareAddresses, systemSearchPath } from "./iproute.ts";
 import { type Kernel, SYSTEM_KERNEL } from "./kernel.ts";
 import { isArpUnanswered, routeMtuBytes } from "./routes.ts";
 import { boundUdpSockets, udpChecksumErrors } from "./sockets.ts";
@@ -183,6 +183,36 @@ it("does not take a missing source address for a missing route", async () => {
   expect(await lookUpRoute("192.0.2.77", "192.0.2.78", 5405)).toMatchObject({ kind: "unknown" });
 });
 
+/** Replaces the program `ip` with a shell script until the end of the test. */
+function replaceIp(script: string): void {
+  const folder = mkdtempSync(join(tmpdir(), "iproute-"));
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(folder, { recursive: true });
+  });
+  writeFileSync(join(folder, "ip"), `#!/bin/sh\n${script}`, { mode: 0o755 });
+  vi.stubEnv("PATH", folder);
+}
+
+it("reads the hardware addresses of an interface and of its resolved neighbors", async () => {
+  const [own, other] = ["02:00:00:00:00:01", "02:00:00:00:00:02"];
+  const entries = [
+    { dst: "10.0.0.2", lladdr: other },
+    { dst: "fd00::2", lladdr: other },
+    { dst: "10.0.0.3" },
+  ];
+  replaceIp(`case "$*" in
+*"link show dev eth0") echo '[{ "address": "${own}" }]' ;;
+*"neighbor show dev eth0") echo '${JSON.stringify(entries)}' ;;
+*) exit 1 ;;
+esac`);
+  expect(await readHardwareAddresses("eth0")).toStrictEqual({
+    own,
+    neighbors: { "10.0.0.2": other, "fd00::2": other },
+  });
+  expect(await readHardwareAddresses("eth9")).toEqual({ own: null, neighbors: {} });
+});
+
 it.each([
   ["a member of a VRF", { ifname: "eth1", master: "red", linkinfo: { info_slave_kind: "vrf" } }, "vrf"],
   ["a VRF device", { ifname: "red", linkinfo: { info_kind: "vrf" } }, "vrf"],
@@ -193,16 +223,8 @@ it.each([
   ],
 ])("the main table has no route from an address on %s", async (_title, device, kind) => {
   // Many kernels lack VRFs, so a script replaces the program.
-  const folder = mkdtempSync(join(tmpdir(), "iproute-"));
-  onTestFinished(() => {
-    vi.unstubAllEnvs();
-    rmSync(folder, { recursive: true });
-  });
-  const script = `#!/bin/sh
-case "$*" in *"-d address"*) echo '${JSON.stringify([{}, device])}'; exit; esac
-echo "RTNETLINK answers: Network is unreachable" >&2; exit 2`;
-  writeFileSync(join(folder, "ip"), script, { mode: 0o755 });
-  vi.stubEnv("PATH", folder);
+  replaceIp(`case "$*" in *"-d address"*) echo '${JSON.stringify([{}, device])}'; exit; esac
+echo "RTNETLINK answers: Network is unreachable" >&2; exit 2`);
   expect(await lookUpRoute("127.0.0.1", "192.0.2.78", 5405)).toEqual({
     kind,
     ...(kind === "vrf" && { name: "red" }),

@@ -7,7 +7,13 @@ export {
   readFaultCounts,
   readInterface,
 } from "./interfaces.ts";
-export { localAddressesWithInterfaces, lookUpRoute, type Route, systemSearchPath } from "./iproute.ts";
+export {
+  localAddressesWithInterfaces,
+  lookUpRoute,
+  type Route,
+  readHardwareAddresses,
+  systemSearchPath,
+} from "./iproute.ts";
 export type { Kernel } from "./kernel.ts";
 export type { Prefix } from "./prefix.ts";
 export { isArpUnanswered, isLinkLocal, routeMtuBytes } from "./routes.ts";

@@ -76,6 +76,25 @@ export async function localAddressesWithInterfaces(): Promise<readonly LocalAddr
   return Promise.all(localAddresses().map(complete));
 }
 
+/** The hardware addresses that are known on one interface. */
+interface HardwareAddresses {
+  /** The address of the interface itself, or null if it has none. */
+  readonly own: string | null;
+  /** The addresses in the neighbor tables of IPv4 and IPv6, by numeric IP address. */
+  readonly neighbors: Readonly<Record<string, string>>;
+}
+
+/** Reads the hardware addresses on an interface. None are known if `ip` fails. */
+export async function readHardwareAddresses(interfaceName: string): Promise<HardwareAddresses> {
+  const show = <Entry>(object: string) => ip<Entry>([object, "show", "dev", interfaceName]).catch(() => []);
+  const [device] = await show<{ address?: string }>("link");
+  const entries = await show<{ dst: string; lladdr?: string }>("neighbor");
+  return {
+    own: device?.address ?? null,
+    neighbors: Object.fromEntries(entries.flatMap(({ dst, lladdr }) => (lladdr ? [[dst, lladdr]] : []))),
+  };
+}
+
 /** Returns a PATH that finds the system's programs. It has no entry that depends on the working directory. */
 export function systemSearchPath(): string {
   const entries = (process.env["PATH"] || "/usr/bin:/bin").split(":");

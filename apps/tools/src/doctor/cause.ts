@@ -40,6 +40,7 @@ export const CAUSES = {
   "node-id-mismatch": "present",
   "nodelist-mismatch": "present",
   "duplicate-address": "present",
+  "shared-mac-address": "present",
   "checksum-mismatch": "present",
   "damaged-packets": "present",
   "several-paths": "present",

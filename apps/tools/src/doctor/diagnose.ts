@@ -11,6 +11,7 @@ import { isSuspect, type PeerLink, peerLinks, reportOf } from "./peer-link.ts";
 import { quarantineCauses } from "./quarantine-causes.ts";
 import { reportedCauses } from "./reported-causes.ts";
 import { causesInSettings } from "./settings-causes.ts";
+import { sharedMacAddresses } from "./shared-mac-address.ts";
 import { type Symptom, symptomsOf } from "./symptoms.ts";
 import { causesInVotes } from "./vote-causes.ts";
 import { distinct, duration, listed, nodeName } from "./wording.ts";
@@ -51,6 +52,7 @@ export function diagnose(evidence: Evidence): Diagnosis {
     ...causesInOwnNetwork(evidence),
     ...reportedCauses(evidence, symptoms),
     ...causesBetweenNodes(evidence),
+    ...sharedMacAddresses(evidence),
     ...quarantineCauses(evidence),
     ...causesInSettings(evidence),
     ...causesInVotes(evidence),

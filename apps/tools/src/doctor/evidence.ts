@@ -105,6 +105,8 @@ export interface HostEvidence {
   readonly addressesOfUnknownInterface: readonly string[];
   /** The routes to the other nodes, by `NODE.LINK`. */
   readonly routes: Readonly<Record<string, Route>>;
+  /** The hardware addresses of the nodes that are known on this machine, its own included, by `NODE.LINK`. */
+  readonly macAddresses?: Readonly<Record<string, string>>;
   /** The directories to which the daemon cannot write, and why. */
   readonly directoryFaults: readonly DirectoryFault[];
 }

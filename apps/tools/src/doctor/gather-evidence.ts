@@ -23,7 +23,7 @@ import {
 import type { DaemonEvidence, Evidence, FileEvidence, LogEvidence, Probe } from "./evidence.ts";
 import { isAboutLocalNode } from "./file-causes.ts";
 import { compareFile, compareQnetd } from "./file-comparison.ts";
-import { readHost, readNetworkCounts, unlessStalled } from "./host-evidence.ts";
+import { readHost, readMacAddresses, readNetworkCounts, unlessStalled } from "./host-evidence.ts";
 import { listen } from "./listen.ts";
 import { isSuspect, type PeerLink, peerLinks } from "./peer-link.ts";
 import { arrivesWhole, isRefused } from "./probe.ts";
@@ -206,7 +206,8 @@ export async function gatherEvidence(
       };
     }),
   );
-  return { ...evidence, traffic, probes };
+  const macAddresses = await readMacAddresses(peers, daemon.nodeId);
+  return { ...evidence, host: { ...evidence.host, macAddresses }, traffic, probes };
 }
 
 /** Looks up one route after the other, because each takes a process. */

@@ -8,10 +8,13 @@ import {
   listInterfaces,
   localAddressesWithInterfaces,
   readFaultCounts,
+  readHardwareAddresses,
 } from "@corosync/host-network";
 import { strerror } from "@corosync/support";
 import { setRunningTimeout } from "@corosync/support/system";
 import type { DirectoryFault, HostEvidence } from "./evidence.ts";
+import type { PeerLink } from "./peer-link.ts";
+import { distinct } from "./wording.ts";
 
 const LIMIT_MS = 3000;
 /** A connection of a C program takes three buffers of 1 MiB. */
@@ -47,6 +50,24 @@ export async function readHost(
     routes: {},
     directoryFaults: faults.filter((one): one is DirectoryFault => one.fault !== null),
   };
+}
+
+/** Returns the MAC addresses of this node and of its neighbors among the nodes, by `NODE.LINK`. */
+export async function readMacAddresses(
+  peers: readonly PeerLink[],
+  localNodeId: number,
+  read = readHardwareAddresses,
+): Promise<Record<string, string>> {
+  const found: Record<string, string> = {};
+  for (const device of distinct(peers.flatMap((peer) => peer.device ?? []))) {
+    const { own, neighbors } = await read(device.name);
+    for (const { nodeId, link, address } of peers.filter((peer) => peer.device === device)) {
+      const neighbor = neighbors[address];
+      if (neighbor !== undefined) found[`${nodeId}.${link}`] = neighbor;
+      if (own !== null) found[`${localNodeId}.${link}`] = own;
+    }
+  }
+  return found;
 }
 
 /** Returns the result of a call to a file system, or `late` if that does not answer. */

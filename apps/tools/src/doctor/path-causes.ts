@@ -6,7 +6,7 @@ import type { Symptom } from "./symptoms.ts";
 import { distinct, duration, listed, nodeName, nodeNames } from "./wording.ts";
 
 /** The number of unanswered pings that counts as packet loss. One or two may still be on their way. */
-const LOST_MIN = 3;
+export const LOST_MIN = 3;
 /** A daemon that has run for less may have started during the measurement. */
 const STARTED_MS = 5000;
 /** A round trip that is slow for a ring, and one that is unusual in a local network. */
