@@ -124,7 +124,7 @@ describe("a ring over knet", () => {
     expect(targetOf(PacketType.mcast)).toBe(NO_NODE);
   });
 
-  it("sends a retransmission that keeps failing only to its target, with the extra copies", async () => {
+  it("sends a retransmission that keeps failing only to its targets, with the extra copies", async () => {
     const [node] = await openNodes({ count: 1, links: 1 });
     const transport = node!.driver.transport as KnetTransport;
     const send = vi.spyOn(transport.knet, "send");
@@ -132,9 +132,9 @@ describe("a ring over knet", () => {
     const batch = new PacketBatch(1);
     batch.bytes = Uint8Array.of(1, 2, 3, 4);
     batch.add(1, 2);
-    batch.repairTarget = { nodeId: 2, fragmentCopies: 3 };
+    batch.repairTarget = { nodeIds: [2, 4], fragmentCopies: 3 };
     transport.multicast(batch);
-    expect(send.mock.calls).toEqual([[2, Uint8Array.of(2, 3), 3]]);
+    expect(send.mock.calls).toEqual([2, 4].map((id) => [id, Uint8Array.of(2, 3), 3]));
     expect(multicast).not.toHaveBeenCalled();
   });
 

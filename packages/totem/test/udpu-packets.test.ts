@@ -62,7 +62,7 @@ describe.each(SOCKET_KINDS)("udpu packets with %s sockets", (sockets) => {
     const batch = new PacketBatch(1);
     batch.bytes = new Uint8Array(100).with(TYPE_AT, PacketType.mcast);
     batch.add(0, 100);
-    batch.repairTarget = { nodeId: 2, fragmentCopies: 2 };
+    batch.repairTarget = { nodeIds: [2], fragmentCopies: 2 };
     transport.multicast(batch);
     // The datagrams to one peer arrive in order, so this packet follows any that the other member was sent.
     transport.sendToken(3, new Uint8Array(100).with(TYPE_AT, PacketType.commitToken), 100);

@@ -157,7 +157,9 @@ export class NodeKnet implements Transport, KnetControl {
     this.#sequences.sent(new ByteSpan(packet));
     this.#sending = this.checks.sent(packet, 0, packet.length);
     if (repairTarget === null) this.core.multicast(packet);
-    else this.core.send(repairTarget.nodeId, packet, 0, packet.length, repairTarget.fragmentCopies);
+    else
+      for (const id of repairTarget.nodeIds)
+        this.core.send(id, packet, 0, packet.length, repairTarget.fragmentCopies);
     this.#sending = null;
   }
 

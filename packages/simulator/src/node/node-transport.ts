@@ -118,7 +118,7 @@ export class NodeTransport implements Transport {
     }
     const { repairTarget } = batch;
     const receivers =
-      repairTarget === null ? this.#others : this.#others.filter((id) => id === repairTarget.nodeId);
+      repairTarget === null ? this.#others : this.#others.filter((id) => repairTarget.nodeIds.includes(id));
     if (this.order === "byHost") this.#sendToOthers(packets, receivers);
     else for (const packet of packets) this.#sendToOthers([packet], receivers);
   }

@@ -2,9 +2,10 @@ import type { ByteSpan } from "@corosync/codec";
 import type { LogLevel } from "@corosync/support";
 import type { ConfigurationChange, Proposal, QuarantineEvent } from "@corosync/virtual-synchrony";
 
-/** The member for which a retransmission is meant after earlier attempts have failed (spec totem 10.8). */
+/** The members for which a retransmission is meant after earlier attempts have failed (spec totem 10.8). */
 export interface RepairTarget {
-  readonly nodeId: number;
+  /** The other members that have recently lacked packets. There is at least one. */
+  readonly nodeIds: readonly number[];
   /**
    * How often to send each fragment of a packet that needs several datagrams, because all fragments must arrive in one
    * attempt. It is at least 2.
@@ -20,7 +21,7 @@ export class PacketBatch {
   count = 0;
   /**
    * Null if every member needs the packets. Otherwise they are retransmissions that keep failing, and a transport that
-   * sends separate datagrams to each member should send them only to this target. Ignoring the target is harmless.
+   * sends separate datagrams to each member should send them only to the target's nodes. Ignoring the target is harmless.
    */
   repairTarget: RepairTarget | null = null;
 

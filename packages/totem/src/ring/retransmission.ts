@@ -14,12 +14,13 @@ import { sequenceAfter, sequenceAtMost, sequenceLessThan } from "./sequence.ts";
  * packets needs more. On knet a long packet is lost if any of its fragments is, so the same request returns in every
  * rotation, and multicasting each attempt would flood the healthy members.
  *
- * After two failed attempts, a node therefore sends several copies of each fragment, and only to the member that is
- * furthest behind. The token names that member in aru_addr. The request then stays in the token, because the next
- * member may have a better path.
+ * After two failed attempts, a node therefore sends several copies of each fragment, and only to the members that lack
+ * packets. The request then stays in the token, because the next member may have a better path.
  *
- * A request does not say who made it, so a second member may be waiting for the same packets or for others. For its
- * sake, the series of attempts regularly starts again with multicasts.
+ * A request does not say who made it, but the token's aru_addr names the member that is furthest behind. Several lossy
+ * members take turns in that position, so the copies go to every member that aru_addr has recently named. A member that
+ * has lost a single packet may never be the furthest behind. For its sake, the series of attempts regularly starts
+ * again with multicasts.
  */
 
 /** Each time that this many retransmissions of a packet have failed, its fragments get one more copy. */
@@ -54,8 +55,7 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
     const hasRoom = sent < allowed && core.congestion.roomBytes > 0;
     const packet = hasRoom ? store.locate(seq) : null;
     if (packet !== null) {
-      if (sent === 0 && core.behaviour.repairEarly)
-        target = repairTarget(core, token, countAttempt(core, seq));
+      if (sent === 0 && core.behaviour.repairEarly) target = repairTarget(core, countAttempt(core, seq));
       multicastStored(core, packet, target);
       sent++;
       if (target === null) continue;
@@ -120,13 +120,13 @@ function countAttempt({ repair }: RingCore, seq: number): number {
  * To whom to send this visit's retransmissions, or null to multicast them. Copies are needed because over knet a packet
  * is up to 47 datagrams. With 10 % loss, it would take over a hundred attempts until all of them arrive together.
  */
-function repairTarget(core: RingCore, token: DataView, failedAttempts: number): RepairTarget | null {
+function repairTarget({ repair, nowMs, config }: RingCore, failedAttempts: number): RepairTarget | null {
   const extraCopies = Math.floor((failedAttempts % ATTEMPTS_PER_SERIES) / ATTEMPTS_PER_COPY);
-  const nodeId = token.getUint32(OrfToken.aruAddrAt, true);
-  // If this node is itself the furthest behind, the token does not show who made the request.
-  const isOtherMember = nodeId !== core.nodeId && core.newMembers.includes(nodeId);
-  if (extraCopies === 0 || !isOtherMember) return null;
-  return { nodeId, fragmentCopies: Math.min(1 + extraCopies, COPIES_MAX) };
+  if (extraCopies === 0) return null;
+  const nodeIds = [...repair.lackingMs].flatMap(([id, atMs]) =>
+    nowMs - atMs < config.tokenTimeoutMs ? id : [],
+  );
+  return nodeIds.length === 0 ? null : { nodeIds, fragmentCopies: Math.min(1 + extraCopies, COPIES_MAX) };
 }
 
 function moveEntry(token: DataView, from: number, to: number): void {

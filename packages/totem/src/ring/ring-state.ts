@@ -226,6 +226,8 @@ export class RepairState {
   resentSeq: number;
   /** How many retransmissions of that packet in a row have not ended its request. */
   failedAttempts = 0;
+  /** When the token last showed that each other member is waiting for a lost packet. */
+  readonly lackingMs = new Map<number, number>();
   /** What the next visit does first. Requests are left to the next member once they have kept this node from sending. */
   nextVisit: "answersRequests" | "sendsOwnPackets" = "answersRequests";
 

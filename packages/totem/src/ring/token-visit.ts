@@ -148,8 +148,10 @@ function visit(core: RingCore, token: DataView): void {
     excludeThisNode(core);
     return;
   }
-  if (rotation.aruCount >= LOSS_ROTATIONS && lacking !== core.nodeId && core.behaviour.repairEarly)
+  if (rotation.aruCount >= LOSS_ROTATIONS && lacking !== core.nodeId && core.behaviour.repairEarly) {
+    repair.lackingMs.set(lacking, core.nowMs);
     core.environment.checkLinks?.(lacking);
+  }
 
   rotation.tokenSeq = token.getUint32(OrfToken.tokenSeqAt, true);
   token.setUint32(OrfToken.tokenSeqAt, sequenceAfter(rotation.tokenSeq), true);

@@ -178,11 +178,8 @@ export class KnetTransport implements Transport {
       const length = lengths[i]!;
       if (repairTarget === null) this.knet.multicast(bytes, offset, length);
       else
-        this.knet.send(
-          repairTarget.nodeId,
-          bytes.subarray(offset, offset + length),
-          repairTarget.fragmentCopies,
-        );
+        for (const id of repairTarget.nodeIds)
+          this.knet.send(id, bytes.subarray(offset, offset + length), repairTarget.fragmentCopies);
     }
   }
 

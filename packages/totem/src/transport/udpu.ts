@@ -172,7 +172,9 @@ class UdpuTransport extends DatagramTransport<PeerSocket> implements Transport {
   multicast(batch: PacketBatch): void {
     const { repairTarget } = batch;
     const recipients =
-      repairTarget === null ? this.#recipients : this.#recipients.filter((id) => id === repairTarget.nodeId);
+      repairTarget === null
+        ? this.#recipients
+        : this.#recipients.filter((id) => repairTarget.nodeIds.includes(id));
     this.sockets?.multicast(recipients, this.seal.sealBatch(batch));
   }
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import type { RepairTarget } from "../../src/ring/environment.ts";
 import { C_TOTEM_BEHAVIOUR } from "../../src/totem-behaviour.ts";
 import { mcast, mcastSeq, readToken } from "./scripted-packets.ts";
-import { ScriptedRing, type ScriptedRingOptions } from "./scripted-ring.ts";
+import { ScriptedRing, type ScriptedRingOptions, TOKEN_MS } from "./scripted-ring.ts";
 
 /** More than the 17 packets that one visit may send. */
 const PACKETS = 20;
@@ -34,7 +34,7 @@ function member(options: ScriptedRingOptions = {}) {
 }
 
 describe("a packet that is requested again and again (spec totem 10.8)", () => {
-  const toNode3 = (fragmentCopies: number) => ({ nodeId: 3, fragmentCopies });
+  const toNode3 = (fragmentCopies: number) => ({ nodeIds: [3], fragmentCopies });
 
   it("is multicast twice, and then sent with more and more copies to the node in aru_addr", () => {
     const { visit } = member();
@@ -45,6 +45,16 @@ describe("a packet that is requested again and again (spec totem 10.8)", () => {
   it("stays requested once it needs copies, so that the next member tries its path too", () => {
     const { visit } = member();
     expect([visit([1]), visit([1]), visit([1])].map(({ requests }) => requests)).toEqual([[], [], [1]]);
+  });
+
+  it("goes to a second member that aru_addr has named, until that has not happened for a token timeout", () => {
+    const { node, visit } = member();
+    for (let i = 0; i < 3; i++) visit([], 2);
+    const targetAfter = (ms: number) => {
+      node.pass(ms);
+      return visit([1]).sent[0]!.target?.nodeIds;
+    };
+    expect([0, 0, TOKEN_MS - 1, 1].map(targetAfter)).toEqual([undefined, undefined, [2, 3], [3]]);
   });
 
   it("does not keep a second member waiting for another packet", () => {

@@ -42,8 +42,10 @@ export interface ScriptedRingOptions {
   readonly configured?: readonly number[];
   /** Where packets come from, if not from `waiting`. */
   readonly source?: PacketSource;
-  /** By default the transport has none of these, and a majority is quorate. */
-  readonly environment?: Pick<RingEnvironment, "checkLinks" | "ping" | "fragmentBytes" | "wouldBeQuorate">;
+  /** By default multicasts are recorded in `sent`, the transport has none of the rest, and a majority is quorate. */
+  readonly environment?: Partial<
+    Pick<RingEnvironment, "checkLinks" | "ping" | "fragmentBytes" | "wouldBeQuorate" | "multicast">
+  >;
 }
 
 /**
