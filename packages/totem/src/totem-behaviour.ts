@@ -61,8 +61,8 @@ export interface TotemBehaviour {
   readonly measureRotation: boolean;
   /**
    * A missing packet is requested after `max_network_delay` at the latest, and is sent with extra copies of its
-   * fragments to the members that lack it if it is lost again and again. Retransmissions never fill two visits in a row
-   * while a node has messages of its own. A node sends less when rotations take long. C counts visits and packets,
+   * fragments to the members that lack it if it is lost again and again. Without C members, retransmissions never fill
+   * two visits in a row while a node has messages of its own. A node sends less when rotations take long. C counts visits and packets,
    * however long they take (spec totem 10.8).
    */
   readonly repairEarly: boolean;

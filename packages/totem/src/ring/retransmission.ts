@@ -47,6 +47,7 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
   logRequests(core, token, entries);
   let kept = 0;
   let sent = 0;
+  let failedAttempts = 0;
   let target: RepairTarget | null = null;
   for (let i = 0; i < entries; i++) {
     const at = entryAt(i);
@@ -55,10 +56,15 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
     const hasRoom = sent < allowed && core.congestion.roomBytes > 0;
     const packet = hasRoom ? store.locate(seq) : null;
     if (packet !== null) {
-      if (sent === 0 && core.behaviour.repairEarly) target = repairTarget(core, countAttempt(core, seq));
+      if (sent === 0 && core.behaviour.repairEarly) {
+        failedAttempts = countAttempt(core, seq);
+        target = repairTarget(core, failedAttempts);
+      }
       multicastStored(core, packet, target);
       sent++;
-      if (target === null) continue;
+      // A request that keeps failing stays in the token, also during the multicasts of a new series. Otherwise its author
+      // would take it as answered, and never reach the time limit in `trackUnansweredRequest`.
+      if (failedAttempts < ATTEMPTS_PER_COPY) continue;
     }
     moveEntry(token, at, entryAt(kept));
     kept++;
@@ -66,6 +72,15 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
   token.setInt32(OrfToken.rtrEntriesAt, kept, true);
   core.counters.mcast_retx += sent;
   return sent;
+}
+
+/**
+ * Whether a node may leave requests to the next member in order to send its own packets. The lossy member then falls
+ * further behind, until it is quarantined. A ring with C members usually cannot quarantine a node, so it still needs the
+ * backpressure of retransmissions. Without that, the token can grow too long for a path that drops long packets.
+ */
+export function mayDeferRequests({ behaviour, newMembers, reachability }: RingCore): boolean {
+  return behaviour.repairEarly && newMembers.every((id) => reachability.observe(id).kind !== "c");
 }
 
 /**

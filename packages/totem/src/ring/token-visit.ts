@@ -17,7 +17,12 @@ import { abandonRecovery, excludeThisNode } from "./gather.ts";
 import { multicastNew, multicastRecovered } from "./multicast.ts";
 import { type PacketStore, SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { dropRecovered, recoveryTokenVisit } from "./recovery.ts";
-import { answerRequests, requestMissing, trackUnansweredRequest } from "./retransmission.ts";
+import {
+  answerRequests,
+  mayDeferRequests,
+  requestMissing,
+  trackUnansweredRequest,
+} from "./retransmission.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceAtMost, sequenceDistance, sequenceLessThan } from "./sequence.ts";
 import { noteVisit } from "./stability.ts";
@@ -137,7 +142,7 @@ function visit(core: RingCore, token: DataView): void {
     invariantViolated(`${retransmitted} old and ${fresh} new packets sent, but ${allowed} allowed`);
   // The successor of a lossy member is the first to see all its requests, and might otherwise never send anything else.
   const wasCrowdedOut = retransmitted > 0 && fresh === 0 && core.flow.currentBacklog > 0;
-  repair.nextVisit = wasCrowdedOut && core.behaviour.repairEarly ? "sendsOwnPackets" : "answersRequests";
+  repair.nextVisit = wasCrowdedOut && mayDeferRequests(core) ? "sendsOwnPackets" : "answersRequests";
   const isRepairing = retransmitted > 0 || hasRequests(token);
   updateFlowControl(core, token, retransmitted + fresh, scale);
 

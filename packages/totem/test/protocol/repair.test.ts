@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { RepairTarget } from "../../src/ring/environment.ts";
 import { C_TOTEM_BEHAVIOUR } from "../../src/totem-behaviour.ts";
-import { mcast, mcastSeq, readToken } from "./scripted-packets.ts";
+import { join, mcast, mcastSeq, readToken } from "./scripted-packets.ts";
 import { ScriptedRing, type ScriptedRingOptions, TOKEN_MS } from "./scripted-ring.ts";
 
 /** More than the 17 packets that one visit may send. */
@@ -45,6 +45,12 @@ describe("a packet that is requested again and again (spec totem 10.8)", () => {
   it("stays requested once it needs copies, so that the next member tries its path too", () => {
     const { visit } = member();
     expect([visit([1]), visit([1]), visit([1])].map(({ requests }) => requests)).toEqual([[], [], [1]]);
+  });
+
+  it("stays requested when the multicasts start again, so that its requester can give up in time", () => {
+    const { visit } = member();
+    for (let i = 0; i < 16; i++) visit([1, 9]);
+    expect(visit([1, 9])).toEqual({ sent: [1, 9].map((seq) => ({ seq, target: null })), requests: [1, 9] });
   });
 
   it("goes to a second member that aru_addr has named, until that has not happened for a token timeout", () => {
@@ -98,6 +104,13 @@ describe("a member whose retransmissions fill its visit (spec totem 10.8)", () =
     node.waiting.push(...Array(40).fill("own"));
     visit([1]);
     expect(seqsOf(visit([1]))).toContain(1);
+  });
+
+  it("continues to retransmit in a ring with a C member", () => {
+    const { node, visit } = member();
+    node.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 0, isFromC: true }));
+    node.waiting.push("own");
+    for (let i = 0; i < 2; i++) expect(seqsOf(visit(ALL_PACKETS))).toEqual(ALL_PACKETS.slice(0, 17));
   });
 
   it("never gets to its own message if it behaves like C", () => {
