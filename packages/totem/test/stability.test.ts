@@ -423,8 +423,25 @@ describe("a request for a ring of this node's own (spec totem 6.8)", () => {
     expect(isAlone(node)).toBe(false);
   });
 
+  it("changes nothing if the synchronization only waits for something other than the ring", () => {
+    const node = new ProbedRing().pass(STALL_MS).agree([1, 2, 3]).recover().install();
+    for (let i = 0; i < 5; i++) node.token();
+    expect(node.ring.waitingTransAck).toBe(true);
+    expect(requested(node).ring.state).toBe("operational");
+  });
+
+  it("changes nothing if a member has stopped losing packets", () => {
+    const node = new ProbedRing().stall(2000, [2]);
+    for (let i = 0; i < 5; i++) node.deliver(2 * INTERVAL_MS, [2]).deliver(INTERVAL_MS, [2, 3]);
+    expect(node.deliver(5 * INTERVAL_MS).missesOf(3)).toBeGreaterThanOrEqual(8);
+    expect(requested(node).ring.state).toBe("operational");
+  });
+
   it.each([
-    ["is still synchronizing", () => new ProbedRing().agree([1, 2, 3]).recover().install()],
+    [
+      "has yet to synchronize after a stall",
+      () => new ProbedRing().pass(STALL_MS).agree([1, 2, 3]).recover().install(),
+    ],
     ["has stalled", () => new ProbedRing().stall(STALL_MS + INTERVAL_MS, [2, 3])],
     ["delivers, but has a lossy member", () => new ProbedRing().stall(2000, [2]).deliver(4000, [2])],
   ])("ends a ring that %s", (_, prepare) => {

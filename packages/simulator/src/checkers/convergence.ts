@@ -2,7 +2,7 @@ import type { Cluster } from "../cluster.ts";
 import type { NetworkConditions } from "../network/network-conditions.ts";
 import { SeededRandom } from "../runtime/seeded-random.ts";
 import { voteInPartitions } from "../workloads/quorum-workload.ts";
-import { formed, merged, merging, staysIdle, wakesUp } from "./liveness-checker.ts";
+import { formed, isAnyAlone, merged, merging, staysIdle, wakesUp } from "./liveness-checker.ts";
 import { Violation } from "./violation.ts";
 
 const PERFECT: NetworkConditions = {
@@ -100,6 +100,12 @@ async function settlePartitioned(cluster: Cluster, random: SeededRandom): Promis
   await formedUnderLoad(cluster, components);
   for (const client of cluster.nodes.flatMap(({ clients }) => clients)) client.send(100, 2);
   await scheduler.runUntil(scheduler.nowMs + DRAIN_MS);
+  // A quorum timer can fire just after an inquorate ring has formed, while the probes still show the earlier faults.
+  // That node then stays in a ring of its own once (spec totem 6.8).
+  if (isAnyAlone(cluster)) {
+    await formedUnderLoad(cluster, components);
+    await scheduler.runUntil(scheduler.nowMs + DRAIN_MS);
+  }
   checks.votes.settled(cluster.nodes, components);
   network.separation.end();
   if (components.length > 1) await merging(cluster, living);

@@ -87,14 +87,25 @@ describe("L1: every component becomes one ring within a bound", () => {
     await expect(lateAfter(8000)).rejects.toThrow(/^L1: /);
   });
 
-  it("allows three failovers and two probe intervals for a withdrawal", async () => {
+  it.each([
+    {
+      what: "three failovers and two probe intervals for a withdrawal",
+      kind: "withdrawn",
+      allowedMs: 12_400,
+    },
+    {
+      what: "one failover and two probe intervals for a ring of a node's own",
+      kind: "alone",
+      allowedMs: 4400,
+    },
+  ])("allows $what", async ({ kind, allowedMs }) => {
     const lateBy = (ms: number) => {
       const cluster = new HandMade().ringsAt(BOUND_MS + ms, [1, 2, 3]);
-      cluster.separations.set(3, { kind: "withdrawn" });
+      cluster.separations.set(3, { kind });
       return formed(cluster, [[1, 2, 3]]);
     };
-    await lateBy(12_400);
-    await expect(lateBy(12_401)).rejects.toThrow(/^L1: /);
+    await lateBy(allowedMs);
+    await expect(lateBy(allowedMs + 1)).rejects.toThrow(/^L1: /);
   });
 
   it("requires all components at the same time", async () => {

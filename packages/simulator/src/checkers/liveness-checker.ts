@@ -54,23 +54,38 @@ interface WatchedClient {
   send(bytes: number, count: number): void;
 }
 
+/** Whether a node is staying in a ring of its own (spec totem 6.8). */
+export function isAnyAlone(cluster: WatchedCluster): boolean {
+  return cluster.ids.some((id) => {
+    const { separations } = cluster.node(id).totem;
+    return separations.size > 0 && [...separations.values()].some(({ kind }) => kind === "alone");
+  });
+}
+
 /** The time for which the nodes that are kept out now may stay out. The injected faults must justify a quarantine. */
 function keptOutMs(cluster: WatchedCluster): number {
   const { ids, ringConfigs, context } = cluster;
   const separations = ids.flatMap((id) => [...cluster.node(id).totem.separations.values()]);
   const failoversMs = ringConfigs.map((config) => config.tokenTimeoutMs + config.consensusMs);
-  if (separations.some(({ kind }) => kind === "withdrawn"))
-    return SILENT_FAILOVERS * Math.max(FAILOVER_MIN_MS, ...failoversMs);
+  const failoverMs = Math.max(FAILOVER_MIN_MS, ...failoversMs);
+  if (separations.some(({ kind }) => kind === "withdrawn")) return SILENT_FAILOVERS * failoverMs;
+  if (isAnyAlone(cluster)) return failoverMs;
   if (separations.length === 0 || context.faultsMs <= HARMLESS_MS) return 0;
   return Math.max(...ringConfigs.map((config) => config.quarantineMs));
 }
 
-/** Whether a state is reached by `endMs`. One quarantine or withdrawal extends that time. */
+/** Whether a state is reached by `endMs`. One quarantine, withdrawal or stay alone extends that time. */
 async function reaches(cluster: WatchedCluster, endMs: number, done: () => boolean): Promise<boolean> {
   const { scheduler, profile } = cluster.context;
   const keptOutBeforeMs = keptOutMs(cluster);
-  if (done() || (await scheduler.runUntil(endMs, done))) return true;
-  const extraMs = Math.max(keptOutBeforeMs, keptOutMs(cluster));
+  // A stay in a ring of a node's own can begin and end within the wait.
+  let stayMs = 0;
+  const watch = (): boolean => {
+    if (stayMs === 0 && isAnyAlone(cluster)) stayMs = keptOutMs(cluster);
+    return done();
+  };
+  if (done() || (await scheduler.runUntil(endMs, watch))) return true;
+  const extraMs = Math.max(keptOutBeforeMs, stayMs, keptOutMs(cluster));
   if (extraMs === 0) return false;
   // The last fault and the end of the quarantine are each noticed at the end of a probe interval (spec totem 6.8).
   const tokenMs = Math.max(...cluster.ringConfigs.map((config) => config.tokenTimeoutMs));

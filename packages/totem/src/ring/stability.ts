@@ -6,7 +6,6 @@ import { decodeStabilityProbe, encodeStabilityProbe } from "../wire/stability-pr
 import { continueProbation, scheduleHello, stabilityProbe } from "./admission.ts";
 import { Timer } from "./deadlines.ts";
 import { addAll, without } from "./node-set.ts";
-import { BAD_PATH_MISSES } from "./reachability/probe-history.ts";
 import type { Situation } from "./reachability/situation.ts";
 import { separationCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
@@ -115,20 +114,17 @@ function endInterval(core: RingCore, elapsedMs: number, stallMs: number, now: Si
   // Without pings, the answers of a C node are only assumed, and say nothing about its path.
   const answering = [...stall.measuredBy.keys()].filter((id) => quarantine.blame.probesOf(id).isUp);
   quarantine.withdrawal.review(answering, now);
-  quarantine.ownRing.review(answering, core.members.length === 1 && isSynchronized(core), now);
-}
-
-/** Whether a ring is installed and its services have synchronized, so that programs can send messages. */
-function isSynchronized(core: RingCore): boolean {
-  return core.state === "operational" && !core.waitingTransAck;
+  const deliversAlone = core.state === "operational" && core.members.length === 1 && !core.waitingTransAck;
+  quarantine.ownRing.review(answering, deliversAlone, now);
 }
 
 /** Begins a stay in a ring of this node's own, unless the present ring works. */
 export function formOwnRing(core: RingCore): void {
   const { quarantine, members, nowMs, stall } = core;
   // A ring with a lossy member can complete its synchronization, and still be too slow for Pacemaker.
-  const isLossy = members.some((id) => quarantine.blame.probesOf(id).missesSinceRepair >= BAD_PATH_MISSES);
-  const works = isSynchronized(core) && !isLossy && !isStall(core, nowMs - stall.sinceMs);
+  const isLossy = members.some((id) => quarantine.blame.probesOf(id).isLossy);
+  // A synchronization that only waits for a quorum device is no stall. A new ring would have to wait all over again.
+  const works = core.state === "operational" && !isLossy && !isStall(core, nowMs - stall.sinceMs);
   if (works || !isEnabled(core)) return;
   quarantine.ownRing.begin(situation(core));
   decideSeparations(core);

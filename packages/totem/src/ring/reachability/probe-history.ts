@@ -61,6 +61,11 @@ export class ProbeHistory {
     return this.#missesAmong(LATEST_PROBES) >= FAILING_MISSES;
   }
 
+  /** Whether the path has lost many probes since its last outage, and is still losing some. */
+  get isLossy(): boolean {
+    return this.missesSinceRepair >= BAD_PATH_MISSES && this.isFailing;
+  }
+
   /** Whether the peer has answered the last five probes, so that its earlier misses cannot explain a current stall. */
   get hasRecovered(): boolean {
     return this.#endsWith(true, LATEST_PROBES);

@@ -1,6 +1,5 @@
 import type { Blame } from "./blame.ts";
 import type { Observation } from "./peer.ts";
-import { BAD_PATH_MISSES } from "./probe-history.ts";
 import { pauseLimitMs, type Situation } from "./situation.ts";
 
 /** How long to wait beyond the pause limit before splitting, so that a quarantine, if one is possible, comes first. */
@@ -45,9 +44,7 @@ export class Split {
     if (this.#otherHalf.some((id) => probesOf(id).isUp || !now.peers.includes(id))) this.end();
     if (now.nowMs >= this.#untilMs) this.end();
     if (stallMs < pauseLimitMs(now) + MAJORITY_WAIT_MS) return;
-    const bad = now.peers.filter(
-      (id) => probesOf(id).missesSinceRepair >= BAD_PATH_MISSES && probesOf(id).isFailing,
-    );
+    const bad = now.peers.filter((id) => probesOf(id).isLossy);
     // Split only into equal halves, one of which can be quorate through a quorum device, a tie breaker or two_node. Any
     // other split might leave no side with quorum.
     if (2 * bad.length !== 1 + now.peers.length) return;
