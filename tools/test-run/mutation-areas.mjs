@@ -141,23 +141,21 @@ export const AREAS = {
     tests: ["packages/totem/src/ring/failure-detector.test.ts"],
   },
   reachability: {
-    files: ["packages/totem/src/ring/reachability/{reachability,peer,exclusions,instability}.ts"],
-    tests: ["packages/totem/src/ring/reachability/{reachability,exclusions,instability}.test.ts"],
+    files: ["packages/totem/src/ring/policy/{reachability,peer,exclusions,instability}.ts"],
+    tests: ["packages/totem/src/ring/policy/{reachability,exclusions,instability}.test.ts"],
   },
   blame: {
     files: [
-      "packages/totem/src/ring/reachability/{blame,harm-record,probe-history}.ts",
+      "packages/totem/src/ring/policy/{blame,harm-record,probe-history}.ts",
       "packages/support/src/probation.ts",
     ],
     tests: [
-      "packages/totem/src/ring/reachability/{blame,harm-record,probe-history}.test.ts",
+      "packages/totem/src/ring/policy/{blame,harm-record,probe-history}.test.ts",
       "packages/support/src/probation.test.ts",
     ],
   },
   quarantine: {
-    files: [
-      "packages/totem/src/ring/reachability/{quarantine,opposition,split,withdrawal,own-ring,situation}.ts",
-    ],
-    tests: ["packages/totem/src/ring/reachability/{quarantine,opposition,split,withdrawal,own-ring}.test.ts"],
+    files: ["packages/totem/src/ring/policy/{quarantine,opposition,split,withdrawal,own-ring,situation}.ts"],
+    tests: ["packages/totem/src/ring/policy/{quarantine,opposition,split,withdrawal,own-ring}.test.ts"],
   },
 };

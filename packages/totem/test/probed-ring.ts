@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import type { Situation } from "../src/ring/reachability/situation.ts";
+import type { Situation } from "../src/ring/policy/situation.ts";
 import { situation } from "../src/ring/ring-situation.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { decodeJoin, type Join } from "../src/wire/join.ts";

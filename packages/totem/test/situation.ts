@@ -1,5 +1,5 @@
-import type { Blame } from "../src/ring/reachability/blame.ts";
-import type { Situation } from "../src/ring/reachability/situation.ts";
+import type { Blame } from "../src/ring/policy/blame.ts";
+import type { Situation } from "../src/ring/policy/situation.ts";
 import type { Join } from "../src/wire/join.ts";
 import type { Opinion } from "../src/wire/stability-probe.ts";
 

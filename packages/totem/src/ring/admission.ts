@@ -5,7 +5,7 @@ import { sameRing } from "../wire/ring-id-field.ts";
 import { encodeStabilityProbe } from "../wire/stability-probe.ts";
 import { Timer } from "./deadlines.ts";
 import { addAll, without } from "./node-set.ts";
-import type { Situation } from "./reachability/situation.ts";
+import type { Situation } from "./policy/situation.ts";
 import type { RingCore } from "./ring-core.ts";
 import { helloIntervalMs, isListed, isRecorded, situation } from "./ring-situation.ts";
 

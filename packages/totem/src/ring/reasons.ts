@@ -12,7 +12,7 @@ import { formatRingId } from "../wire/ring-id-field.ts";
 import type { Failure } from "./failure-detector.ts";
 import { ascending } from "./node-set.ts";
 import { pauseSinceTokenMs } from "./pause.ts";
-import type { Separation } from "./reachability/quarantine.ts";
+import type { Separation } from "./policy/quarantine.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { isListed } from "./ring-situation.ts";
 import { LONG_AGO } from "./times.ts";

@@ -4,7 +4,6 @@ import type { TotemBehaviour } from "../totem-behaviour.ts";
 import type { CommitToken } from "../wire/commit-token.ts";
 import { Mcast } from "../wire/mcast.ts";
 import { formatRingId, NO_RING } from "../wire/ring-id-field.ts";
-import { AdmissionLog } from "./admission-log.ts";
 import { CongestionWindow } from "./congestion-window.ts";
 import { newRingCounters } from "./counters.ts";
 import { Deadlines, Timer } from "./deadlines.ts";
@@ -12,8 +11,9 @@ import { PacketBatch, type RingEnvironment, type UpperLayer } from "./environmen
 import { FailureDetector } from "./failure-detector.ts";
 import { LocalHealth } from "./local-health.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
-import { Quarantine } from "./reachability/quarantine.ts";
-import { Reachability } from "./reachability/reachability.ts";
+import { AdmissionLog } from "./policy/admission-log.ts";
+import { Quarantine } from "./policy/quarantine.ts";
+import { Reachability } from "./policy/reachability.ts";
 import {
   FlowState,
   GatherState,

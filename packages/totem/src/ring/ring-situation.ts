@@ -1,9 +1,9 @@
 import { joinSpacingMs } from "./join-pacing.ts";
-import { PROBES_KEPT } from "./reachability/probe-history.ts";
-import { isMajority, type Situation } from "./reachability/situation.ts";
+import { PROBES_KEPT } from "./policy/probe-history.ts";
+import { isMajority, type Situation } from "./policy/situation.ts";
 import type { RingCore } from "./ring-core.ts";
 
-/** Describes the ring to the modules in reachability/, which know nothing of `RingCore` (spec totem 6.7, 6.8). */
+/** Describes the ring to the modules in policy/, which know nothing of `RingCore` (spec totem 6.7, 6.8). */
 
 /** The number of a candidate's joins that may be lost before it counts as gone. */
 const JOINS_LOST_MAX = 4;

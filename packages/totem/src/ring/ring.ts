@@ -33,8 +33,8 @@ import {
 import { receiveProbe, suspect } from "./liveness.ts";
 import { enterOperational } from "./operational.ts";
 import { watchForPause } from "./pause.ts";
-import type { PathFault } from "./reachability/peer.ts";
-import type { Separation } from "./reachability/quarantine.ts";
+import type { PathFault } from "./policy/peer.ts";
+import type { Separation } from "./policy/quarantine.ts";
 import { FORCED, RESTORED } from "./reasons.ts";
 import { enterRecovery } from "./recovery.ts";
 import { GatherReason, RingCore } from "./ring-core.ts";

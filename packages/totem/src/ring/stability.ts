@@ -6,7 +6,7 @@ import { decodeStabilityProbe, encodeStabilityProbe } from "../wire/stability-pr
 import { continueProbation, scheduleHello, stabilityProbe } from "./admission.ts";
 import { Timer } from "./deadlines.ts";
 import { addAll, without } from "./node-set.ts";
-import type { Situation } from "./reachability/situation.ts";
+import type { Situation } from "./policy/situation.ts";
 import { separationCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { situation } from "./ring-situation.ts";

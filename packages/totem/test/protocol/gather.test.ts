@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { Quarantine, type Separation } from "../../src/ring/reachability/quarantine.ts";
+import { Quarantine, type Separation } from "../../src/ring/policy/quarantine.ts";
 import { RingCore } from "../../src/ring/ring-core.ts";
 import { totemConfig } from "../../src/ring/totem-config.ts";
 import { TOTEM_BEHAVIOUR } from "../../src/totem-behaviour.ts";

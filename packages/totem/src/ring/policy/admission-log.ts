@@ -4,19 +4,19 @@ import {
   quarantinedUntil,
   quarantineReports,
 } from "@corosync/virtual-synchrony/internal";
-import type { Join } from "../wire/join.ts";
-import type { RingEnvironment } from "./environment.ts";
+import type { Join } from "../../wire/join.ts";
+import type { RingEnvironment } from "../environment.ts";
 import {
   OVERLOAD_ADVICE,
   oneWayText,
   repairedText,
   sendRefusalText,
   UNHEARD_ADVICE,
-} from "./path-warnings.ts";
-import type { Separation } from "./reachability/quarantine.ts";
-import type { Reachability } from "./reachability/reachability.ts";
-import { isMajority, type Situation } from "./reachability/situation.ts";
-import { NO_QUARANTINE } from "./totem-config.ts";
+} from "../path-warnings.ts";
+import { NO_QUARANTINE } from "../totem-config.ts";
+import type { Separation } from "./quarantine.ts";
+import type { Reachability } from "./reachability.ts";
+import { isMajority, type Situation } from "./situation.ts";
 
 /** A warning about a node that is kept out. It is logged once, when it has been true for its delay. */
 interface Warning {

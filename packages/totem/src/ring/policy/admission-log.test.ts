@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
 import { AdmissionLog } from "./admission-log.ts";
-import type { Separation } from "./reachability/quarantine.ts";
-import { Reachability } from "./reachability/reachability.ts";
-import type { Situation } from "./reachability/situation.ts";
+import type { Separation } from "./quarantine.ts";
+import { Reachability } from "./reachability.ts";
+import type { Situation } from "./situation.ts";
 
 type Decision = readonly [members: number[], ignored: number[]];
 
