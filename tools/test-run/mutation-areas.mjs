@@ -23,11 +23,12 @@ export const AREAS = {
   recovery: ringArea("recovery"),
   "token-visit": ringArea("token-visit"),
   delivery: ringArea("delivery"),
-  "reachability-adapters": {
-    files: ["packages/totem/src/ring/{admission,ring-situation,stability}.ts"],
-    tests: [
-      "packages/totem/test/{admission,stability,slow-nodes,protocol/installation,protocol/timers}.test.ts",
+  policy: {
+    files: [
+      "packages/totem/src/ring/policy/{membership-policy,active-policy,policy-state,admission,stability}.ts",
+      "packages/totem/src/ring/{policy-calls,progress}.ts",
     ],
+    tests: ["packages/totem/test/{admission,stability,slow-nodes,membership-reason,protocol/*}.test.ts"],
   },
   driver: {
     // The file that is left out only passes calls on to Node.

@@ -10,7 +10,7 @@ import { TokenPacer } from "./driver/token-pacer.ts";
 import type { TransitionPolicy } from "./group/totem-groups.ts";
 import { memberList, withSender } from "./member-list.ts";
 import type { PacketBatch, RingEnvironment } from "./ring/environment.ts";
-import type { Evidence } from "./ring/failure-detector/node-records.ts";
+import type { Evidence } from "./ring/failure-detector.ts";
 import type { TotemConfig } from "./ring/totem-config.ts";
 import { Totem } from "./totem.ts";
 import type { TotemBehaviour } from "./totem-behaviour.ts";

@@ -1,6 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
+import type { ActivePolicy } from "../src/ring/policy/active-policy.ts";
 import type { Situation } from "../src/ring/policy/situation.ts";
-import { situation } from "../src/ring/ring-situation.ts";
+import { snapshot } from "../src/ring/policy-calls.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { decodeJoin, type Join } from "../src/wire/join.ts";
 import {
@@ -80,9 +81,10 @@ export class ProbedRing extends ScriptedRing {
 
   // Outputs
 
-  /** What the ring tells `Reachability` and `Quarantine` about itself. */
+  /** What the policy's rules are told about the ring. */
   get situation(): Situation {
-    return situation(this.ring["core"]);
+    const core = this.ring["core"];
+    return (core.policy as ActivePolicy)["state"].situation(snapshot(core));
   }
 
   /** The probes that node 2 has been sent. */

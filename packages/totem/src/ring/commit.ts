@@ -7,12 +7,11 @@ import {
 } from "../wire/commit-token.ts";
 import { sameRing } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
-import { watchNodes } from "./liveness.ts";
 import { proposedMembers, sameNodes } from "./node-set.ts";
+import { applyActions, snapshot } from "./policy-calls.ts";
 import { sendInitialToken } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceLessThan } from "./sequence.ts";
-import { noteCommitted } from "./stability.ts";
 import { awaitToken, tokenReturned } from "./token-timing.ts";
 
 /** COMMIT: the commit token collects the old ring of every member (spec totem section 7). */
@@ -55,9 +54,9 @@ export function receiveCommitToken(core: RingCore, packet: ByteSpan): void {
 /** Enters COMMIT with a token just made or received (spec totem 7.2). */
 export function enterCommit(core: RingCore, token: CommitToken): void {
   core.becomeCommit(token.ringId, token.members);
-  noteCommitted(core);
+  applyActions(core, core.policy.ringAdvanced("committed", snapshot(core)));
   fillEntry(core, token);
-  watchNodes(core, token.members);
+  core.watchNodes(token.members);
   core.savedToken.target = token.members[token.memberIndex % token.members.length]!;
   core.deadlines.cancel(Timer.join);
   core.deadlines.cancel(Timer.sendJoin);

@@ -4,8 +4,7 @@ import { ENCAPSULATED_AT, NODE_ID_AT } from "../wire/header.ts";
 import { Encapsulated, Mcast, mcastFault } from "../wire/mcast.ts";
 import { OrfToken } from "../wire/orf-token.ts";
 import { isRingIdAt, readRingId, sameRing } from "../wire/ring-id-field.ts";
-import { noteForeign } from "./admission.ts";
-import { handleForeignTraffic } from "./gather.ts";
+import { receiveForeignMcast } from "./gather.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { noteRecovered } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
@@ -46,10 +45,8 @@ export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
 /** Handles a mcast of another ring, whose nodes might join this one. */
 function heardForeign(core: RingCore, { view, offset }: ByteSpan): void {
   const systemFrom = view.getUint32(offset + Mcast.systemFromAt, true);
-  const { sequence } = readRingId(view, offset + Mcast.ringIdAt, "mcast");
-  if (core.ignores(systemFrom)) return;
-  noteForeign(core, systemFrom, sequence);
-  handleForeignTraffic(core, systemFrom, sequence, "mcast");
+  const ringId = readRingId(view, offset + Mcast.ringIdAt, "mcast");
+  if (!core.ignores(systemFrom)) receiveForeignMcast(core, systemFrom, ringId);
 }
 
 /**

@@ -8,6 +8,13 @@ const NOBODY = new Map<number, number>();
 const TIMEOUT_MS = 1200;
 const NO_TIMEOUT = 0;
 const UNWATCHED_NODE = 9;
+const PROBE = {
+  isAnswer: false,
+  sentMs: 0,
+  needsWitnesses: false,
+  failureTimeoutMs: NO_TIMEOUT,
+  unresponsive: NOBODY,
+};
 
 const member = (nodeId: number): WatchedNode => ({
   nodeId,
@@ -21,11 +28,32 @@ const members = (count: number) => Array.from({ length: count }, (_, at) => memb
 const silent = (...nodeIds: number[]) => nodeIds.map((nodeId) => ({ nodeId, kind: "silent" }));
 const gaps = (times: number[]) => times.slice(1).map((ms, at) => ms - times[at]!);
 
+/** Delivers a probe of a node, which names the nodes that do not answer it. Returns whether the sender is watched. */
+function reports(
+  detector: FailureDetector,
+  sender: number,
+  failureTimeoutMs: number,
+  unresponsive: ReadonlyMap<number, number>,
+  nowMs: number,
+): boolean {
+  return detector.probeReceived({ ...PROBE, sender, failureTimeoutMs, unresponsive }, nowMs);
+}
+
+/** Delivers a node's answer to the probe that was sent at `sentMs`. The node declares the failure timeout in effect. */
+function answers(detector: FailureDetector, sender: number, sentMs: number, nowMs: number): void {
+  const failureTimeoutMs = detector.timeoutMs;
+  detector.probeReceived({ ...PROBE, sender, isAnswer: true, sentMs, failureTimeoutMs }, nowMs);
+}
+
+function asksForWitnesses(detector: FailureDetector): void {
+  detector.probeReceived({ ...PROBE, sender: 2, needsWitnesses: true }, 60);
+}
+
 /** The detector of node 1 at time 0, when all of our nodes have declared the same failure timeout. */
 function detectorOf(timeoutMs: number, nodes = members(2)): FailureDetector {
   const detector = new FailureDetector(timeoutMs);
   detector.watch(nodes, 0);
-  for (const { nodeId, kind } of nodes) if (kind === "ours") detector.reported(nodeId, timeoutMs, NOBODY, 0);
+  for (const { nodeId, kind } of nodes) if (kind === "ours") reports(detector, nodeId, timeoutMs, NOBODY, 0);
   return detector;
 }
 
@@ -56,8 +84,8 @@ const probedAt = (detector: FailureDetector, nowMs: number) =>
 
 /** Checks that a node is first reported as unresponsive at this time. */
 function expectReportedAt(detector: FailureDetector, nowMs: number, nodeId = 2): void {
-  expect(detector.report(nowMs - 1).has(nodeId)).toBe(false);
-  expect(detector.report(nowMs).has(nodeId)).toBe(true);
+  expect(detector.report(nowMs - 1).unresponsive.has(nodeId)).toBe(false);
+  expect(detector.report(nowMs).unresponsive.has(nodeId)).toBe(true);
 }
 
 function expectFailuresAt(detector: FailureDetector, nowMs: number, failures: unknown[]): void {
@@ -75,8 +103,8 @@ describe("the time of the next poll (spec totem 13.6)", () => {
     detector.tokenReturned(0, 0);
     detector.tokenPassed(100, 100, ptoMs);
     expect(detector.schedulePoll(0)).toBe(overdueMs);
-    expect(detector.isTokenOverdue(overdueMs - 1)).toBe(false);
-    expect(detector.isTokenOverdue(overdueMs)).toBe(true);
+    expect(detector.report(overdueMs - 1).isTokenOverdue).toBe(false);
+    expect(detector.report(overdueMs).isTokenOverdue).toBe(true);
   });
 
   it("is 20 ms after the last one from then on, however often it is asked for", () => {
@@ -103,10 +131,10 @@ describe("the time of the next poll (spec totem 13.6)", () => {
     const detector = probing();
     detector.schedulePoll(100);
     detector.watch([member(2)], 100);
-    expect(detector.report(500).size).toBe(0);
+    expect(detector.report(500).unresponsive.size).toBe(0);
     detector.watch([], 100);
     expect(detector.schedulePoll(100)).toEqual(NEVER);
-    expect(detector.report(500).size).toBe(2);
+    expect(detector.report(500).unresponsive.size).toBe(2);
   });
 });
 
@@ -114,7 +142,7 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
   it("is the longest among the members, or none if one has none", () => {
     const detector = detectorOf(TIMEOUT_MS, [member(2), member(3), candidate(4)]);
     const timeoutAfterReport = (nodeId: number, declaredMs: number) => {
-      expect(detector.reported(nodeId, declaredMs, NOBODY, 0)).toBe(true);
+      expect(reports(detector, nodeId, declaredMs, NOBODY, 0)).toBe(true);
       return detector.timeoutMs;
     };
     expect(timeoutAfterReport(2, 500)).toEqual(TIMEOUT_MS);
@@ -123,7 +151,7 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
     expect(timeoutAfterReport(2, NO_TIMEOUT)).toBe(NO_TIMEOUT);
     expect(timeoutAfterReport(2, 500)).toBe(2000);
     expect(timeoutAfterReport(3, 500)).toEqual(TIMEOUT_MS);
-    expect(detector.reported(5, NO_TIMEOUT, NOBODY, 0)).toBe(false);
+    expect(reports(detector, 5, NO_TIMEOUT, NOBODY, 0)).toBe(false);
     detector.reconfigure(700, 0);
     expect(detector.timeoutMs).toBe(700);
   });
@@ -137,14 +165,14 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
     const detector = new FailureDetector(TIMEOUT_MS);
     expect(detector.declaredTimeouts?.size).toBe(0);
     detector.watch([member(2), member(3), candidate(4)], 0);
-    detector.reported(2, 500, NOBODY, 0);
+    reports(detector, 2, 500, NOBODY, 0);
     detector.poll(600);
     expect(detector.timeoutMs).toEqual(TIMEOUT_MS);
     expect(detector.declaredTimeouts).toBeNull();
     expect(detector.unanswering(5000)).toEqual([4]);
-    expect(detector.isSilent(2, 5000)).toBe(false);
-    expect(detector.isSilent(4, 5000)).toBe(true);
-    for (const nodeId of [3, 4]) detector.reported(nodeId, 600, NOBODY, 0);
+    expect(detector.status(5000).silent.includes(2)).toBe(false);
+    expect(detector.status(5000).silent.includes(4)).toBe(true);
+    for (const nodeId of [3, 4]) reports(detector, nodeId, 600, NOBODY, 0);
     expect(Object.fromEntries(detector.declaredTimeouts ?? [])).toEqual({ 2: 500, 3: 600, 4: 600 });
     expect(detector.unanswering(5000)).toEqual([2, 3, 4]);
   });
@@ -156,9 +184,9 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
     "is a candidate's own if that is longer, unless the members have none: $timeoutMs ms",
     ({ timeoutMs, isSilent }) => {
       const detector = probing(timeoutMs, [candidate(2)]);
-      detector.reported(2, 3000, NOBODY, 0);
-      expect(detector.isSilent(2, 1099)).toBe(false);
-      expect(detector.isSilent(2, 1100)).toEqual(isSilent);
+      reports(detector, 2, 3000, NOBODY, 0);
+      expect(detector.status(1099).silent.includes(2)).toBe(false);
+      expect(detector.status(1100).silent.includes(2)).toEqual(isSilent);
     },
   );
 
@@ -169,10 +197,10 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
     detector.installed(10);
     expect(detector.schedulePoll(10)).toBe(10);
     expect(probedAt(detector, 10)).toEqual([2, 3]);
-    detector.answered(2, 10, 11);
+    answers(detector, 2, 10, 11);
     expect(probedAt(detector, 30)).toEqual([3]);
     expect(detector.schedulePoll(30)).toBe(50);
-    detector.answered(3, 30, 31);
+    answers(detector, 3, 30, 31);
     expect(probedAt(detector, 50)).toEqual([]);
     expect(detector.schedulePoll(50)).toBe(5040);
   });
@@ -181,7 +209,7 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
     const detector = probing(NO_TIMEOUT, members(1));
     detector.tokenPassed(5000, 5000, 0);
     detector.reconfigure(TIMEOUT_MS, 101);
-    detector.answered(2, 100, 102);
+    answers(detector, 2, 100, 102);
     expect(probedAt(detector, 102)).toEqual([2]);
   });
 
@@ -225,7 +253,7 @@ describe("probes (spec totem 13.6)", () => {
     { what: "T/8 on the slowest line", timeoutMs: TIMEOUT_MS, nodes: 2, rttMs: 900, first: 140, last: 140 },
   ])("are repeated after $what", ({ timeoutMs, nodes, rttMs, first, last }) => {
     const detector = probing(timeoutMs, members(nodes));
-    detector.answered(2, 100, 100 + rttMs);
+    answers(detector, 2, 100, 100 + rttMs);
     const all = gaps(probeTimes(detector, 2000, 7000));
     expect(all[0]).toEqual(first);
     expect(all.at(-1)).toEqual(last);
@@ -236,7 +264,7 @@ describe("probes (spec totem 13.6)", () => {
     { rttMs: 150, expected: [300, 300, 600, 1000, 1000] },
   ])("ask a node that answers in $rttMs ms again at growing intervals", ({ rttMs, expected }) => {
     const detector = probing();
-    const answer = (sentMs: number) => detector.answered(2, sentMs, sentMs + rttMs);
+    const answer = (sentMs: number) => answers(detector, 2, sentMs, sentMs + rttMs);
     answer(100);
     const times = probeTimes(detector, 120, 4000, answer);
     expect(gaps([100, ...times])).toEqual(expected);
@@ -245,21 +273,21 @@ describe("probes (spec totem 13.6)", () => {
   it("confirm each node after 0.45 failure timeouts, counted from when the token or the last probe was sent", () => {
     const detector = detectorOf(TIMEOUT_MS, members(1));
     detector.tokenReturned(20, 100);
-    const answer = (sentMs: number) => detector.answered(2, sentMs, sentMs + 10);
+    const answer = (sentMs: number) => answers(detector, 2, sentMs, sentMs + 10);
     expect(probeTimes(detector, 100, 1700, answer)).toEqual([560, 1100, 1640]);
   });
 
   it("do not flood a node whose answers are too late to confirm it", () => {
     const detector = probing(TIMEOUT_MS);
     detector.poll(700);
-    detector.answered(2, 100, 701);
+    answers(detector, 2, 100, 701);
     expect(probeTimes(detector, 720, 840)).toEqual([840]);
   });
 
   it("count as answered only with a time at which one may have been sent", () => {
     const detector = probing(NO_TIMEOUT, members(1));
-    for (const sentMs of [101, Number.NaN]) detector.answered(2, sentMs, 110);
-    detector.answered(UNWATCHED_NODE, 100, 110);
+    for (const sentMs of [101, Number.NaN]) answers(detector, 2, sentMs, 110);
+    answers(detector, UNWATCHED_NODE, 100, 110);
     expect(detector.poll(120)).toEqual([{ nodeId: 2, isRepeat: true }]);
   });
 
@@ -288,7 +316,7 @@ describe("an unresponsive node (spec totem 13.6)", () => {
     detector.tokenReturned(10, 20);
     detector.tokenPassed(60, 60, 0);
     detector.poll(100);
-    expect(Object.fromEntries(detector.report(200))).toEqual({ 2: 170, 3: 180 });
+    expect(Object.fromEntries(detector.report(200).unresponsive)).toEqual({ 2: 170, 3: 180 });
   });
 
   it("is given three times as long as it was heard without answering", () => {
@@ -330,20 +358,20 @@ describe("an unresponsive node (spec totem 13.6)", () => {
   it("is cleared by the token, which says nothing about nodes that are watched later", () => {
     const detector = probing();
     detector.tokenReturned(110, 120);
-    expect(detector.report(500).size).toBe(0);
+    expect(detector.report(500).unresponsive.size).toBe(0);
     detector.tokenReturned(130, 140);
     detector.watch([member(2), member(4)], 0);
     detector.poll(200);
-    expect(Object.fromEntries(detector.report(500))).toEqual({ 2: 360, 3: NEVER, 4: 500 });
+    expect(Object.fromEntries(detector.report(500).unresponsive)).toEqual({ 2: 360, 3: NEVER, 4: 500 });
   });
 
   it("is reported as failed from when it is not watched until the next ring is installed", () => {
     const detector = detectorOf(NO_TIMEOUT);
     detector.watch([member(2)], 0);
-    expect(Object.fromEntries(detector.report(0))).toEqual({ 3: NEVER });
+    expect(Object.fromEntries(detector.report(0).unresponsive)).toEqual({ 3: NEVER });
     detector.installed(0);
     detector.watch([], 0);
-    expect(Object.fromEntries(detector.report(0))).toEqual({ 2: NEVER });
+    expect(Object.fromEntries(detector.report(0).unresponsive)).toEqual({ 2: NEVER });
   });
 });
 
@@ -352,9 +380,9 @@ describe("a process that was not running (spec totem 13.6)", () => {
     const detector = probing(NO_TIMEOUT, members(1));
     detector.suspect(2, "refused", 100);
     expect(detector.schedulePoll(180)).toBe(200);
-    expect(detector.report(220).size).toBe(1);
+    expect(detector.report(220).unresponsive.size).toBe(1);
     expect(detector.failures(220)).toHaveLength(1);
-    expect(detector.report(221).size).toBe(0);
+    expect(detector.report(221).unresponsive.size).toBe(0);
     expect(detector.failures(221)).toHaveLength(0);
   });
 
@@ -363,13 +391,13 @@ describe("a process that was not running (spec totem 13.6)", () => {
     { pollMs: 1120, atMs: 1200 },
   ])("does not count the pause before a poll at $pollMs", ({ pollMs, atMs }) => {
     const detector = probing();
-    detector.answered(3, 100, 100);
+    answers(detector, 3, 100, 100);
     detector.tokenPassed(60, 60, 0);
     detector.schedulePoll(100);
     detector.tokenPassed(5000, 60, 0);
     detector.poll(pollMs);
     expectReportedAt(detector, atMs);
-    expect(detector.report(9000).has(3)).toBe(false);
+    expect(detector.report(9000).unresponsive.has(3)).toBe(false);
   });
 });
 
@@ -378,11 +406,9 @@ describe("evidence that a daemon has ended (spec totem 13.6)", () => {
     const detector = detectorOf(NO_TIMEOUT);
     for (const nodeId of [2, 3, UNWATCHED_NODE]) detector.suspect(nodeId, "refused", 10);
     detector.heard(2, 11);
-    expect(detector.evidenceAgainst(2)).toBe(null);
-    expect(detector.evidenceAgainst(3)).toEqual("refused");
-    expect(detector.evidenceAgainst(UNWATCHED_NODE)).toBe(null);
+    expect(detector.status(11).evidence).toEqual(new Map([[3, "refused"]]));
     detector.tokenReturned(5, 12);
-    expect(detector.evidenceAgainst(3)).toBeNull();
+    expect(detector.status(12).evidence).toEqual(new Map());
   });
 
   it("excludes a node when it is unresponsive, too", () => {
@@ -418,21 +444,21 @@ describe("a silent node (spec totem 13.6)", () => {
   it("counts as silent after a third of the failure timeout, if another node excludes it", () => {
     const detector = probing(TIMEOUT_MS);
     detector.heard(2, 200);
-    expect(detector.isSilent(2, 599)).toBe(false);
-    expect(detector.isSilent(2, 600)).toBe(true);
-    expect(detector.isSilent(UNWATCHED_NODE, 600)).toBe(false);
+    expect(detector.status(599).silent.includes(2)).toBe(false);
+    expect(detector.status(600).silent.includes(2)).toBe(true);
+    expect(detector.status(600).silent.includes(UNWATCHED_NODE)).toBe(false);
   });
 
   it("counts as answering until a probe is overdue, and again after a rotation", () => {
     const detector = probing(TIMEOUT_MS);
-    expect([199, 200].map((nowMs) => detector.isAnswering(2, nowMs))).toEqual([true, false]);
-    expect(detector.isAnswering(UNWATCHED_NODE, 199)).toBe(false);
+    expect([199, 200].map((nowMs) => detector.status(nowMs).answering.includes(2))).toEqual([true, false]);
+    expect(detector.status(199).answering.includes(UNWATCHED_NODE)).toBe(false);
     detector.tokenReturned(200, 210);
-    expect(detector.isAnswering(2, 210)).toBe(true);
+    expect(detector.status(210).answering.includes(2)).toBe(true);
   });
 
   it("never counts as silent without a failure timeout", () => {
-    expect(probing().isSilent(2, 9000)).toBe(false);
+    expect(probing().status(9000).silent).toEqual([]);
   });
 
   it("is told from a member, or a candidate of ours, that is heard but does not answer", () => {
@@ -458,7 +484,7 @@ describe("the other nodes (spec totem 13.6)", () => {
     detector.poll(100);
     detector.suspect(2, "refused", 100);
     expect(detector.failures(200)).toEqual([]);
-    detector.reported(3, NO_TIMEOUT, naming(100, 2), 200);
+    reports(detector, 3, NO_TIMEOUT, naming(100, 2), 200);
     expect(detector.failures(200)).toEqual(refused(2));
   });
 
@@ -466,7 +492,7 @@ describe("the other nodes (spec totem 13.6)", () => {
     const detector = probing(NO_TIMEOUT, [...members(4), cNode(6)]);
     for (const nodeId of [2, 3]) detector.suspect(nodeId, "refused", 100);
     const failuresAfter = (nodeId: number, report: Map<number, number>, atMs: number) => {
-      expect(detector.reported(nodeId, NO_TIMEOUT, report, atMs)).toBe(true);
+      expect(reports(detector, nodeId, NO_TIMEOUT, report, atMs)).toBe(true);
       return detector.failures(200);
     };
     expect(failuresAfter(4, naming(100, 2, 3), 200)).toEqual([]);
@@ -482,8 +508,8 @@ describe("the other nodes (spec totem 13.6)", () => {
   ])("must have missed it for the failure timeout, or there must be evidence: %j", (row) => {
     const detector = probing(TIMEOUT_MS);
     if (row.hasEvidence) detector.suspect(2, "refused", 100);
-    detector.answered(3, 100, 100);
-    detector.reported(3, TIMEOUT_MS, naming(row.silentMs, 2), TIMEOUT_MS);
+    answers(detector, 3, 100, 100);
+    reports(detector, 3, TIMEOUT_MS, naming(row.silentMs, 2), TIMEOUT_MS);
     expect(detector.failures(TIMEOUT_MS)).toEqual(row.failures);
   });
 
@@ -491,11 +517,11 @@ describe("the other nodes (spec totem 13.6)", () => {
     const detector = probing(NO_TIMEOUT, members(4));
     detector.heard(4, 180);
     for (const nodeId of [3, 4]) detector.suspect(nodeId, "refused", 180);
-    detector.answered(5, 100, 100);
-    const answer = (sentMs: number) => detector.answered(2, sentMs, sentMs);
+    answers(detector, 5, 100, 100);
+    const answer = (sentMs: number) => answers(detector, 2, sentMs, sentMs);
     answer(100);
     expect(probeTimes(detector, 120, 800, answer)).toEqual([200, 240, 300, 400, 500, 660]);
-    detector.reported(2, NO_TIMEOUT, naming(100, 3, 4), 800);
+    reports(detector, 2, NO_TIMEOUT, naming(100, 3, 4), 800);
     expect(probeTimes(detector, 820, 1300, answer)).toEqual([1220]);
   });
 });
@@ -506,7 +532,7 @@ describe("a node that has lost the majority (spec totem 13.6)", () => {
     const detector = detectorOf(TIMEOUT_MS, nodes);
     detector.tokenReturned(20, 500);
     detector.poll(probedMs);
-    for (const nodeId of answering) detector.answered(nodeId, probedMs, probedMs);
+    for (const nodeId of answering) answers(detector, nodeId, probedMs, probedMs);
     return detector;
   }
 
@@ -536,7 +562,7 @@ describe("a node that has lost the majority (spec totem 13.6)", () => {
     const detector = detectorOf(TIMEOUT_MS, members(4));
     detector.watch([member(2), member(3)], 0);
     detector.poll(600);
-    detector.answered(2, 600, 600);
+    answers(detector, 2, 600, 600);
     expectFailuresAt(detector, 1080, silent(3));
   });
 
@@ -552,7 +578,7 @@ describe("a member whose kind is unknown (spec totem 13.6)", () => {
     const detector = probing(NO_TIMEOUT, nodes);
     detector.suspect(2, "refused", 100);
     expect(detector.failures(200)).toEqual([{ nodeId: 2, kind: "refused" }]);
-    detector.reported(3, NO_TIMEOUT, NOBODY, 200);
+    reports(detector, 3, NO_TIMEOUT, NOBODY, 200);
     expect(detector.failures(200)).toEqual([]);
   });
 
@@ -585,13 +611,13 @@ describe("the nodes that are probed when the token is overdue", () => {
 
   it("are all once another node needs a witness", () => {
     const detector = overdue();
-    detector.witnessNeeded();
+    asksForWitnesses(detector);
     expect(probedAt(detector, 100)).toEqual([2, 3]);
   });
 
   it("are only the chosen ones again after the token has returned", () => {
     const detector = overdue();
-    detector.witnessNeeded();
+    asksForWitnesses(detector);
     detector.tokenReturned(60, 70);
     detector.tokenPassed(70, 70, 0);
     expect(probedAt(detector, 110)).toEqual([2]);
@@ -600,7 +626,7 @@ describe("the nodes that are probed when the token is overdue", () => {
 
 it("a node is no longer silent once the token has passed it (spec totem 13.6)", () => {
   const detector = probing(TIMEOUT_MS);
-  expect(detector.isSilent(2, 600)).toBe(true);
+  expect(detector.status(600).silent.includes(2)).toBe(true);
   detector.tokenReturned(590, 600);
-  expect(detector.isSilent(2, 600)).toBe(false);
+  expect(detector.status(600).silent.includes(2)).toBe(false);
 });

@@ -13,8 +13,13 @@
  *
  * A node that is cut off has to notice first. It therefore counts from when it *sent* the last packet that was
  * answered, as the holder of a lease does, while the others count from when they last *received* one.
+ *
+ * The detector is separate from the membership policy, because it follows every token and also runs without the policy.
+ * Like the policy, it takes events and returns decisions as plain values, and never changes the ring. The ring imports
+ * only this file, and not the folder beside it. liveness.ts sends the probes, and gather.ts excludes the failed nodes.
  */
 
+import type { LivenessProbe } from "../wire/liveness-probe.ts";
 import { FailureTimeout } from "./failure-detector/failure-timeout.ts";
 import {
   type Evidence,
@@ -26,6 +31,11 @@ import { type Probe, ProbeSchedule } from "./failure-detector/probe-schedule.ts"
 import { LONG_AGO } from "./times.ts";
 import { NO_FAILURE_TIMEOUT } from "./totem-config.ts";
 
+export { nodesToWatch } from "./failure-detector/nodes-to-watch.ts";
+export type { Evidence };
+
+/** The part of the failure timeout within which a join is expected to reach a node, even by way of another node. */
+export const GATHER_PART = 1 / 4;
 /** How long a restarted daemon is waited for. It usually joins by then, which takes one new ring instead of two. */
 const REJOIN_MS = 1000;
 /** The part of the failure timeout after which a node that has lost the majority gives up. */
@@ -44,6 +54,27 @@ const EXCLUDED_SILENCE_MS = Number.POSITIVE_INFINITY;
 export interface Failure {
   readonly nodeId: number;
   readonly kind: Evidence | "silent";
+}
+
+/** The fields of a liveness probe or an answer that the detector reads. */
+export type ReceivedProbe = Pick<
+  LivenessProbe,
+  "sender" | "isAnswer" | "sentMs" | "needsWitnesses" | "failureTimeoutMs" | "unresponsive"
+>;
+
+/** What this node tells the others in its probes and answers. */
+export interface DetectorReport extends Pick<LivenessProbe, "needsWitnesses" | "unresponsive"> {
+  readonly isTokenOverdue: boolean;
+}
+
+/** What the detector knows about the watched nodes, and about those that have failed since the last ring was installed. */
+export interface DetectorStatus {
+  /** The nodes that have answered all probes that they have had time to answer. */
+  readonly answering: readonly number[];
+  /** The nodes that have left probes unanswered for so long that they count as silent if another node excludes them. */
+  readonly silent: readonly number[];
+  /** The evidence that a node's daemon has ended, by node id. A node that has been heard since is omitted. */
+  readonly evidence: ReadonlyMap<number, Evidence>;
 }
 
 export class FailureDetector {
@@ -65,10 +96,6 @@ export class FailureDetector {
   /** Sets and returns the time at which to call `poll`. Any input may bring it forward. */
   schedulePoll(nowMs: number): number {
     return this.#schedule.schedulePoll(nowMs);
-  }
-
-  isTokenOverdue(nowMs: number): boolean {
-    return this.#schedule.isTokenOverdue(nowMs);
   }
 
   // ---- the nodes
@@ -145,32 +172,25 @@ export class FailureDetector {
   }
 
   /** Whether there is evidence against a watched node. */
-  get hasEvidence(): boolean {
+  get #hasEvidence(): boolean {
     return this.#records.watched.some(({ evidence }) => evidence !== null);
   }
 
-  /** Records that another node has evidence, and cannot act on it without this node's report. */
-  witnessNeeded(): void {
-    this.#schedule.probeAll();
-  }
-
-  /** Records what a probe or an answer says. Returns false if its sender is not watched. */
-  reported(nodeId: number, timeoutMs: number, report: ReadonlyMap<number, number>, nowMs: number): boolean {
-    const record = this.#records.watched.find((one) => one.nodeId === nodeId);
+  /** Records a probe or an answer. Returns false if its sender is not watched. */
+  probeReceived(probe: ReceivedProbe, nowMs: number): boolean {
+    const record = this.#records.watched.find(({ nodeId }) => nodeId === probe.sender);
     if (record === undefined) return false;
     record.heardMs = nowMs;
-    record.report = report;
+    record.report = probe.unresponsive;
     record.reportMs = nowMs;
-    if (record.timeoutMs === timeoutMs) return true;
-    record.timeoutMs = timeoutMs;
-    this.#chooseTimeout();
+    if (record.timeoutMs !== probe.failureTimeoutMs) {
+      record.timeoutMs = probe.failureTimeoutMs;
+      this.#chooseTimeout();
+    }
+    // The sender has evidence against some node, and cannot act on that evidence without this node's report.
+    if (probe.needsWitnesses) this.#schedule.probeAll();
+    if (probe.isAnswer) this.#schedule.answered(record, probe.sentMs, nowMs);
     return true;
-  }
-
-  /** Records the answer to the probe that was sent at `sentMs`. */
-  answered(nodeId: number, sentMs: number, nowMs: number): void {
-    const record = this.#records.byId.get(nodeId);
-    if (record !== undefined) this.#schedule.answered(record, sentMs, nowMs);
   }
 
   // ---- decisions
@@ -178,7 +198,7 @@ export class FailureDetector {
   /** Returns the nodes to probe now. Call it at the scheduled time, and `failures` after it. */
   poll(nowMs: number): readonly Probe[] {
     this.#schedule.polled(nowMs);
-    if (this.hasEvidence) this.#schedule.probeAll();
+    if (this.#hasEvidence) this.#schedule.probeAll();
     const { suspects, dissenters } = this.#suspectsAndDissenters(nowMs);
     return this.#schedule.takeProbes(suspects, dissenters, nowMs);
   }
@@ -282,8 +302,19 @@ export class FailureDetector {
     return failed.map(({ nodeId }) => ({ nodeId, kind: "silent" }));
   }
 
-  /** This node's report for the others: the milliseconds of silence of each node that it would agree to exclude. */
-  report(nowMs: number): ReadonlyMap<number, number> {
+  // ---- observations
+
+  /** Returns what to say in a probe or an answer that is sent now. */
+  report(nowMs: number): DetectorReport {
+    return {
+      isTokenOverdue: this.#schedule.isTokenOverdue(nowMs),
+      needsWitnesses: this.#hasEvidence,
+      unresponsive: this.#unresponsive(nowMs),
+    };
+  }
+
+  /** The milliseconds of silence of each node that this node would agree to exclude. */
+  #unresponsive(nowMs: number): ReadonlyMap<number, number> {
     const report = new Map<number, number>();
     if (this.#schedule.isPollLate(nowMs)) return report;
     const watched = new Set(this.#records.watched);
@@ -296,20 +327,16 @@ export class FailureDetector {
     return report;
   }
 
-  /** The evidence that a node's daemon has ended, unless it has been heard since. */
-  evidenceAgainst(nodeId: number): Evidence | null {
-    return this.#records.byId.get(nodeId)?.evidence ?? null;
-  }
-
-  /** Whether a node has answered all probes that it has had time to answer. */
-  isAnswering(nodeId: number, nowMs: number): boolean {
-    const record = this.#records.byId.get(nodeId);
-    return record !== undefined && nowMs - record.unansweredSinceMs < this.#schedule.verifyMs;
-  }
-
-  /** Whether a node has left probes unanswered for so long that it counts as silent when another node excludes it. */
-  isSilent(nodeId: number, nowMs: number): boolean {
-    const record = this.#records.byId.get(nodeId);
-    return record !== undefined && this.#isSilent(record, PROBED_PART, nowMs);
+  /** Returns the state of all nodes, for the membership policy and for the explanation of a membership change. */
+  status(nowMs: number): DetectorStatus {
+    const answering: number[] = [];
+    const silent: number[] = [];
+    const evidence = new Map<number, Evidence>();
+    for (const record of this.#records.byId.values()) {
+      if (nowMs - record.unansweredSinceMs < this.#schedule.verifyMs) answering.push(record.nodeId);
+      if (this.#isSilent(record, PROBED_PART, nowMs)) silent.push(record.nodeId);
+      if (record.evidence !== null) evidence.set(record.nodeId, record.evidence);
+    }
+    return { answering, silent, evidence };
   }
 }

@@ -1,35 +1,40 @@
 import type { ByteSpan } from "@corosync/codec";
 import { invariantViolated } from "@corosync/support";
+import type { RingId } from "@corosync/virtual-synchrony";
 import { newCommitToken } from "../wire/commit-token.ts";
 import { decodeJoin, encodeJoin, type Join, PROCESSOR_COUNT_MAX } from "../wire/join.ts";
-import { RING_SEQUENCE_STEP } from "../wire/ring-id-field.ts";
-import {
-  excludeCandidates,
-  isFutile,
-  isRemoved,
-  mayAdmit,
-  noteJoin,
-  noteTimedOut,
-  recordJoinReport,
-  tellExcluded,
-} from "./admission.ts";
+import { decodeMergeDetect } from "../wire/merge-detect.ts";
+import { RING_SEQUENCE_STEP, sameRing } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
+import type { Failure } from "./failure-detector.ts";
 import { nextJoinMs, sendPacedJoin } from "./join-pacing.ts";
 import { ignoresCommitToken, isOutdated, isOvertaken, noteRingOf } from "./late-joins.ts";
-import { watchNodes } from "./liveness.ts";
 import { addAll, ascending, proposedMembers, sameNodes, without } from "./node-set.ts";
 import { discardIfPaused } from "./pause.ts";
-import { causeOf, unlistedCause } from "./reasons.ts";
+import { applyActions, snapshot } from "./policy-calls.ts";
+import { causeOf, failureCause, unlistedCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
-import { situation } from "./ring-situation.ts";
-import { noteJoinIfFromC, proposeNeeded } from "./stability.ts";
 import { LONG_AGO } from "./times.ts";
 import { noteJoinDuringHold } from "./token-timing.ts";
 
 /**
- * GATHER: nodes exchange joins until all that answer agree on the members of the ring (spec totem section 6). To
- * Totem's rules it adds two steps: `mayAdmit` before a node becomes a candidate, and `excludeCandidates` whenever there
- * is new evidence about the candidates. The `note` functions pass that evidence on.
+ * GATHER: nodes exchange joins until all that answer agree on the members of the ring (spec totem section 6).
+ *
+ * Each node keeps two lists. `processors` holds the nodes that it has heard of, and `failed` holds those among them that
+ * it has given up on. A node merges the lists of every join into its own, so both lists only grow until the next ring
+ * is installed. When all remaining candidates have sent the same lists, the candidate with the lowest id sends the
+ * commit token. A candidate that has not agreed by the consensus timeout is put on the failed list.
+ *
+ * The membership policy (policy/membership-policy.ts) adds its decisions in five places:
+ *
+ * - `core.ignores`: the packets of an ignored node are dropped, except for leave messages and stability probes. Joins
+ *   are dropped in `receiveJoin`, and all other packets before they reach this file.
+ * - `mayAdmit`: a packet from a node that is kept out does not make its sender a candidate.
+ * - `proposeNeeded`: a node that is kept out becomes a candidate after all if the next ring needs it for quorum.
+ * - `excludeCandidates`: a candidate that cannot be in the next ring is put on the failed list without a timeout.
+ * - `mergeLists`: the failed list of such a candidate is not adopted.
+ *
+ * The failure detector (failure-detector.ts) can also put a node on the failed list early; see `excludeFailed`.
  */
 
 /**
@@ -52,7 +57,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   // An exclusion may cost the quorum, so that more of the nodes that are kept out are needed.
   if (excludeCandidates(core)) proposeNeeded(core);
   core.detector.tokenNeeded(nowMs);
-  watchNodes(core, proposedMembers(gather));
+  core.watchNodes(proposedMembers(gather));
   sendJoinSoon(core);
   deadlines.arm(Timer.join, nowMs + config.joinMs);
   deadlines.arm(Timer.consensus, nowMs + core.consensusMs);
@@ -83,6 +88,36 @@ function recordRingEnd(core: RingCore, reason: GatherReason, by: number): void {
   gather.lastTokenMs = core.rotation.lastReceivedMs;
 }
 
+/** Makes candidates of the nodes that the policy has kept out, but that the next ring needs for quorum. */
+function proposeNeeded(core: RingCore): void {
+  const { needed, actions } = core.policy.reviewCandidates(snapshot(core));
+  addAll(core.gather.processors, needed);
+  applyActions(core, actions);
+}
+
+/** Adds the candidates that the policy excludes to the failed list. Returns whether the list has changed. */
+function excludeCandidates(core: RingCore): boolean {
+  const { gather } = core;
+  const { separated, unreachable } = core.policy.exclusions(snapshot(core));
+  // A node that has declared itself failed continues alone once the others repeat its lists, so it has no choice to make.
+  return addAll(gather.failed, gather.failedToReceive ? separated : [...separated, ...unreachable]);
+}
+
+/** Enters GATHER again if new evidence excludes a candidate. */
+function excludeMore(core: RingCore): void {
+  if (excludeCandidates(core)) core.transitions.gather(GatherReason.mergeDuringJoin);
+}
+
+/**
+ * Whether a packet may make its sender a candidate. Outside nodes also wait until all members have installed the ring,
+ * which takes one rotation of the token.
+ * @param join the packet, or null if the packet is a merge detect or a mcast of another ring
+ */
+function mayAdmit(core: RingCore, nodeId: number, join: Join | null): boolean {
+  if (core.isBeingInstalled && !core.members.includes(nodeId)) return false;
+  return core.policy.mayAdmit(nodeId, join, snapshot(core));
+}
+
 /** Sends a join with the present lists (spec totem 6.2). */
 export function sendJoin(core: RingCore): void {
   const { processors, failed, failedToReceive } = core.gather;
@@ -97,7 +132,7 @@ export function sendJoin(core: RingCore): void {
       processors,
       failed,
       ringSequence: core.ringId.sequence,
-      ...recordJoinReport(core),
+      ...core.policy.joinReport(snapshot(core)),
     }),
   );
 }
@@ -139,13 +174,13 @@ export function consensusExpired(core: RingCore): void {
     return;
   }
   addAll(gather.failed, silent);
-  if (!core.health.defersJudgement(core.nowMs)) noteTimedOut(core, silent);
+  core.policy.timedOut(silent, "consensus", snapshot(core));
   core.transitions.gather(GatherReason.consensusTimeout);
 }
 
 /** Whether the latest join of a node proposes the same members as this node does. */
-function mayHaveCommitted({ gather, reachability }: RingCore, nodeId: number): boolean {
-  const { join } = reachability.observe(nodeId).attempt;
+function mayHaveCommitted({ gather, policy }: RingCore, nodeId: number): boolean {
+  const join = policy.observe(nodeId).latestJoin;
   return join !== null && sameNodes(proposedMembers(join), proposedMembers(gather));
 }
 
@@ -154,12 +189,12 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   const join = decodeJoin(packet);
   // After a pause this join is stale too. Its sender repeats it.
   if (discardIfPaused(core)) return;
-  noteJoinIfFromC(core, join);
+  const age = core.state === "gather" && isOvertaken(core, join) ? "overtaken" : "current";
+  applyActions(core, core.policy.joinReceived(join, age, snapshot(core)));
   if (core.ignores(join.systemFrom) && !join.leave) return;
   core.tokenRingSequence = Math.max(core.tokenRingSequence, join.ringSequence);
+  if (age === "overtaken") return;
   const isFromOlderRing = join.ringSequence < core.ringId.sequence;
-  if (core.state === "gather" && isOvertaken(core, join)) return;
-  noteJoin(core, join);
   if (!join.leave) {
     core.detector.heard(join.systemFrom, core.nowMs);
   } else if (core.state !== "operational" && core.members.includes(join.systemFrom)) {
@@ -171,7 +206,7 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
       receiveJoinInRing(core, join, isFromOlderRing);
       return;
     case "gather":
-      if (!isRelevant(core, join)) return;
+      if (!mayAdmit(core, join.systemFrom, join)) return;
       excludeMore(core);
       processJoin(core, join);
       return;
@@ -190,18 +225,6 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   }
 }
 
-/** Whether a join in GATHER is from a candidate, from a node that may become one, or excludes this node. */
-function isRelevant(core: RingCore, { systemFrom, failed }: Join): boolean {
-  return (
-    core.gather.processors.includes(systemFrom) || failed.includes(core.nodeId) || mayAdmit(core, systemFrom)
-  );
-}
-
-/** Enters GATHER again if new evidence excludes a candidate. */
-function excludeMore(core: RingCore): void {
-  if (excludeCandidates(core)) core.transitions.gather(GatherReason.mergeDuringJoin);
-}
-
 /** Handles a join in OPERATIONAL, where only some are reason enough to end the ring. */
 function receiveJoinInRing(core: RingCore, join: Join, isFromOlderRing: boolean): void {
   const sender = join.systemFrom;
@@ -210,8 +233,7 @@ function receiveJoinInRing(core: RingCore, join: Join, isFromOlderRing: boolean)
     if (isFromOlderRing) return;
     noteJoinDuringHold(core, join);
     processJoin(core, join);
-  } else if (isFutile(core, join)) tellExcluded(core, sender);
-  else if (mayAdmit(core, sender)) processJoin(core, join);
+  } else if (mayAdmit(core, sender, join)) processJoin(core, join);
 }
 
 /** Counts a join as agreement if it has the same lists as this node, or else merges its lists (spec totem 6.3). */
@@ -250,7 +272,7 @@ function mergeLists(core: RingCore, { processors, failed, systemFrom }: Join): b
   if (!fits(gather.processors, processors)) return false;
   const newProcessors = addAll(gather.processors, processors);
   // The list of a node that is about to be excluded must not be adopted first.
-  if (failed.includes(core.nodeId) || core.reachability.exclusions(situation(core)).includes(systemFrom))
+  if (failed.includes(core.nodeId) || core.policy.exclusions(snapshot(core)).unreachable.includes(systemFrom))
     return addAll(gather.failed, [systemFrom]) || newProcessors;
   if (!core.members.includes(systemFrom) || !fits(gather.failed, failed)) return newProcessors;
   const newFailed = addAll(gather.failed, failed);
@@ -294,15 +316,50 @@ export function excludeThisNode(core: RingCore): void {
 
 /** Forms a new ring at once if this one, or the one that is forming, has a node that is no longer listed (spec totem 6.7). */
 export function dropUnlisted(core: RingCore): void {
-  const { gather } = core;
-  const unlisted = proposedMembers(gather).filter((id) => isRemoved(core, id));
-  if (unlisted.length === 0) return;
-  gather.cause ??= unlistedCause(unlisted);
+  const { removed } = core.policy.exclusions(snapshot(core));
+  if (removed.length === 0) return;
+  core.gather.cause ??= unlistedCause(removed);
   core.transitions.gather(GatherReason.nodeFailed);
 }
 
-/** Handles a mcast or merge detect of another ring (spec totem 6.6), whose sender may become a member. */
-export function handleForeignTraffic(
+/** Excludes the nodes that the failure detector has found to have failed (spec totem 13.6). */
+export function excludeFailed(core: RingCore, failures: readonly Failure[]): void {
+  if (failures.length === 0) return;
+  const nodeIds = failures.map(({ nodeId }) => nodeId);
+  addAll(core.gather.failed, nodeIds);
+  // The first join must name them as unheard, or a node that still hears this one would keep proposing a ring with it.
+  if (core.state === "operational") core.gather.startedMs = core.nowMs;
+  core.policy.timedOut(nodeIds, "failure", snapshot(core));
+  gatherAfterFailures(core, failures);
+  // The first join only makes the others adopt the failed list. Agreement takes a second one.
+  const agreeMs = Math.min(core.rtt.ptoMs(core.members.length), core.config.joinMs);
+  core.deadlines.arm(Timer.join, core.nowMs + agreeMs);
+}
+
+/** Enters GATHER, and names these failures as the cause. */
+export function gatherAfterFailures(core: RingCore, failures: readonly Failure[]): void {
+  const cause = failureCause(failures);
+  core.log("notice", `A processor failed, forming new configuration: ${cause.text}.`);
+  core.gather.cause ??= cause;
+  core.transitions.gather(GatherReason.nodeFailed);
+}
+
+/** Handles a merge detect or a hello in any state (spec totem 6.6). */
+export function receiveMergeDetect(core: RingCore, packet: ByteSpan): void {
+  const mergeDetect = decodeMergeDetect(packet);
+  const { systemFrom, ringId } = mergeDetect;
+  applyActions(core, core.policy.nodeHeard(mergeDetect, snapshot(core)));
+  if (!sameRing(ringId, core.ringId)) handleForeignTraffic(core, systemFrom, ringId.sequence, "mergeDetect");
+}
+
+/** Handles a mcast of another ring, in OPERATIONAL or GATHER (spec totem 6.6). */
+export function receiveForeignMcast(core: RingCore, systemFrom: number, ringId: RingId): void {
+  applyActions(core, core.policy.nodeHeard({ systemFrom, ringId, report: null }, snapshot(core)));
+  handleForeignTraffic(core, systemFrom, ringId.sequence, "mcast");
+}
+
+/** Makes a candidate of a node that was heard in another ring, unless that node is kept out. */
+function handleForeignTraffic(
   core: RingCore,
   systemFrom: number,
   ringSequence: number,
@@ -311,8 +368,7 @@ export function handleForeignTraffic(
   const { gather } = core;
   const isMerge = packetType === "mergeDetect";
   if (isMerge && core.state === "gather") excludeMore(core);
-  if (gather.processors.length >= PROCESSOR_COUNT_MAX || !mayAdmit(core, systemFrom)) return;
-  if (!core.members.includes(systemFrom) && core.quarantine.isIgnoredBy(systemFrom, situation(core))) return;
+  if (gather.processors.length >= PROCESSOR_COUNT_MAX || !mayAdmit(core, systemFrom, null)) return;
   noteRingOf(core, systemFrom, ringSequence);
   if (core.state === "operational") {
     addAll(gather.processors, [systemFrom]);
@@ -338,7 +394,7 @@ export function sendLeave(core: RingCore): void {
       processors: without(core.gather.processors, [core.nodeId]),
       failed: core.gather.failed,
       ringSequence: core.ringId.sequence,
-      ...recordJoinReport(core),
+      ...core.policy.joinReport(snapshot(core)),
     }),
   );
 }

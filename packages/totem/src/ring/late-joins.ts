@@ -1,5 +1,5 @@
 import { type Join, PROCESSOR_COUNT_MAX } from "../wire/join.ts";
-import { GATHER_PART } from "./liveness.ts";
+import { GATHER_PART } from "./failure-detector.ts";
 import { isSubset, proposedMembers, sameNodes } from "./node-set.ts";
 import type { RingCore } from "./ring-core.ts";
 import { NO_FAILURE_TIMEOUT } from "./totem-config.ts";

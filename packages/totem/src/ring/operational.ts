@@ -2,16 +2,14 @@ import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { ENCAPSULATED_AT } from "../wire/header.ts";
 import { Encapsulated, Mcast } from "../wire/mcast.ts";
 import { formatRingId } from "../wire/ring-id-field.ts";
-import { noteInstalled, noteTimedOut, scheduleHello } from "./admission.ts";
 import { deliverAfterHoles, deliverReceived } from "./delivery.ts";
-import { watchNodes } from "./liveness.ts";
 import { without } from "./node-set.ts";
 import { watchForPause } from "./pause.ts";
+import { applyActions, snapshot } from "./policy-calls.ts";
 import { membershipReason, reasonLine } from "./reasons.ts";
 import { encapsulatedSeq } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceDistance, sequenceLessThan } from "./sequence.ts";
-import { decideSeparations } from "./stability.ts";
 import { logFailureTimeout } from "./timeout-mismatch.ts";
 
 /**
@@ -26,16 +24,14 @@ export function enterOperational(core: RingCore): void {
   messages.highSeqReceived = core.oldRing.highSeqReceived;
   deliverReceived(core);
 
-  if (!core.health.defersJudgement(core.nowMs))
-    noteTimedOut(core, without(core.gather.processors, core.newMembers));
+  core.policy.timedOut(without(core.gather.processors, core.newMembers), "consensus", snapshot(core));
   const transitional = core.recovery.transitionalMembers;
   const left = without(core.members, transitional);
   const joined = without(core.newMembers, transitional);
-  // The reason is derived from the evidence that `noteInstalled` resets, and both need the old members.
+  // The reason is derived from the evidence that the policy resets in the next step, and both need the old members.
   const reason = membershipReason(core, left, joined);
-  noteInstalled(core);
+  applyActions(core, core.policy.ringAdvanced("recovered", snapshot(core)));
   core.members = [...core.newMembers];
-  core.admissionLog.installed(core.members);
   upper.configurationChanged({
     kind: "transitional",
     members: transitional,
@@ -66,22 +62,21 @@ export function enterOperational(core: RingCore): void {
 
   // This drops `gather`, `oldRing` and `recovery`, so whatever reads them comes before it.
   core.becomeOperational();
-  watchNodes(core, core.members);
+  core.watchNodes(core.members);
   core.detector.installed(core.nowMs);
   logFailureTimeout(core);
-  scheduleHello(core);
-  decideSeparations(core);
+  applyActions(core, core.policy.ringAdvanced("installed", snapshot(core)));
   core.counters.operational_entered++;
   core.counters.continuous_gather = 0;
   watchForPause(core);
 }
 
 /** Whether the ring holds its token early. C members do not expect that, and a configured idle count takes precedence. */
-function allowsEarlyHold({ behaviour, config, members, reachability }: RingCore): boolean {
+function allowsEarlyHold(core: RingCore): boolean {
   return (
-    behaviour.holdEarly &&
-    config.seqnoUnchangedConst === TOTEM_DEFAULTS.seqno_unchanged_const &&
-    members.every((id) => reachability.observe(id).kind !== "c")
+    core.behaviour.holdEarly &&
+    core.config.seqnoUnchangedConst === TOTEM_DEFAULTS.seqno_unchanged_const &&
+    !core.includesCNode(core.members)
   );
 }
 

@@ -8,13 +8,13 @@ import type {
   Reason,
 } from "@corosync/virtual-synchrony";
 import { describeCause, describeLeft } from "@corosync/virtual-synchrony/internal";
+import { isPathFault } from "../wire/merge-detect.ts";
 import { formatRingId } from "../wire/ring-id-field.ts";
 import type { Failure } from "./failure-detector.ts";
 import { ascending } from "./node-set.ts";
 import { pauseSinceTokenMs } from "./pause.ts";
-import type { Separation } from "./policy/quarantine.ts";
+import type { Separation } from "./policy/membership-policy.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
-import { isListed } from "./ring-situation.ts";
 import { LONG_AGO } from "./times.ts";
 
 /**
@@ -54,8 +54,8 @@ export function failureCause(failures: readonly Failure[]): Reason<CauseKind> {
 }
 
 /** The cause when this node ignores a member. */
-export function separationCause({ members, quarantine }: RingCore): Reason<CauseKind> {
-  const quarantined = members.filter((id) => quarantine.separations.get(id)?.kind === "quarantined");
+export function separationCause({ members, separations }: RingCore): Reason<CauseKind> {
+  const quarantined = members.filter((id) => separations.get(id)?.kind === "quarantined");
   return cause("unstable", quarantined);
 }
 
@@ -125,14 +125,15 @@ function groupByKind<Kind extends string>(
  * a leave message or a quarantine. What is inferred from silence comes last.
  */
 function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
-  const { gather, config, nowMs, newMembers } = core;
+  const { gather, config, nowMs, newMembers, policy } = core;
   const because = (kind: LeftKind, by: readonly number[] = [], ms = 0) => ({ kind, by, ms });
   if (newMembers.includes(id)) return because("otherRing", [], nowMs - gather.lastTokenMs);
   if (gather.leavers.has(id)) return because("shutDown");
-  if (!isListed(core, id)) return because("unlisted");
+  const peer = policy.observe(id);
+  if (!peer.isListed) return because("unlisted");
   // A node that forms a ring of its own ignores every peer, which does not explain why a particular peer was lost.
-  const isAlone = core.quarantine.separations.get(id)?.kind === "alone";
-  const separations = isAlone ? new Map<number, Separation>() : core.quarantine.separations;
+  const isAlone = core.separations.get(id)?.kind === "alone";
+  const separations = isAlone ? new Map<number, Separation>() : core.separations;
   // If this node is the one in quarantine, that explains the loss of every member, even of those that have not said so.
   const separation =
     separations.get(id) ?? [...separations.values()].find(({ kind }) => kind === "quarantinedBy");
@@ -144,21 +145,23 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
       [],
       config.quarantineMs,
     );
-  const evidence = core.detector.evidenceAgainst(id);
-  if (evidence !== null) return because(evidence);
+  const detected = core.detector.status(nowMs);
+  const evidence = detected.evidence.get(id);
+  if (evidence !== undefined) return because(evidence);
   if (core.environment.isOneWay?.(id) === true) return because("oneWayLink");
-  const peer = core.reachability.observe(id);
-  if (peer.attempt.join?.failed.includes(id)) return because("failedToReceive");
+  if (peer.latestJoin?.failed.includes(id)) return because("failedToReceive");
   if (gather.cause?.kind === "failedToReceive" || gather.cause === RESTORED) return because("leftBehind");
   // A token shows that all members were alive; a join or similar packet shows it for its sender only.
   const heardMs = Math.max(gather.lastTokenMs, peer.heardMs);
   // Count only from the start of GATHER, because nobody sends joins in COMMIT or RECOVERY.
   const missedMs = nowMs - Math.max(gather.enteredMs, heardMs);
-  const isSilent = missedMs > config.consensusMs / 2 || core.detector.isSilent(id, nowMs);
-  if (peer.heardMs === LONG_AGO || peer.state.name === "unheard" || isSilent)
+  const isSilent = missedMs > config.consensusMs / 2 || detected.silent.includes(id);
+  if (peer.heardMs === LONG_AGO || peer.verdict === "unheard" || isSilent)
     return because("silent", [], nowMs - heardMs);
-  if (peer.answeredMs === LONG_AGO || peer.state.name === "oneWay") return because("oneWayLink");
-  const separated = newMembers.filter((member) => core.reachability.areSeparated(member, id));
+  if (!peer.hearsThisNode || peer.verdict === "oneWay") return because("oneWayLink");
+  const separated = newMembers.filter(
+    (member) => isPathFault(policy.observe(member).report.get(id)) || isPathFault(peer.report.get(member)),
+  );
   return because("partialPartition", separated);
 }
 

@@ -79,8 +79,8 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
  * further behind, until it is quarantined. A ring with C members usually cannot quarantine a node, so it still needs the
  * backpressure of retransmissions. Without that, the token can grow too long for a path that drops long packets.
  */
-export function mayDeferRequests({ behaviour, newMembers, reachability }: RingCore): boolean {
-  return behaviour.repairEarly && newMembers.every((id) => reachability.observe(id).kind !== "c");
+export function mayDeferRequests(core: RingCore): boolean {
+  return core.behaviour.repairEarly && !core.includesCNode(core.newMembers);
 }
 
 /**

@@ -8,16 +8,18 @@ import { CongestionWindow } from "./congestion-window.ts";
 import { newRingCounters } from "./counters.ts";
 import { Deadlines, Timer } from "./deadlines.ts";
 import { PacketBatch, type RingEnvironment, type UpperLayer } from "./environment.ts";
-import { FailureDetector } from "./failure-detector.ts";
+import { FailureDetector, nodesToWatch } from "./failure-detector.ts";
 import { LocalHealth } from "./local-health.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
-import { AdmissionLog } from "./policy/admission-log.ts";
-import { Quarantine } from "./policy/quarantine.ts";
-import { Reachability } from "./policy/reachability.ts";
+import {
+  createActivePolicy,
+  type MembershipPolicy,
+  PASSIVE_POLICY,
+  type Separation,
+} from "./policy/membership-policy.ts";
 import {
   FlowState,
   GatherState,
-  HelloState,
   type MembershipState,
   MessageState,
   type OldRing,
@@ -25,13 +27,12 @@ import {
   RepairState,
   RotationState,
   SavedToken,
-  StallState,
 } from "./ring-state.ts";
 import { RttEstimator } from "./rtt-estimator.ts";
 import { TimeoutWarnings } from "./timeout-warnings.ts";
 import { TokenHold } from "./token-hold.ts";
 import { TokenTimes } from "./token-times.ts";
-import { NO_FAILURE_TIMEOUT, NO_QUARANTINE, type TotemConfig, UNSCALED } from "./totem-config.ts";
+import { NO_FAILURE_TIMEOUT, type TotemConfig, UNSCALED } from "./totem-config.ts";
 
 /** The reasons for entering GATHER, each with its number and text for the log (spec totem 4.3). */
 export const GatherReason = {
@@ -112,11 +113,9 @@ export class RingCore {
   readonly flow = new FlowState();
   repair: RepairState;
   readonly congestion = new CongestionWindow();
-  readonly reachability: Reachability;
-  quarantine: Quarantine;
-  stall = new StallState();
-  readonly admissionLog: AdmissionLog;
-  readonly hello = new HelloState();
+  readonly policy: MembershipPolicy;
+  /** The nodes that the policy has last told the ring to ignore, each with the reason. */
+  separations: ReadonlyMap<number, Separation> = new Map();
   readonly rtt = new RttEstimator();
   readonly detector: FailureDetector;
   /** When this process last showed that it runs, and the length and end time of its latest pause (spec totem 13.3). */
@@ -151,9 +150,9 @@ export class RingCore {
     this.messages = new MessageState(alignedBytes, origin);
     this.rotation = new RotationState(origin);
     this.repair = new RepairState(origin);
-    this.reachability = new Reachability(nodeId);
-    this.quarantine = this.#newQuarantine();
-    this.admissionLog = new AdmissionLog(nodeId, this.reachability, environment);
+    this.policy = behaviour.handlePartialPartitions
+      ? createActivePolicy(nodeId, environment)
+      : PASSIVE_POLICY;
     this.detector = new FailureDetector(config.failureTimeoutMs);
     this.batch = packetBatch(config);
     this.congestion.isScaled = isScaled(config);
@@ -244,20 +243,28 @@ export class RingCore {
     if (this.started) this.armProbe();
     this.batch = packetBatch(config);
     this.congestion.isScaled = isScaled(config);
-    if (config.quarantineMs === NO_QUARANTINE) {
-      // No further decision is made, so the present separations would otherwise last forever.
-      this.quarantine = this.#newQuarantine();
-      this.stall = new StallState();
-    }
-  }
-
-  #newQuarantine(): Quarantine {
-    return new Quarantine(this.nodeId, (id) => this.reachability.observe(id));
   }
 
   /** Whether the packets with which a node takes part in a ring are dropped (spec totem 6.8). */
   ignores(nodeId: number): boolean {
-    return this.quarantine.separations.has(nodeId);
+    return this.separations.has(nodeId);
+  }
+
+  /**
+   * Whether other members may still be in RECOVERY, which lasts until the token has come back. A GATHER now would start
+   * with their old failed lists, and so exclude the same nodes again, without end.
+   * A node that is alone first lets its services synchronize, or it would keep its old quorum through the next GATHER.
+   */
+  get isBeingInstalled(): boolean {
+    const { rotation } = this;
+    if (this.#state !== "operational" || !this.behaviour.awaitInstallation) return false;
+    if (this.members.length > 1) return rotation.tokenSeq === rotation.installedTokenSeq;
+    return this.waitingTransAck && this.nowMs - rotation.installedMs < this.config.mergeMs;
+  }
+
+  /** Whether any of these nodes is known to run C Corosync. */
+  includesCNode(nodeIds: readonly number[]): boolean {
+    return nodeIds.some((id) => this.policy.observe(id).kind === "c");
   }
 
   /** The failure timeout in effect, which is infinite if there is none. */
@@ -315,6 +322,18 @@ export class RingCore {
     if (heartbeatFailuresAllowed === 0) return null;
     const total = heartbeatFailuresAllowed * tokenRetransmitMs + maxNetworkDelayMs;
     return total >= tokenTimeoutMs ? null : total;
+  }
+
+  /** Tells the failure detector which nodes are in the ring, or are candidates for the next ring. */
+  watchNodes(nodeIds: readonly number[]): void {
+    if (!this.behaviour.detectFailures) return;
+    const nodes = nodeIds.map((nodeId) => ({
+      nodeId,
+      kind: this.policy.observe(nodeId).kind,
+      isMember: this.members.includes(nodeId),
+    }));
+    this.detector.watch(nodesToWatch(this.nodeId, nodes), this.nowMs);
+    this.armProbe();
   }
 
   /** Arms the timer for the next poll of the failure detector. */

@@ -1,7 +1,6 @@
 import { invariantViolated } from "@corosync/support";
 import type { CauseKind, Reason, RingId } from "@corosync/virtual-synchrony";
 import { NO_NODE } from "../wire/header.ts";
-import type { Report } from "../wire/merge-detect.ts";
 import { ORF_TOKEN_BYTES_MAX } from "../wire/orf-token.ts";
 import { NO_RING } from "../wire/ring-id-field.ts";
 import { proposedMembers } from "./node-set.ts";
@@ -170,6 +169,8 @@ export class RotationState {
   tokenSeq: number;
   lastAru: number;
   lastSeq = 0;
+  /** token.aru as it left the last visit in OPERATIONAL. A change shows that the ring makes progress. */
+  checkedAru = 0;
   /** token.token_seq and the time at the visit in which this node installed the ring. */
   installedTokenSeq = 0;
   installedMs = 0;
@@ -247,27 +248,4 @@ export class FlowState {
   currentBacklog = 0;
   /** Consecutive visits at which `fcc` was not 0, although nothing was new, missing or requested. */
   wrongCounts = 0;
-}
-
-/** The hellos that this node sends while a node is kept out (spec totem 6.7). */
-export class HelloState {
-  /** The report of the last one, and when the next is due even if it says the same. */
-  report: Report = new Map();
-  dueMs = 0;
-  /** When the report was last checked for news. */
-  checkedMs = 0;
-}
-
-/** The progress of the ring, and the stability probes that a lack of it causes (spec totem 6.8). */
-export class StallState {
-  /** Since when progress is due. It lies in the future while the token may be held. */
-  sinceMs = 0;
-  /** The token's aru at the last visit. */
-  aru = 0;
-  /** When probes were last sent, and when there was last a reason for probes. */
-  probing: { sentMs: number; neededMs: number } | null = null;
-  /** The number of the last probe, which decides whether the next is padded. */
-  probeCount = 0;
-  /** What measures the path to each peer: its answers to probes, or else the transport's pings, if there are any. */
-  readonly measuredBy = new Map<number, "probes" | "pings">();
 }

@@ -12,36 +12,33 @@ import {
   PacketType,
 } from "../wire/header.ts";
 import { isLivenessProbe } from "../wire/liveness-probe.ts";
-import { decodeMergeDetect } from "../wire/merge-detect.ts";
-import { sameRing } from "../wire/ring-id-field.ts";
+import type { PathFault } from "../wire/merge-detect.ts";
 import { isStabilityProbe } from "../wire/stability-probe.ts";
-import { noteMergeDetect } from "./admission.ts";
 import { enterCommit, forwardCommitToken, receiveCommitToken } from "./commit.ts";
 import type { RingCounters } from "./counters.ts";
 import { Timer } from "./deadlines.ts";
 import { receiveMcast } from "./delivery.ts";
 import type { RingEnvironment, UpperLayer } from "./environment.ts";
-import type { Evidence } from "./failure-detector/node-records.ts";
+import type { Evidence } from "./failure-detector.ts";
 import {
   dropUnlisted,
   enterGather,
   excludeThisNode,
-  handleForeignTraffic,
   receiveJoin,
+  receiveMergeDetect,
   sendLeave,
 } from "./gather.ts";
 import { receiveProbe, suspect } from "./liveness.ts";
 import { enterOperational } from "./operational.ts";
 import { watchForPause } from "./pause.ts";
-import type { PathFault } from "./policy/peer.ts";
-import type { Separation } from "./policy/quarantine.ts";
+import type { Separation } from "./policy/membership-policy.ts";
+import { applyActions, receiveStabilityProbe, snapshot } from "./policy-calls.ts";
+import { expectProgress } from "./progress.ts";
 import { FORCED, RESTORED } from "./reasons.ts";
 import { enterRecovery } from "./recovery.ts";
 import { GatherReason, RingCore } from "./ring-core.ts";
 import { type RingObservation, RingView } from "./ring-observation.ts";
-import { situation } from "./ring-situation.ts";
 import type { MembershipState } from "./ring-state.ts";
-import { expectProgress, formOwnRing, receiveStabilityProbe } from "./stability.ts";
 import { clearCounters, STATISTICS_INTERVAL_MS } from "./statistics.ts";
 import { timerExpired, tokenLost } from "./timer-expiry.ts";
 import { pathChanged, requestToken } from "./token-timing.ts";
@@ -90,12 +87,12 @@ export class Ring {
 
   /** The nodes with which this one does not form a ring: they are not listed, are not heard, or do not hear it. */
   get excluded(): ReadonlyMap<number, PathFault> {
-    return this.core.reachability.verdicts;
+    return this.core.policy.verdicts;
   }
 
   /** The nodes that this one ignores because they are unstable, or because it is itself (spec totem 6.8). */
   get separations(): ReadonlyMap<number, Separation> {
-    return this.core.quarantine.separations;
+    return this.core.separations;
   }
 
   /**
@@ -106,7 +103,7 @@ export class Ring {
     const { core, separations } = this;
     if (separations.size === 0) return null;
     // A node of unknown kind may be a C node.
-    const ignoresC = [...separations.keys()].some((id) => core.reachability.observe(id).kind !== "ours");
+    const ignoresC = [...separations.keys()].some((id) => core.policy.observe(id).kind !== "ours");
     return ignoresC ? core.environment.peers().filter((id) => !separations.has(id)) : null;
   }
 
@@ -206,7 +203,8 @@ export class Ring {
    * has no effect while `quarantineMs` is 0. Do not call this from within `receive` or `wake`.
    */
   requestOwnRing(): void {
-    if (this.#beginInput()) formOwnRing(this.core);
+    const { core } = this;
+    if (this.#beginInput()) applyActions(core, core.policy.ownRingRequested(snapshot(core)));
   }
 
   /** Reports that the member list has changed. A ring with a node that is no longer listed would only wait for it. */
@@ -241,7 +239,7 @@ export class Ring {
     const { core } = this;
     core.nowMs = core.environment.now();
     core.reconfigure(config);
-    core.admissionLog.separationsChanged(core.quarantine.separations, situation(core));
+    applyActions(core, core.policy.reconfigured(snapshot(core)));
   }
 
   /** Reports evidence that a node's daemon has ended. The ring verifies it before it acts (spec totem 13.6). */
@@ -339,15 +337,10 @@ export class Ring {
       case PacketType.mcast:
         core.counters.mcast_rx++;
         return receiveMcast(core, packet);
-      case PacketType.mergeDetect: {
+      case PacketType.mergeDetect:
         core.counters.memb_merge_detect_rx++;
-        const mergeDetect = decodeMergeDetect(packet);
-        const { systemFrom, ringId } = mergeDetect;
-        noteMergeDetect(core, mergeDetect);
-        if (!sameRing(ringId, core.ringId))
-          handleForeignTraffic(core, systemFrom, ringId.sequence, "mergeDetect");
+        receiveMergeDetect(core, packet);
         return null;
-      }
       case PacketType.join:
         core.counters.memb_join_rx++;
         receiveJoin(core, packet);

@@ -1,10 +1,9 @@
-import { helloTimerExpired, mergeTimerExpired } from "./admission.ts";
 import { Timer, type TimerId } from "./deadlines.ts";
 import { abandonRecovery, consensusExpired, joinTimerExpired, sendJoin } from "./gather.ts";
 import { probeTimerExpired } from "./liveness.ts";
 import { pauseTimerExpired } from "./pause.ts";
+import { policyTimerExpired, sendMergeDetect } from "./policy-calls.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
-import { stabilityTimerExpired } from "./stability.ts";
 import { statisticsTimerExpired } from "./statistics.ts";
 import { logFailureTimeout } from "./timeout-mismatch.ts";
 import { retransmitTimerExpired, sendTokenAgain } from "./token-timing.ts";
@@ -42,10 +41,10 @@ export function timerExpired(core: RingCore, timer: TimerId): void {
       mergeTimerExpired(core);
       break;
     case Timer.hello:
-      helloTimerExpired(core);
+      policyTimerExpired(core, "hello");
       break;
     case Timer.stability:
-      stabilityTimerExpired(core);
+      policyTimerExpired(core, "stability");
       break;
     case Timer.join:
       joinTimerExpired(core);
@@ -65,6 +64,12 @@ export function timerExpired(core: RingCore, timer: TimerId): void {
       pauseTimerExpired(core);
       break;
   }
+}
+
+/** Lets the representative of an idle ring announce it to other rings (spec totem section 5), unless hellos do that. */
+function mergeTimerExpired(core: RingCore): void {
+  if (core.state !== "operational" || !core.isRepresentative || core.deadlines.isArmed(Timer.hello)) return;
+  sendMergeDetect(core, new Map());
 }
 
 /** Handles the token timeout in any state (spec totem section 12). */

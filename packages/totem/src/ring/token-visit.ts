@@ -16,6 +16,7 @@ import {
 import { abandonRecovery, excludeThisNode } from "./gather.ts";
 import { multicastNew, multicastRecovered } from "./multicast.ts";
 import { type PacketStore, SORT_QUEUE_SLOTS } from "./packet-store.ts";
+import { checkProgress } from "./progress.ts";
 import { dropRecovered, recoveryTokenVisit } from "./recovery.ts";
 import {
   answerRequests,
@@ -25,7 +26,6 @@ import {
 } from "./retransmission.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceAtMost, sequenceDistance, sequenceLessThan } from "./sequence.ts";
-import { noteVisit } from "./stability.ts";
 import {
   armRetransmit,
   awaitToken,
@@ -168,7 +168,7 @@ function visit(core: RingCore, token: DataView): void {
   if (installs) core.transitions.operational();
   if (core.state === "operational") {
     deliverReceived(core);
-    noteVisit(core, token);
+    checkProgress(core, token);
   }
   armAfterVisit(core, token, forward);
   notifyWaiters(core);

@@ -27,6 +27,13 @@ const STATUSES = ["member", "reachable", "refused", "oneWay", "unheard", "unlist
  */
 export type PeerStatus = (typeof STATUSES)[number];
 
+/** The ways in which the path between two nodes can be broken. */
+export type PathFault = Extract<PeerStatus, "unlisted" | "unheard" | "oneWay">;
+
+export function isPathFault(status: PeerStatus | undefined): status is PathFault {
+  return status === "unlisted" || status === "unheard" || status === "oneWay";
+}
+
 /** The status of other nodes, by node id. */
 export type Report = ReadonlyMap<number, PeerStatus>;
 

@@ -1,6 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { Quarantine, type Separation } from "../../src/ring/policy/quarantine.ts";
 import { RingCore } from "../../src/ring/ring-core.ts";
 import { totemConfig } from "../../src/ring/totem-config.ts";
 import { TOTEM_BEHAVIOUR } from "../../src/totem-behaviour.ts";
@@ -460,13 +459,11 @@ describe("a quarantined node (spec totem 6.8)", () => {
 
   it("is proposed in the same join as the exclusion that releases it", () => {
     const ring = ringIn("operational", { settings: { trustPortUnreachable: true } });
-    const separation = { kind: "quarantined", harm: "partition" } as Separation;
-    const spy = vi
-      .spyOn(Quarantine.prototype, "separations", "get")
-      .mockReturnValue(new Map([[9, separation]]));
-    onTestFinished(() => spy.mockRestore());
-    ignoreWhile(function (this: RingCore, id) {
-      return id === 9 && this.gather.failed.length === 0;
+    const { policy } = ring.ring["core"];
+    const reviewCandidates = policy.reviewCandidates.bind(policy);
+    policy.reviewCandidates = (snapshot) => ({
+      ...reviewCandidates(snapshot),
+      needed: snapshot.gather.failed.includes(3) ? [9] : [],
     });
     ring.unlisted.push(3);
     ring.ring.memberListChanged();

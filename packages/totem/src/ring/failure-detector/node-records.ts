@@ -1,4 +1,4 @@
-import type { PeerKind } from "../policy/peer.ts";
+import type { PeerKind } from "../policy/membership-policy.ts";
 import { LONG_AGO, NEVER } from "../times.ts";
 import { NO_FAILURE_TIMEOUT } from "../totem-config.ts";
 

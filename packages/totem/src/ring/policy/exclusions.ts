@@ -1,7 +1,8 @@
 import { invariantViolated } from "@corosync/support";
+import { isPathFault } from "../../wire/merge-detect.ts";
 import { addAll, proposedMembers, without } from "../node-set.ts";
 import { isClearlyWorse } from "./instability.ts";
-import { isPathFault, type Observation } from "./peer.ts";
+import type { Observation } from "./peer.ts";
 import { isMajority, type Situation } from "./situation.ts";
 
 /**

@@ -1,18 +1,11 @@
 import type { Probation } from "@corosync/support";
 import type { Join } from "../../wire/join.ts";
-import type { PeerStatus, Report } from "../../wire/merge-detect.ts";
+import { isPathFault, type PathFault, type PeerStatus, type Report } from "../../wire/merge-detect.ts";
 import { LONG_AGO } from "../times.ts";
 import type { Situation } from "./situation.ts";
 
 /** Which implementation a peer runs: C Corosync, or this one. */
 export type PeerKind = "unknown" | "c" | "ours";
-
-/** The ways in which the path between two nodes can be broken. */
-export type PathFault = Extract<PeerStatus, "unlisted" | "unheard" | "oneWay">;
-
-export function isPathFault(status: PeerStatus | undefined): status is PathFault {
-  return status === "unlisted" || status === "unheard" || status === "oneWay";
-}
 
 /** Whether this status in a report means that the reporter would not form a ring with the peer. */
 export function keepsOut(status: PeerStatus | undefined): boolean {

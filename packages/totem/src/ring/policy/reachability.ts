@@ -29,21 +29,12 @@
 
 import { invariantViolated, Probation } from "@corosync/support";
 import { isFromC, type Join, PROCESSOR_COUNT_MAX } from "../../wire/join.ts";
-import type { PeerStatus, Report } from "../../wire/merge-detect.ts";
+import { isPathFault, type PathFault, type PeerStatus, type Report } from "../../wire/merge-detect.ts";
 import { proposedMembers, without } from "../node-set.ts";
 import { LONG_AGO } from "../times.ts";
 import { NO_QUARANTINE } from "../totem-config.ts";
 import { chooseExclusions, type Evidence, isResponsive } from "./exclusions.ts";
-import {
-  Attempt,
-  isPathFault,
-  keepsOut,
-  type Observation,
-  type PathFault,
-  Peer,
-  REACHABLE,
-  showsHearing,
-} from "./peer.ts";
+import { Attempt, keepsOut, type Observation, Peer, REACHABLE, showsHearing } from "./peer.ts";
 import type { Situation } from "./situation.ts";
 
 /** Why a node of another ring is not proposed. The table above explains each reason. */
@@ -135,7 +126,7 @@ export class Reachability {
     if (!now.isListed(nodeId)) return "unlisted";
     if (state.name !== "reachable") return state.name;
     const members = without(now.members, now.gather.failed);
-    return members.some((member) => this.areSeparated(member, nodeId)) ? "reported" : null;
+    return members.some((member) => this.#areSeparated(member, nodeId)) ? "reported" : null;
   }
 
   // ---- evidence
@@ -323,14 +314,14 @@ export class Reachability {
     return this.#peers.get(nodeId) ?? STRANGER;
   }
 
+  // ---- details
+
   /** Whether one of two other nodes has reported a verdict on the path between them. */
-  areSeparated(one: number, other: number): boolean {
+  #areSeparated(one: number, other: number): boolean {
     return (
       isPathFault(this.observe(one).report.get(other)) || isPathFault(this.observe(other).report.get(one))
     );
   }
-
-  // ---- details
 
   #record(nodeId: number, { members }: Situation): Peer {
     const known = this.#peers.get(nodeId);

@@ -1,0 +1,254 @@
+/**
+ * The membership policy holds the rules that this project adds to Totem's membership protocol. The policy decides which
+ * nodes may be in the ring. This file is the only part of the folder that the ring may import.
+ *
+ * ## The problem
+ *
+ * Totem assumes that a node is either reachable by all nodes or silent. Real faults often lie in between. A firewall
+ * blocks the path between two nodes, but both still reach a third node. A bad cable loses half of one node's packets.
+ * An overloaded host answers every packet, but answers late.
+ *
+ * ## Why plain Totem fails
+ *
+ * Totem has no memory. It excludes a node when the token and consensus timeouts have expired, which takes 8 s with
+ * three nodes and the default settings, and it starts a merge as soon as any member hears that node again. If the fault
+ * is still there, the merge ends in another timeout, and the cycle repeats. No messages are delivered while a ring
+ * forms, so one faulty node can stop the healthy majority until watchdogs reset the healthy hosts too. A node that
+ * loses packets also sees healthy nodes as failed, and Totem adopts its failed list.
+ *
+ * ## The remedies, in order
+ *
+ * An excluded host is usually fenced, which is worse than a pause, so the mildest remedy that works is preferred.
+ *
+ * 1. Retransmit, and use another link. The ring and knet do this without the policy.
+ * 2. Wait. The policy leaves a silent member to Totem's timeouts or to the failure detector. While this node's own
+ *    timers run late, the policy draws no conclusions from silence, for at most 30 s (spec totem 6.9).
+ * 3. Exclude the right node. If two candidates cannot reach each other, all nodes choose the same one, and a failed list
+ *    from the less stable of two nodes is not adopted. See `exclusions`.
+ * 4. Keep the excluded node out until its paths work again (spec totem 6.7). See `mayAdmit`.
+ * 5. Ignore a node whose paths work too often for step 4, but which keeps stalling the ring (spec totem 6.8). The ring
+ *    then drops that node's packets, so Totem treats the node as dead. See the action `ignore`.
+ *
+ * None of these steps can violate Totem's guarantees, because to Totem each step looks like packet loss or a timeout.
+ *
+ * ## What keeps a node out, and what ends that
+ *
+ * An exclusion puts a node on GATHER's failed list, which is cleared when the next ring is installed. After that, the
+ * node stays out only for the following reasons. Nodes that keep a node out multicast *hellos*, which list the nodes
+ * that they hear and the nodes that they keep out. During a stall, nodes measure packet loss with *stability probes*.
+ * A *failover* is the token timeout plus the consensus timeout.
+ *
+ * | `mayAdmit` is false because                            | until                                                      |
+ * |--------------------------------------------------------|------------------------------------------------------------|
+ * | the node is not in the node list                       | the node is added to the list                              |
+ * | this node has a *verdict*: an attempt to form a ring   | a hello or join of the node shows that it hears this node; |
+ * | showed that their path is broken                       | a verdict also expires when no node hears the node         |
+ * | the node or a member reports a verdict on the other    | the next hello or join omits it, or the report expires     |
+ * | a merge with the node has just failed                  | about an eighth of the consensus timeout has passed        |
+ * | the running ring has a C member, which sends no hellos | the C member hears the node, and so proposes it            |
+ * | the node missed probes before its exclusion, and is on | the node answers 20 probes in a row with little loss       |
+ * | *probation*                                            | before, or it is needed for quorum                         |
+ * | the node says that it keeps out or ignores this node   | the node stops saying so, or its statement expires         |
+ * | the node's join excludes a member or the node itself   | the node sends a join without that exclusion               |
+ *
+ * | a node is ignored because (`Separation.kind`)          | until                                                      |
+ * |--------------------------------------------------------|------------------------------------------------------------|
+ * | `quarantined`: a quorate majority blames the node for  | the fault has not recurred for `quarantine_time`, or the   |
+ * | long stalls, or for a lack of quorum                   | node is needed for quorum                                  |
+ * | `quarantinedBy`: the node belongs to a majority that   | the node stops saying so, or is not heard for one failover |
+ * | has quarantined this node                              |                                                            |
+ * | `split`: the ring has long been stalled by a lossy     | a node of the other half answers ten probes in a row, or   |
+ * | path between two equal halves                          | 25 s have passed                                           |
+ * | `withdrawn`: a quorate ring with C members, which      | all peers answer again, this node is needed for quorum, or |
+ * | cannot keep a node out, has excluded this node         | three failovers have passed                                |
+ * | `alone`: this node has lost quorum, and programs need  | all peers answer again, or this node's own ring has worked |
+ * | a working ring in order to act on the loss             | for one failover                                           |
+ *
+ * `quarantine_time: 0` turns off the second table and probation. `handlePartialPartitions: false` turns off everything.
+ *
+ * ## An example
+ *
+ * Three nodes have the default settings. The path between nodes 2 and 3 breaks at 0 s, and node 1 still reaches both.
+ *
+ * - At 3.65 s, the token timeout expires and all nodes enter GATHER. Nodes 2 and 3 do not receive each other's joins.
+ * - At 8 s, node 3's consensus timeout expires. Its ring puts node 2 on the failed list, and calls `timedOut`. The policy
+ *   gives node 2 the verdict `unheard`, and `joinReport` appends that verdict to node 3's joins. Node 1 records the
+ *   report in `joinReceived`. Nodes 1 and 3 form a ring.
+ * - Node 1 still hears node 2, so plain Totem would now start a merge. But node 3 repeats its verdict in every hello, so
+ *   `mayAdmit` returns false at node 1, and the ring keeps delivering messages.
+ * - At 30 s, the path is repaired. Nodes 2 and 3 receive each other's hellos, which ends their verdicts. Node 2 passes
+ *   its probation, `mayAdmit` returns true, and Totem merges the rings at 30.1 s.
+ *
+ * ## Where the rules are
+ *
+ * reachability.ts has the first table, quarantine.ts has the second table, and exclusions.ts chooses whom to exclude.
+ * admission.ts and stability.ts pass the events to those rules, and turn their results into actions.
+ */
+
+import type { Join } from "../../wire/join.ts";
+import type { PathFault, Report } from "../../wire/merge-detect.ts";
+import type { StabilityProbe } from "../../wire/stability-probe.ts";
+import { LONG_AGO } from "../times.ts";
+import type { Action, PolicyTimer } from "./action.ts";
+import { ActivePolicy } from "./active-policy.ts";
+import type { RingPacket } from "./admission.ts";
+import type { PeerKind } from "./peer.ts";
+import type { PolicyEnvironment } from "./policy-state.ts";
+import type { RingSnapshot } from "./ring-snapshot.ts";
+
+export type { Separation } from "./quarantine.ts";
+export type { Action, PeerKind, PolicyTimer, RingSnapshot };
+
+/**
+ * The ring reports events and asks for decisions. The policy sees the ring only through the `RingSnapshot` of each call,
+ * and never changes the ring. Instead it returns actions, which the ring must carry out in order before its next call:
+ * ignore nodes, enter GATHER, send a packet, set a timer, or log a line.
+ */
+export interface MembershipPolicy {
+  // ---- Events
+
+  /** A merge detect or a hello of any ring has arrived, or a mcast of another ring. */
+  nodeHeard(packet: RingPacket, ring: RingSnapshot): readonly Action[];
+
+  /**
+   * A join or a leave message has arrived, possibly from an ignored node.
+   * @param age "overtaken" if the sender has since been heard in a later ring
+   */
+  joinReceived(join: Join, age: "current" | "overtaken", ring: RingSnapshot): readonly Action[];
+
+  /** A stability probe or an answer has arrived, possibly from an ignored node. Call `probesToSend` afterwards. */
+  probeReceived(probe: StabilityProbe, lengthBytes: number, ring: RingSnapshot): readonly Action[];
+
+  /**
+   * All members are delivering messages, or have none to deliver. This method is called for almost every token, so it
+   * takes no snapshot and returns no list.
+   * @param nextDueMs from when a lack of progress counts. This time is in the future while the token may be held.
+   * @returns the new deadline of the stability timer, or null to leave that timer unchanged
+   */
+  progressMade(nextDueMs: number, silenceLimitMs: number): number | null;
+
+  /** The ring has given up on these candidates, because of a timeout at this node or at another member. */
+  timedOut(nodeIds: readonly number[], timeout: "consensus" | "failure", ring: RingSnapshot): void;
+
+  /**
+   * The new ring has reached one of three stages:
+   *
+   * - `committed`: this node has entered COMMIT;
+   * - `recovered`: RECOVERY is complete, but the snapshot still has the old members and GATHER's lists;
+   * - `installed`: the services have been told, and this node has entered OPERATIONAL.
+   */
+  ringAdvanced(stage: "committed" | "recovered" | "installed", ring: RingSnapshot): readonly Action[];
+
+  /** A timer of the policy has expired. Call `probesToSend` afterwards. */
+  timerExpired(timer: PolicyTimer, ring: RingSnapshot): readonly Action[];
+
+  /** This node has lost quorum, and the quorum provider asks for a ring that works, even if it has no other member. */
+  ownRingRequested(ring: RingSnapshot): readonly Action[];
+
+  /** The configuration in the snapshot has changed. */
+  reconfigured(ring: RingSnapshot): readonly Action[];
+
+  // ---- Decisions
+
+  /**
+   * Returns whether a packet may make its sender a candidate. In GATHER, the joins of candidates are always admitted,
+   * and so is a join that excludes this node. Changes nothing.
+   * @param join the packet, or null if the packet is a merge detect or a mcast of another ring
+   */
+  mayAdmit(nodeId: number, join: Join | null, ring: RingSnapshot): boolean;
+
+  /**
+   * Returns the nodes that are kept out but must become candidates, because the next ring needs them for quorum. Also
+   * makes the verdicts on unlisted candidates. Call it whenever the ring enters GATHER, before `exclusions`.
+   */
+  reviewCandidates(ring: RingSnapshot): {
+    readonly needed: readonly number[];
+    readonly actions: readonly Action[];
+  };
+
+  /** Returns the candidates that cannot be in the next ring, so that no timeout has to find them. Changes nothing. */
+  exclusions(ring: RingSnapshot): Exclusions;
+
+  /** Returns the verdicts to append to a join that is being sent, and remembers that they explain its failed list. */
+  joinReport(ring: RingSnapshot): Pick<Join, "unlisted" | "unheard">;
+
+  /**
+   * Returns the stability probes or the answer that the last event has made due. This is a separate call because a
+   * probe carries this node's opinions, and those may change if the event's actions make the ring enter GATHER.
+   */
+  probesToSend(ring: RingSnapshot): readonly Action[];
+
+  // ---- Observations
+
+  /** Returns what the policy knows about a node. */
+  observe(nodeId: number): PeerObservation;
+
+  /** This node's verdicts, by node id. */
+  readonly verdicts: ReadonlyMap<number, PathFault>;
+}
+
+/** The candidates that are not on the failed list yet, but belong there. A node can be in several lists. */
+export interface Exclusions {
+  /** Ignored candidates, or all other candidates if this node has been quarantined. */
+  readonly separated: readonly number[];
+  /** Candidates at one end of a broken path, and candidates whose own failed list is wrong. */
+  readonly unreachable: readonly number[];
+  /** Candidates that are not in the node list. After `reviewCandidates` they are also `unreachable`. */
+  readonly removed: readonly number[];
+}
+
+/** What the policy knows about another node. */
+export interface PeerObservation {
+  /** Which implementation the node runs, as far as its joins have shown. */
+  readonly kind: PeerKind;
+  /** False if the policy has found that the node is not in the node list. */
+  readonly isListed: boolean;
+  /** This node's verdict on the path to the node, or null if it has none. */
+  readonly verdict: PathFault | null;
+  /** When the node's last join or packet from another ring arrived, or `LONG_AGO`. */
+  readonly heardMs: number;
+  /** Whether the node has shown that it receives this node's packets, and has not indicated otherwise since. */
+  readonly hearsThisNode: boolean;
+  /** The node's latest join since the last ring was installed. */
+  readonly latestJoin: Join | null;
+  /** What the node has last reported about its paths to other nodes. */
+  readonly report: Report;
+  /** Whether the node has missed at least two of the last five stability probes. */
+  readonly isFailing: boolean;
+}
+
+const UNKNOWN_PEER: PeerObservation = {
+  kind: "unknown",
+  isListed: true,
+  verdict: null,
+  heardMs: LONG_AGO,
+  hearsThisNode: false,
+  latestJoin: null,
+  report: new Map(),
+  isFailing: false,
+};
+
+/** The policy of plain Totem, as in C Corosync. It admits every node, excludes no node, and sends nothing. */
+export const PASSIVE_POLICY: MembershipPolicy = {
+  nodeHeard: () => [],
+  joinReceived: () => [],
+  probeReceived: () => [],
+  progressMade: () => null,
+  timedOut: () => {},
+  ringAdvanced: () => [],
+  timerExpired: () => [],
+  ownRingRequested: () => [],
+  reconfigured: () => [],
+  mayAdmit: () => true,
+  reviewCandidates: () => ({ needed: [], actions: [] }),
+  exclusions: () => ({ separated: [], unreachable: [], removed: [] }),
+  joinReport: () => ({ unlisted: null, unheard: [] }),
+  probesToSend: () => [],
+  observe: () => UNKNOWN_PEER,
+  verdicts: new Map(),
+};
+
+/** Creates the policy with all the rules that are described at the top of this file. */
+export function createActivePolicy(nodeId: number, environment: PolicyEnvironment): MembershipPolicy {
+  return new ActivePolicy(nodeId, environment);
+}
