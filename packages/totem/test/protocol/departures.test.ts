@@ -196,3 +196,31 @@ describe("forced gather (spec totem 13.5)", () => {
     expect(ring.trace).toEqual([]);
   });
 });
+
+describe("a request for a new ring", () => {
+  it("ends a running ring, and names the request as the cause", () => {
+    const ring = ringIn("operational");
+    ring.ring.requestRing();
+    expect(ring.gatherReasons).toEqual(["joinInOperational"]);
+    ring.agree([1, 2, 3]).commit().recover().install();
+    expect(ring.reason?.cause.kind).toBe("forced");
+  });
+
+  it.each(["gather", "commit", "recovery"] as const)(
+    "does not disturb a ring that is forming, in %s",
+    (state) => {
+      const ring = ringIn(state);
+      ring.ring.requestRing();
+      expect(ring.ring.state).toBe(state);
+      expect(ring.sent).toEqual([]);
+    },
+  );
+
+  it("is ignored by a ring that has stopped", () => {
+    const ring = ringIn("operational");
+    ring.ring.stop();
+    ring.ring.requestRing();
+    expect(ring.ring.state).toBe("operational");
+    expect(ring.sent).toEqual([]);
+  });
+});
