@@ -155,11 +155,16 @@ export class NodeKnet implements Transport, KnetControl {
 
   #multicast(packet: Uint8Array, repairTarget: PacketBatch["repairTarget"] = null): void {
     this.#sequences.sent(new ByteSpan(packet));
-    this.#sending = this.checks.sent(packet, 0, packet.length);
-    if (repairTarget === null) this.core.multicast(packet);
-    else
-      for (const id of repairTarget.nodeIds)
+    if (repairTarget === null) {
+      this.#sending = this.checks.sent(packet, 0, packet.length);
+      this.core.multicast(packet);
+    } else {
+      for (const id of repairTarget.nodeIds) {
+        // Knet gives each unicast its own number, and K2 must count the age of a message as knet does.
+        this.#sending = this.checks.sent(packet, 0, packet.length);
         this.core.send(id, packet, 0, packet.length, repairTarget.fragmentCopies);
+      }
+    }
     this.#sending = null;
   }
 
