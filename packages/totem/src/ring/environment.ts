@@ -102,7 +102,7 @@ export interface RingEnvironment {
   random(limit: number): number;
   /** Writes a log line. */
   log(level: LogLevel, text: string): void;
-  /** Reports that a quarantine has begun or ended, on either side of it. */
+  /** Reports that a quarantine has begun or ended, on either side of it. It must not change the ring. */
   quarantineChanged?(event: QuarantineEvent): void;
   /** Reports that a malformed packet was dropped. `reason` names the packet type and the field. */
   malformed(from: string, reason: string): void;

@@ -21,18 +21,20 @@ import { noteJoinDuringHold } from "./token-timing.ts";
  * GATHER: nodes exchange joins until all that answer agree on the members of the ring (spec totem section 6).
  *
  * Each node keeps two lists. `processors` holds the nodes that it has heard of, and `failed` holds those among them that
- * it has given up on. A node merges the lists of every join into its own, so both lists only grow until the next ring
- * is installed. When all remaining candidates have sent the same lists, the candidate with the lowest id sends the
- * commit token. A candidate that has not agreed by the consensus timeout is put on the failed list.
+ * it has given up on. The remaining nodes are the *candidates* for the next ring. A node adds the processors of each join
+ * to its own list, and adopts the failed lists of members. When all candidates have sent the same two lists, the
+ * candidate with the lowest id sends the commit token. A candidate that has not agreed by the consensus timeout is put
+ * on the failed list. The lists are reset when the next ring is installed.
  *
- * The membership policy (policy/membership-policy.ts) adds its decisions in five places:
+ * The membership policy (policy/membership-policy.ts) adds its decisions to Totem in these places:
  *
- * - `core.ignores`: the packets of an ignored node are dropped, except for leave messages and stability probes. Joins
- *   are dropped in `receiveJoin`, and all other packets before they reach this file.
+ * - `receiveJoin` drops the joins of ignored nodes, except for leave messages. Their tokens, merge detects and foreign
+ *   mcasts are dropped before they reach this file. The policy still sees their joins and stability probes.
  * - `mayAdmit`: a packet from a node that is kept out does not make its sender a candidate.
  * - `proposeNeeded`: a node that is kept out becomes a candidate after all if the next ring needs it for quorum.
  * - `excludeCandidates`: a candidate that cannot be in the next ring is put on the failed list without a timeout.
- * - `mergeLists`: the failed list of such a candidate is not adopted.
+ * - `mergeLists`: if the policy excludes the sender of a join, the sender's failed list is not adopted.
+ * - `dropUnlisted` and the policy's action `enterGather` enter GATHER, so that `excludeCandidates` can exclude a node.
  *
  * The failure detector (failure-detector.ts) can also put a node on the failed list early; see `excludeFailed`.
  */
@@ -110,7 +112,7 @@ function excludeMore(core: RingCore): void {
 
 /**
  * Whether a packet may make its sender a candidate. Outside nodes also wait until all members have installed the ring,
- * which takes one rotation of the token.
+ * which takes one rotation of the token. A ring of one waits for its services instead, for at most `mergeMs`.
  * @param join the packet, or null if the packet is a merge detect or a mcast of another ring
  */
 function mayAdmit(core: RingCore, nodeId: number, join: Join | null): boolean {
@@ -314,7 +316,7 @@ export function excludeThisNode(core: RingCore): void {
   core.transitions.gather(GatherReason.failedToReceive);
 }
 
-/** Forms a new ring at once if this one, or the one that is forming, has a node that is no longer listed (spec totem 6.7). */
+/** Forms a new ring at once if the policy excludes a candidate that is no longer in the node list (spec totem 6.7). */
 export function dropUnlisted(core: RingCore): void {
   const { removed } = core.policy.exclusions(snapshot(core));
   if (removed.length === 0) return;

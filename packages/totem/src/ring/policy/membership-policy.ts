@@ -22,49 +22,65 @@
  *
  * 1. Retransmit, and use another link. The ring and knet do this without the policy.
  * 2. Wait. The policy leaves a silent member to Totem's timeouts or to the failure detector. While this node's own
- *    timers run late, the policy draws no conclusions from silence, for at most 30 s (spec totem 6.9).
- * 3. Exclude the right node. If two candidates cannot reach each other, all nodes choose the same one, and a failed list
- *    from the less stable of two nodes is not adopted. See `exclusions`.
+ *    timers run late, the policy draws no conclusions from a consensus timeout, normally for up to 30 s (spec totem 6.9).
+ * 3. Exclude the right node. If two candidates cannot reach each other, nodes with the same evidence choose the same
+ *    one. A failed list is not adopted if its author loses more packets than the node that it names. See `exclusions`.
  * 4. Keep the excluded node out until its paths work again (spec totem 6.7). See `mayAdmit`.
- * 5. Ignore a node whose paths work too often for step 4, but which keeps stalling the ring (spec totem 6.8). The ring
- *    then drops that node's packets, so Totem treats the node as dead. See the action `ignore`.
+ * 5. Ignore a node that keeps stalling the ring (spec totem 6.8). Step 4 cannot hold such a node back, because some of
+ *    its packets get through. The ring drops the packets of an ignored node, so Totem treats the node as dead.
  *
  * None of these steps can violate Totem's guarantees, because to Totem each step looks like packet loss or a timeout.
  *
+ * ## Terms
+ *
+ * - A *candidate* is a node that GATHER proposes for the next ring, and has not put on its failed list.
+ * - A *verdict* is a node's finding, after a failed attempt to form a ring, that its path to another node is broken.
+ * - A *hello* lists the nodes that its sender hears, and the sender's verdicts. Nodes multicast hellos while a node is
+ *   kept out. Verdicts and hellos *expire* after about one consensus timeout, unless they are renewed.
+ * - A *stall* is a time of at least half the token timeout (or failure timeout) in which messages do not reach all
+ *   members. During a stall, nodes measure their packet loss with *stability probes*. Each probe also carries the
+ *   sender's *opinions*: which nodes miss its probes, and which nodes it wants to ignore.
+ * - A *failover* is the time that a crash costs: the token timeout plus the consensus timeout, but at least 4 s.
+ * - A *C node* runs C Corosync, which has none of these rules.
+ *
  * ## What keeps a node out, and what ends that
  *
- * An exclusion puts a node on GATHER's failed list, which is cleared when the next ring is installed. After that, the
- * node stays out only for the following reasons. Nodes that keep a node out multicast *hellos*, which list the nodes
- * that they hear and the nodes that they keep out. During a stall, nodes measure packet loss with *stability probes*.
- * A *failover* is the token timeout plus the consensus timeout.
+ * An exclusion lasts only until the next ring is installed. After that, `mayAdmit` keeps a node N out for these reasons:
  *
- * | `mayAdmit` is false because                            | until                                                      |
+ * | reason                                                 | ends when                                                  |
  * |--------------------------------------------------------|------------------------------------------------------------|
- * | the node is not in the node list                       | the node is added to the list                              |
- * | this node has a *verdict*: an attempt to form a ring   | a hello or join of the node shows that it hears this node; |
- * | showed that their path is broken                       | a verdict also expires when no node hears the node         |
- * | the node or a member reports a verdict on the other    | the next hello or join omits it, or the report expires     |
- * | a merge with the node has just failed                  | about an eighth of the consensus timeout has passed        |
- * | the running ring has a C member, which sends no hellos | the C member hears the node, and so proposes it            |
- * | the node missed probes before its exclusion, and is on | the node answers 20 probes in a row with little loss       |
- * | *probation*                                            | before, or it is needed for quorum                         |
- * | the node says that it keeps out or ignores this node   | the node stops saying so, or its statement expires         |
- * | the node's join excludes a member or the node itself   | the node sends a join without that exclusion               |
+ * | N is not in the node list.                             | N is added to the node list.                               |
+ * | This node has a verdict on N.                          | A hello or join of N shows that N hears this node. The     |
+ * |                                                        | verdict also expires once no node hears N.                 |
+ * | A member has a verdict on N, or N has one on a member. | That node's next hello or join omits the verdict.          |
+ * | A merge with N has just failed.                        | About an eighth of the consensus timeout has passed.       |
+ * | The running ring has a C node, which sends no hellos.  | The C node hears N, and so proposes N.                     |
+ * | N is on *probation*, because N missed far more probes  | N answers 20 probes in a row, and has lost at most 10 of   |
+ * | than other nodes did before its exclusion. C nodes are | the last 80. Probation is waived while the ring lacks      |
+ * | exempt.                                                | quorum or is changing.                                     |
+ * | N has said that it keeps out or ignores this node.     | N stops saying so, or the statement expires.               |
+ * | The ring is running, and the failed list in N's join   | N sends a join without such an entry.                      |
+ * | contains N or a member.                                |                                                            |
  *
- * | a node is ignored because (`Separation.kind`)          | until                                                      |
+ * The action `ignore` makes the ring drop packets, for these kinds of `Separation`:
+ *
+ * | this node ignores                                      | until                                                      |
  * |--------------------------------------------------------|------------------------------------------------------------|
- * | `quarantined`: a quorate majority blames the node for  | the fault has not recurred for `quarantine_time`, or the   |
- * | long stalls, or for a lack of quorum                   | node is needed for quorum                                  |
- * | `quarantinedBy`: the node belongs to a majority that   | the node stops saying so, or is not heard for one failover |
- * | has quarantined this node                              |                                                            |
- * | `split`: the ring has long been stalled by a lossy     | a node of the other half answers ten probes in a row, or   |
- * | path between two equal halves                          | 25 s have passed                                           |
- * | `withdrawn`: a quorate ring with C members, which      | all peers answer again, this node is needed for quorum, or |
- * | cannot keep a node out, has excluded this node         | three failovers have passed                                |
- * | `alone`: this node has lost quorum, and programs need  | all peers answer again, or this node's own ring has worked |
- * | a working ring in order to act on the loss             | for one failover                                           |
+ * | `quarantined`: a node that a quorate majority blames   | the fault has not recurred for `quarantine_time`, or the   |
+ * | for long stalls                                        | node is needed for quorum                                  |
+ * | `quarantined`: a node that is cut off from some nodes, | the majority has formed a quorate ring, or the node        |
+ * | and so prevents a majority from forming a quorate ring | answers again                                              |
+ * | `quarantinedBy`: each node that says that a majority   | that node stops saying so, or is not heard for one         |
+ * | has quarantined this node                              | failover                                                   |
+ * | `split`: the other half of the cluster, after a lossy  | a node of the other half answers ten probes in a row, or   |
+ * | path between equal halves has caused a long stall      | 25 s have passed                                           |
+ * | `withdrawn`: all nodes, after a quorate ring with C    | all nodes answer again, this node is needed for quorum, or |
+ * | nodes has excluded this node                           | three failovers have passed                                |
+ * | `alone`: all nodes, after this node has lost quorum,   | all nodes answer again, or this node's own ring has worked |
+ * | because programs need a working ring to act on that    | for one failover                                           |
  *
- * `quarantine_time: 0` turns off the second table and probation. `handlePartialPartitions: false` turns off everything.
+ * `quarantine_time: 0` turns off the second table and probation. `handlePartialPartitions: false` selects
+ * `PASSIVE_POLICY`, which has none of the rules.
  *
  * ## An example
  *
@@ -81,8 +97,8 @@
  *
  * ## Where the rules are
  *
- * reachability.ts has the first table, quarantine.ts has the second table, and exclusions.ts chooses whom to exclude.
- * admission.ts and stability.ts pass the events to those rules, and turn their results into actions.
+ * admission.ts and reachability.ts have the first table. stability.ts and quarantine.ts have the second table.
+ * exclusions.ts chooses which candidates to exclude.
  */
 
 import type { Join } from "../../wire/join.ts";
@@ -123,7 +139,8 @@ export interface MembershipPolicy {
    * All members are delivering messages, or have none to deliver. This method is called for almost every token, so it
    * takes no snapshot and returns no list.
    * @param nextDueMs from when a lack of progress counts. This time is in the future while the token may be held.
-   * @returns the new deadline of the stability timer, or null to leave that timer unchanged
+   * @param silenceLimitMs the token timeout, or the failure timeout if that is shorter
+   * @returns when to call `timerExpired("stability")` to report a stall, or null to leave that timer unchanged
    */
   progressMade(nextDueMs: number, silenceLimitMs: number): number | null;
 
@@ -152,7 +169,7 @@ export interface MembershipPolicy {
 
   /**
    * Returns whether a packet may make its sender a candidate. In GATHER, the joins of candidates are always admitted,
-   * and so is a join that excludes this node. Changes nothing.
+   * and so is a join that excludes this node.
    * @param join the packet, or null if the packet is a merge detect or a mcast of another ring
    */
   mayAdmit(nodeId: number, join: Join | null, ring: RingSnapshot): boolean;
@@ -166,7 +183,7 @@ export interface MembershipPolicy {
     readonly actions: readonly Action[];
   };
 
-  /** Returns the candidates that cannot be in the next ring, so that no timeout has to find them. Changes nothing. */
+  /** Returns the candidates that cannot be in the next ring, so that no timeout has to find them. */
   exclusions(ring: RingSnapshot): Exclusions;
 
   /** Returns the verdicts to append to a join that is being sent, and remembers that they explain its failed list. */
@@ -189,11 +206,17 @@ export interface MembershipPolicy {
 
 /** The candidates that are not on the failed list yet, but belong there. A node can be in several lists. */
 export interface Exclusions {
-  /** Ignored candidates, or all other candidates if this node has been quarantined. */
+  /**
+   * The ignored candidates that can be excluded without a timeout. A member that may still consider itself quorate is
+   * left to the timeouts. If a member has quarantined this node, the list has all other candidates.
+   */
   readonly separated: readonly number[];
   /** Candidates at one end of a broken path, and candidates whose own failed list is wrong. */
   readonly unreachable: readonly number[];
-  /** Candidates that are not in the node list. After `reviewCandidates` they are also `unreachable`. */
+  /**
+   * Candidates that are not in the node list. Members count only with `trustPortUnreachable`, and are otherwise left to
+   * the timeouts. After `reviewCandidates`, these candidates are also `unreachable`.
+   */
   readonly removed: readonly number[];
 }
 
