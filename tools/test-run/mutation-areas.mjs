@@ -28,7 +28,10 @@ export const AREAS = {
       "packages/totem/src/ring/policy/{membership-policy,active-policy,policy-state,admission,stability}.ts",
       "packages/totem/src/ring/{policy-calls,progress}.ts",
     ],
-    tests: ["packages/totem/test/{admission,stability,slow-nodes,membership-reason,protocol/*}.test.ts"],
+    tests: [
+      "packages/totem/src/ring/policy/membership-policy.test.ts",
+      "packages/totem/test/{admission,stability,slow-nodes,membership-reason,protocol/*}.test.ts",
+    ],
   },
   driver: {
     // The file that is left out only passes calls on to Node.

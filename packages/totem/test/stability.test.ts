@@ -470,3 +470,16 @@ describe("a request for a ring of this node's own (spec totem 6.8)", () => {
     expect(requested(node).lastJoin?.failed).toEqual([]);
   });
 });
+
+describe("the actions of the policy (spec totem 6.8)", () => {
+  it("send an answer only to the node that has asked", () => {
+    expect(new ProbedRing().probe(3).sent.map(({ to }) => to)).toEqual([3]);
+  });
+
+  it("tell the environment that a quarantine has begun", () => {
+    const events: string[] = [];
+    const node = new ProbedRing({ environment: { quarantineChanged: ({ event }) => events.push(event) } });
+    node.says(2, 1, { quarantine: "stalls", isIgnored: true });
+    expect(events).toEqual(["began"]);
+  });
+});

@@ -44,7 +44,10 @@ export interface ScriptedRingOptions {
   readonly source?: PacketSource;
   /** By default multicasts are recorded in `sent`, the transport has none of the rest, and a majority is quorate. */
   readonly environment?: Partial<
-    Pick<RingEnvironment, "checkLinks" | "ping" | "fragmentBytes" | "wouldBeQuorate" | "multicast">
+    Pick<
+      RingEnvironment,
+      "checkLinks" | "ping" | "fragmentBytes" | "wouldBeQuorate" | "multicast" | "quarantineChanged"
+    >
   >;
 }
 
