@@ -142,7 +142,10 @@ export const AREAS = {
   },
   "failure-detector": {
     files: ["packages/totem/src/ring/failure-detector.ts", "packages/totem/src/ring/failure-detector/*.ts"],
-    tests: ["packages/totem/src/ring/failure-detector.test.ts"],
+    tests: [
+      "packages/totem/src/ring/failure-detector.test.ts",
+      "packages/totem/src/ring/failure-detector/*.test.ts",
+    ],
   },
   reachability: {
     files: ["packages/totem/src/ring/policy/{reachability,peer,exclusions,instability}.ts"],

@@ -126,7 +126,7 @@ export interface UpperLayer extends PacketSource {
   /** Receives the payload of a mcast, in total order. Returns a description of the fault, or null. */
   receive(nodeId: number, payload: ByteSpan): string | null;
   configurationChanged(change: ConfigurationChange): void;
-  ringProposed?(proposal: Proposal): void;
+  ringProposed(proposal: Proposal): void;
   /** Those who wait for packets to become safe (spec totem 11.5). */
   readonly safeWaiters?: { readonly isWaiting: boolean; tokenVisited(): void };
 }

@@ -75,7 +75,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   if (reason === GatherReason.consensusTimeoutExpired) core.counters.continuous_gather++;
   // A node that has declared itself failed continues alone.
   const candidates = gather.failedToReceive ? [core.nodeId] : proposedMembers(gather);
-  core.upper.ringProposed?.({ candidates: ascending(candidates), tokenTimeoutMs: config.tokenTimeoutMs });
+  core.upper.ringProposed({ candidates: ascending(candidates), tokenTimeoutMs: config.tokenTimeoutMs });
 }
 
 /**

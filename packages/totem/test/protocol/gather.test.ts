@@ -1,5 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { excludeFailed } from "../../src/ring/gather.ts";
 import { RingCore } from "../../src/ring/ring-core.ts";
 import { totemConfig } from "../../src/ring/totem-config.ts";
 import { TOTEM_BEHAVIOUR } from "../../src/totem-behaviour.ts";
@@ -468,5 +469,56 @@ describe("a quarantined node (spec totem 6.8)", () => {
     ring.unlisted.push(3);
     ring.ring.memberListChanged();
     expect(lastJoin(ring)).toMatchObject({ processors: [1, 2, 3, 9], failed: [3] });
+  });
+});
+
+describe("a decision of the policy to exclude a candidate (spec totem 6.7)", () => {
+  const mergeDetect = encodeMergeDetect({ systemFrom: 7, ringId: FOREIGN, report: new Map() });
+
+  it.each([
+    { what: "a merge detect", packet: mergeDetect, state: "gather", reasons: ["mergeDuringJoin"] },
+    { what: "a merge detect", packet: mergeDetect, state: "operational", reasons: [] },
+    { what: "a foreign mcast", packet: mcast(7, FOREIGN, 1, "m"), state: "gather", reasons: [] },
+  ] as const)("is applied after $what in $state: $reasons", ({ packet, state, reasons }) => {
+    const ring = ringIn("operational");
+    if (state === "gather") ring.ring.requestRing();
+    const { policy } = ring.ring["core"];
+    policy.mayAdmit = () => false;
+    policy.exclusions = () => ({ separated: [], unreachable: [3], removed: [] });
+    expect(ring.forget().receive(packet).gatherReasons).toEqual(reasons);
+  });
+});
+
+describe("a node that the failure detector has found (spec totem 13.6)", () => {
+  /** Lets a second pass, and then reports node 3 as silent. */
+  function excludeSilentNode(ring: ScriptedRing): ScriptedRing {
+    const core = ring.pass(1000).forget().ring["core"];
+    core.nowMs = ring.nowMs;
+    excludeFailed(core, [{ nodeId: 3, kind: "silent" }]);
+    return ring;
+  }
+
+  it("is the cause of the new ring", () => {
+    const ring = excludeSilentNode(ringIn("operational")).agree([1, 2, 3], [3]).recover().install();
+    expect(ring.reason?.cause).toMatchObject({ kind: "noAnswer", by: [3] });
+  });
+
+  it("gets a verdict, although its joins were heard when the ring was formed", () => {
+    const ring = ringIn("operational");
+    for (let ms = 0; ms < CONSENSUS_MS; ms += 1000) ring.pass(1000).token();
+    expect(excludeSilentNode(ring).ring.excluded.get(3)).toBe("unheard");
+  });
+
+  it("does not change the time at which the ring has ended, if the ring has ended already", () => {
+    const ring = ringIn("operational");
+    ring.ring.requestRing();
+    const endedMs = ring.nowMs;
+    expect(excludeSilentNode(ring).ring["core"].gather.startedMs).toBe(endedMs);
+  });
+
+  it("causes a second join within the join interval, which the agreement needs", () => {
+    const ring = excludeSilentNode(ringIn("operational"));
+    expect(joinsOf(ring.pass(0))).toHaveLength(1);
+    expect(joinsOf(ring.pass(totemConfig(3, {}).joinMs))).toHaveLength(2);
   });
 });
