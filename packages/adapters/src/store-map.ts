@@ -80,8 +80,9 @@ class SharedMember {
     });
     this.#running = this.#run(previous).catch((error: Error) => {
       if (this.isClosed) return;
-      // The loss of the engine is reported by the cluster.
-      if (cluster.connected) this.#warn(`has stopped, and its requests fail: ${error.message}`);
+      // The cluster reports the loss of the engine, but not that the engine refuses this program.
+      const isRefused = error instanceof CsError && error.code === "CS_ERR_ACCESS";
+      if (cluster.connected || isRefused) this.#warn(`has stopped, and its requests fail: ${error.message}`);
       this.#stop(error);
     });
   }

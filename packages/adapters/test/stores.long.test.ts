@@ -5,12 +5,12 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { connect } from "@corosync/client";
+import { CsError, connect } from "@corosync/client";
 import { openTestCluster } from "@corosync/embedded/testing";
 import { LabProcess, waitFor } from "@corosync/lab-process";
 import { ClosedError, NotAppliedError, StoreFullError } from "@corosync/replica";
 import { Server } from "socket.io";
-import { describe, it, type TestContext } from "vitest";
+import { describe, it, type TestContext, vi } from "vitest";
 import { keyvStore, rateLimiter, sessionStore, socketIoAdapter } from "./patient-adapters.ts";
 import { promised, sessionOf } from "./sessions.ts";
 
@@ -88,6 +88,18 @@ describe("opening and closing", () => {
       .toEqual([context.expect.stringContaining('"keyv:default" cannot be opened')]);
     await store.close();
     context.expect((await node.health({ timeoutMs })).ready).toBe(true);
+  });
+
+  it("a store that the engine refuses warns, although the cluster is not connected", async (context) => {
+    await using cluster = await openTestCluster(1);
+    const node = cluster.nodes[0]!;
+    vi.spyOn(node.cpg, "localNodeId").mockRejectedValue(new CsError("CS_ERR_ACCESS", "connect to cpg"));
+    const warnings: string[] = [];
+    const note = ({ message }: Error) => warnings.push(message);
+    process.on("warning", note);
+    context.onTestFinished(() => void process.off("warning", note));
+    await keyvStore({ ...node, connected: false }, { name: "refused" });
+    await waitFor(() => warnings.some((text) => /^keyv:refused has stopped.*CS_ERR_ACCESS/.test(text)));
   });
 
   it("a store whose disk fails while it is opened makes the program not live", async (context) => {

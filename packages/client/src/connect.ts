@@ -93,7 +93,7 @@ export interface Cluster extends AsyncDisposable {
   health(options?: HealthOptions): Promise<Health>;
   /** Makes `health` depend on `check` too. Returns a function that removes the check. */
   addReadinessCheck(check: ReadinessCheck): () => void;
-  /** False after `close`, and from the loss of a connection until it is restored. */
+  /** False after `close`, from the loss of a connection until it is restored, and while the executive refuses all. */
   readonly connected: boolean;
   /** Longest delay between two attempts to reach a lost executive, in ms; 0 without the option `reconnect`. */
   readonly maxReconnectDelayMs: number;
@@ -105,7 +105,7 @@ export interface Cluster extends AsyncDisposable {
   service<Client>(service: ServiceClient<Client>): Client;
   /**
    * Calls `listener` when the executive is lost (`disconnected`) and, with the option `reconnect`, when all connections
-   * are restored (`reconnected`). Returns a function that removes the listener.
+   * are restored or permanently refused (`reconnected`). Returns a function that removes the listener.
    */
   on<T extends EventType<ClusterEvent>>(
     type: T,

@@ -12,7 +12,12 @@ import {
 import { Listeners, pause } from "@corosync/service/internal";
 import { Waiters } from "@corosync/support";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
-import { isTransient, ReconnectingSession, type SessionEnvironment } from "./reconnecting-session.ts";
+import {
+  isAbsent,
+  isTransient,
+  ReconnectingSession,
+  type SessionEnvironment,
+} from "./reconnecting-session.ts";
 
 /** Opens a connection to a service of the executive. */
 export type OpenConnection = (service: string, signal: AbortSignal | undefined) => Promise<ClientConnection>;
@@ -36,7 +41,7 @@ export class Connections implements SessionEnvironment {
   readonly maxReconnectDelayMs: number;
   readonly listeners = new Listeners<ClusterEvent>();
   readonly #options: ConnectionsOptions;
-  #isClosed = false;
+  readonly #closing = new AbortController();
   readonly #sessions = new Set<ReconnectingSession>();
   readonly #connectors = new Map<string, ServiceConnector>();
   readonly #shared = new Map<string, SharedConnection>();
@@ -52,11 +57,14 @@ export class Connections implements SessionEnvironment {
   /** Whether `disconnected` has been emitted. With `reconnect`, the loss ends only when all sessions are restored. */
   #lost = false;
   /**
-   * The requests that wait because a connection was just lost; null while requests pass. The connections notice the end
-   * of the executive one after another, and a request on one that has not noticed yet would fail. The requests wait only
-   * until the first attempt to reconnect has ended, so that a service that stays away does not block the others.
+   * The services whose connection for requests may be lost too, because another connection was just lost. Connections
+   * notice the end of the executive one after another, and a request on one that has not noticed yet would fail.
+   *
+   * So the first request to such a service checks whether the service answers a new connection. If it does, its requests
+   * pass at once. Otherwise they wait until the first attempt to reconnect has ended. The value holds the waiting
+   * requests, and is null before the first.
    */
-  #heldRequests: Waiters | null = null;
+  readonly #suspectServices = new Map<string, Waiters | null>();
 
   constructor(options: ConnectionsOptions) {
     this.#options = options;
@@ -65,9 +73,13 @@ export class Connections implements SessionEnvironment {
     this.maxReconnectDelayMs = this.reconnect === null ? 0 : new BackOff(this.reconnect).maxMs;
   }
 
-  /** Whether no connection is missing. */
+  /** Whether no connection is missing. A loss also ends when the executive has refused all sessions, which leaves none. */
   get connected(): boolean {
-    return !this.#lost && !this.#isClosed;
+    return !this.#lost && !this.#isClosed && [...this.#sessions].some((session) => session.isConnected);
+  }
+
+  get #isClosed(): boolean {
+    return this.#closing.signal.aborted;
   }
 
   /** Returns the connector of a service. It is always the same object, so clients can use it as a key for shared state. */
@@ -83,14 +95,39 @@ export class Connections implements SessionEnvironment {
   /** This is not async, because every request passes through here and each async function adds three microtasks. */
   #sharedConnection(service: string, signal: AbortSignal | undefined): Promise<ClientConnection> {
     if (this.#isClosed) return Promise.reject(closedError(service));
+    if (this.#suspectServices.has(service)) {
+      const held = this.#suspectServices.get(service) ?? this.#checkService(service);
+      return held.wait(signal).then(() => this.#sharedConnection(service, signal));
+    }
     let shared = this.#shared.get(service);
-    if (shared !== undefined && this.#heldRequests !== null)
-      return this.#heldRequests.wait(signal).then(() => this.#sharedConnection(service, signal));
     if (shared === undefined) {
       shared = new SharedConnection(this.of(service));
       this.#shared.set(service, shared);
     }
     return shared.get(signal);
+  }
+
+  /** Starts the check of a suspect service. Returns the list in which its requests wait. */
+  #checkService(service: string): Waiters {
+    const held = new Waiters();
+    this.#suspectServices.set(service, held);
+    void this.#isAnswering(service).then((isAnswering) => {
+      if (!isAnswering || this.#suspectServices.get(service) !== held) return;
+      this.#suspectServices.delete(service);
+      held.resolve();
+    });
+    return held;
+  }
+
+  /** Whether the service answers a new connection. A refusal is an answer too. */
+  async #isAnswering(service: string): Promise<boolean> {
+    try {
+      const connection = await this.#options.open(service, this.#closing.signal);
+      void connection.close();
+      return true;
+    } catch (error) {
+      return !isAbsent(error);
+    }
   }
 
   async #openSession(service: string, handler: SessionHandler, signal?: AbortSignal): Promise<Session> {
@@ -127,8 +164,8 @@ export class Connections implements SessionEnvironment {
   }
 
   #releaseRequests(): void {
-    this.#heldRequests?.resolve();
-    this.#heldRequests = null;
+    for (const held of this.#suspectServices.values()) held?.resolve();
+    this.#suspectServices.clear();
   }
 
   async openFirst(service: string, signal: AbortSignal): Promise<ClientConnection> {
@@ -159,7 +196,8 @@ export class Connections implements SessionEnvironment {
     this.#reachable = false;
     if (this.reconnect !== null) {
       this.#reconnecting.add(session);
-      this.#heldRequests ??= new Waiters();
+      for (const service of this.#shared.keys())
+        if (!this.#suspectServices.has(service)) this.#suspectServices.set(service, null);
     }
     if (this.#lost) return;
     this.#lost = true;
@@ -186,7 +224,7 @@ export class Connections implements SessionEnvironment {
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
+    this.#closing.abort();
     await Promise.all([...this.#sessions].map((session) => session.close()));
   }
 

@@ -2,11 +2,7 @@ import { CsError } from "@corosync/service";
 import { pause } from "@corosync/service/internal";
 import type { BackOff } from "./back-off.ts";
 import type { Connections, OpenConnection } from "./connections.ts";
-
-/** Whether an error can mean that nothing listens on the socket of a service. */
-export function isAbsent(error: unknown): error is CsError {
-  return error instanceof CsError && (error.code === "CS_ERR_LIBRARY" || error.code === "CS_ERR_NOT_EXIST");
-}
+import { isAbsent } from "./reconnecting-session.ts";
 
 /** Resolves when one of the services has answered. @throws the first error when none did */
 export async function findExecutive(

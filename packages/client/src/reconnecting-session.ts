@@ -42,6 +42,11 @@ export function isTransient(error: unknown): boolean {
   return error instanceof CsError && !PERMANENT.has(error.code);
 }
 
+/** Whether an error can mean that nothing listens on the socket of a service. */
+export function isAbsent(error: unknown): error is CsError {
+  return error instanceof CsError && (error.code === "CS_ERR_LIBRARY" || error.code === "CS_ERR_NOT_EXIST");
+}
+
 /** One connection to a service, which is reopened with back-off when it breaks. */
 export class ReconnectingSession implements Session {
   readonly #service: string;
@@ -59,6 +64,10 @@ export class ReconnectingSession implements Session {
     this.#service = service;
     this.#handler = handler;
     this.#environment = environment;
+  }
+
+  get isConnected(): boolean {
+    return this.#connection !== null;
   }
 
   /** Opens the first connection. @throws CsError or the signal's reason; the session has then ended */

@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Cluster, CsError, connect, type ServiceClient } from "@corosync/client";
 import { Errno } from "@corosync/ipc/internal";
+import { waitFor } from "@corosync/lab-process";
 import { ask, responseHeader, type Subscription, type SubscriptionEvent, subscribe } from "@corosync/service";
 import { encodeBareRequest } from "@corosync/service/internal";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
@@ -125,6 +126,27 @@ describe("a cluster that reconnects", () => {
     },
   );
 
+  it.each([
+    ["accepts", []],
+    ["refuses", [-Errno.EACCES]],
+  ])(
+    "does not make requests wait for the reconnect of another connection, if the executive %s new ones",
+    async (_name, refusals) => {
+      const executive = new FakeExecutive();
+      const cluster = await connect({ open: executive.open, reconnect: { initialMs: 3_600_000 } });
+      clusters.push(cluster);
+      await using _subscription = await cluster.service(numbers);
+      executive.refusals.push(...refusals);
+      await Promise.all([nextEvent(cluster, "disconnected"), executive.drop(1)]);
+      expect(await Promise.all([cluster.cpg.localNodeId(), cluster.cpg.localNodeId()])).toEqual([1, 1]);
+      expect(await cluster.cpg.localNodeId()).toBe(1);
+      expect(cluster.connected).toBe(false);
+      // The requests share one check, whose connection is closed again.
+      expect(executive.opened).toBe(3 - refusals.length);
+      await waitFor(() => executive.opened - executive.closed === 1);
+    },
+  );
+
   it("resumes a subscription and marks the gap with events", async () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, { reconnect: true });
@@ -181,6 +203,28 @@ describe("a cluster that reconnects", () => {
     executive.drop();
     expect(await subscription.closed).toMatchObject({ code: "CS_ERR_ACCESS" });
     await expect(take(subscription, 2)).rejects.toThrow("CS_ERR_ACCESS");
+  });
+
+  it("is not connected while the executive refuses all connections, although it emits `reconnected`", async () => {
+    const executive = new FakeExecutive();
+    const cluster = await connected(executive, { reconnect: true });
+    executive.refusals.push(-Errno.EACCES, -Errno.EACCES);
+    await Promise.all([nextEvent(cluster, "reconnected"), executive.drop()]);
+    expect(cluster.connected).toBe(false);
+    await expect(cluster.cpg.localNodeId()).rejects.toMatchObject({ code: "CS_ERR_ACCESS" });
+    expect(cluster.connected).toBe(false);
+    expect(await cluster.cpg.localNodeId()).toBe(1);
+    expect(cluster.connected).toBe(true);
+  });
+
+  it("is connected again when its only lost session is closed and the others are intact", async () => {
+    const executive = new FakeExecutive(["cpg", "numbers"]);
+    const cluster = await connected(executive, { reconnect: true });
+    const subscription = await cluster.service(numbers);
+    executive.names = ["cpg"];
+    await Promise.all([nextEvent(cluster, "disconnected"), executive.drop(1)]);
+    await Promise.all([nextEvent(cluster, "reconnected"), subscription.close()]);
+    expect(cluster.connected).toBe(true);
   });
 
   it("restores other services while one stays unavailable", async () => {

@@ -6,7 +6,7 @@ import { EventStream } from "@corosync/service/internal";
 import { checkOptions, type Deferred, deferred, expecting, SIGNAL } from "@corosync/support";
 import type { Votequorum } from "@corosync/votequorum";
 import type { VotequorumEvent } from "@corosync/votequorum/internal";
-import { isAbsent } from "../find-executive.ts";
+import { isAbsent } from "../reconnecting-session.ts";
 import {
   type MembershipEvent,
   positionGroupEvents,

@@ -1,4 +1,4 @@
-import { isAbsent } from "../find-executive.ts";
+import { isAbsent } from "../reconnecting-session.ts";
 
 /** Distinguishes a service that the executive was started without from an executive that has stopped. */
 export class OptionalServices {

@@ -227,6 +227,14 @@ export class StoreLink {
   }
 }
 
+/** The errors of a cluster that is closed, or that the daemon refuses. It is not connected, but waiting will not help. */
+const FINAL_ERRORS: readonly CsError["code"][] = [
+  "CS_ERR_BAD_HANDLE",
+  "CS_ERR_ACCESS",
+  "CS_ERR_SECURITY",
+  "CS_ERR_VERSION",
+];
+
 /** Repeats a step that a restart of the daemon interrupts, if the cluster reconnects. The cluster repeats no request. */
 async function acrossRestarts<T>(cluster: Cluster, signal: AbortSignal, step: () => Promise<T>): Promise<T> {
   if (cluster.maxReconnectDelayMs === 0) return await step();
@@ -238,8 +246,7 @@ async function acrossRestarts<T>(cluster: Cluster, signal: AbortSignal, step: ()
     try {
       return await step();
     } catch (error) {
-      // A closed cluster is not connected either.
-      if (error instanceof CsError && error.code === "CS_ERR_BAD_HANDLE") throw error;
+      if (error instanceof CsError && FINAL_ERRORS.includes(error.code)) throw error;
       await pause(LOSS_NOTICED_MS, signal);
       if (!wasAway) throw error;
     } finally {
