@@ -112,7 +112,27 @@ export async function connectNode(options: ConnectOptions, node: NodeParts): Pro
     [Symbol.asyncDispose]: close,
     ...(node.storeHost && { [STORE_HOST]: node.storeHost }),
   };
+  const { openPeers, storeHost } = node;
+  if (openPeers !== undefined && storeHost !== undefined)
+    client.addReadinessCheck((signal) => {
+      // While a map is open, the store's client makes a more thorough check.
+      const hasOpenMap = (storeOf(cluster)?.users.size ?? 0) > 0;
+      return hasOpenMap ? null : checkStore(storeHost.settings.store, openPeers, signal);
+    });
   return cluster;
+}
+
+/** Returns why the store of a node with `peers` is not writable, or null. Such a node has a store even without a map. */
+async function checkStore(
+  name: string,
+  openPeers: () => Promise<ClientConnection>,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const connection = await openPeers();
+  const { readOnlyReason } = await new PeersClient(connection, signal)
+    .ask({})
+    .finally(() => connection.close());
+  return readOnlyReason === null ? null : `the store "${name}" is read-only: ${readOnlyReason}`;
 }
 
 /**

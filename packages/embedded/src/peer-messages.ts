@@ -92,6 +92,8 @@ export interface PeersState {
   readonly requested: Names | null;
   /** Whether the store has a majority. */
   readonly isOpen: boolean;
+  /** Why the store is read-only on this instance; null if it is writable. */
+  readonly readOnlyReason: string | null;
   /** Whether `voters` is committed, and each of them that is in the ring has caught up. */
   readonly isSettled: boolean;
 }

@@ -196,7 +196,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
 
   #state(): PeersState {
     const { self, store } = this.environment;
-    const { lastTerm, isOpen, members: holders } = store.state;
+    const { lastTerm, isOpen, readOnlyReason, members: holders } = store.state;
     const { current = [], previous = null } = lastTerm?.voters ?? {};
     const names = new Map([...this.knownPeers.keys()].map((name) => [idOf(name), name]));
     const hasVotes = current.every(
@@ -208,6 +208,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
       members: this.#hasAllStatuses ? [...this.#ring.statuses.values()].map(({ name }) => name).sort() : [],
       requested: requestedVoters(store.state),
       isOpen,
+      readOnlyReason,
       isSettled: isOpen && previous === null && hasVotes,
     };
   }

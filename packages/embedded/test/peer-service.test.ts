@@ -36,7 +36,7 @@ function termOf(voters: string, { term = 1, epoch = 1, previous }: TermOptions =
 function instance(option = "abc", state: Partial<MemberState> = {}) {
   const node = new TestNode(idsOf("a")[0]!);
   const store = {
-    state: { lastTerm: null, isOpen: false, members: [], records: [], ...state },
+    state: { lastTerm: null, isOpen: false, readOnlyReason: null, members: [], records: [], ...state },
     stopped: new AbortController().signal,
     changed: () => undefined,
     setNodeList: vi.fn<Store["setNodeList"]>(),

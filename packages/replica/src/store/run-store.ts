@@ -186,7 +186,12 @@ class LinkServer implements StoreGroup, StoreListener {
     const before = this.#state;
     if (store === null) return [];
     const { lastTerm, isOpen } = store.replica;
-    const isSame = before?.lastTerm === lastTerm && before.isOpen === isOpen && !this.#hasNewRecords;
+    const readOnlyReason = store.readOnlyReason?.message ?? null;
+    const isSame =
+      before?.lastTerm === lastTerm &&
+      before.isOpen === isOpen &&
+      before.readOnlyReason === readOnlyReason &&
+      !this.#hasNewRecords;
     if (isSame && !(isTick && (lastTerm === null || `${before.members}` !== `${store.replica.members}`)))
       return [];
     let records = before?.records ?? [];
@@ -196,7 +201,7 @@ class LinkServer implements StoreGroup, StoreListener {
         records = store.state.entriesOf(NODE_MAP);
       });
     this.#hasNewRecords = false;
-    this.#state = { lastTerm, isOpen, members: store.replica.members, records };
+    this.#state = { lastTerm, isOpen, readOnlyReason, members: store.replica.members, records };
     return [{ type: "state", state: this.#state }];
   }
 }

@@ -77,6 +77,8 @@ export interface MemberState {
   readonly lastTerm: TermStart | null;
   /** Whether the member is in sync, and has applied the first entry of the term. */
   readonly isOpen: boolean;
+  /** Why the member is read-only, as the `message` of a `ReadOnlyReason`; null if it is writable. */
+  readonly readOnlyReason: string | null;
   readonly members: readonly string[];
   /** The entries of the map `NODE_MAP`. */
   readonly records: readonly { readonly key: string; readonly value: string }[];

@@ -71,7 +71,16 @@ describe("opening", () => {
   it("checks the directory, and reports the state", async () => {
     const { check, exchange } = running();
     expect(await exchange(OPEN)).toEqual([
-      { type: "state", state: { lastTerm: null, isOpen: false, members: [], records: [] } },
+      {
+        type: "state",
+        state: {
+          lastTerm: null,
+          isOpen: false,
+          readOnlyReason: expect.any(String),
+          members: [],
+          records: [],
+        },
+      },
     ]);
     expect(check).toHaveBeenCalledOnce();
   });
@@ -135,8 +144,9 @@ describe("stopping", () => {
 describe("the state", () => {
   it("has a new term before that is committed", async () => {
     expect(ofType((await started()).opening, "state")).toMatchObject([
+      { state: { lastTerm: null, readOnlyReason: "the ring delivers no messages to this node" } },
       { state: { lastTerm: { term: 1 }, isOpen: false } },
-      { state: { lastTerm: { term: 1 }, isOpen: true } },
+      { state: { lastTerm: { term: 1 }, isOpen: true, readOnlyReason: null } },
     ]);
   });
 

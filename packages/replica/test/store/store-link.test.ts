@@ -9,7 +9,10 @@ import { ofType, TestPort } from "./test-port.ts";
 
 const MIB = 2 ** 20;
 const NODE = { nodeId: 1, name: "node 1", reconnectMs: 0 };
-const STATE = { type: "state", state: { lastTerm: null, isOpen: false, members: [], records: [] } } as const;
+const STATE = {
+  type: "state",
+  state: { lastTerm: null, isOpen: false, readOnlyReason: null, members: [], records: [] },
+} as const;
 const STOPPED = { type: "stopped", error: { code: "CS_ERR_BUSY", message: "in use" } } as const;
 const JOIN = { type: "join", pid: 7 } as const;
 const SEND = { type: "send", bytes: Uint8Array.of(1), id: 1 } as const;
@@ -249,6 +252,7 @@ describe("linkStore", () => {
       { code: "CS_ERR_LIBRARY", isLost: true, outcome: "sent" },
       { code: "CS_ERR_LIBRARY", isLost: false, outcome: "stop" },
       { code: "CS_ERR_BAD_HANDLE", isLost: true, outcome: "stop" },
+      { code: "CS_ERR_ACCESS", isLost: true, outcome: "stop" },
     ] as const)("goes on only after a loss of the daemon: %j", async ({ code, isLost, outcome }) => {
       const { port, cluster, exchange } = neighbours({ "nodelist.node.0.nodeid": 1 });
       const off = vi.fn();

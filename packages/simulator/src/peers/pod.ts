@@ -192,7 +192,8 @@ export class Pod {
 
   #state(): MemberState {
     const { lastTerm, isOpen, members } = this.process.replica;
-    return { lastTerm, isOpen, members, records: this.process.entriesOf("") };
+    // Only health checks read the reason, and a simulated instance makes none.
+    return { lastTerm, isOpen, readOnlyReason: null, members, records: this.process.entriesOf("") };
   }
 
   #report(isTick: boolean): void {
