@@ -2,6 +2,7 @@ import type { DefinedService } from "@corosync/service";
 import { checkOptions, expecting, FUNCTION, OBJECT, type OptionSchemas, POSITIVE } from "@corosync/support";
 import { Violation } from "./checkers/violation.ts";
 import { endOf, type Fault } from "./faults/fault.ts";
+import { FIRST_FAULT_MS } from "./faults/fault-schedule.ts";
 import { checkedFault } from "./faults/schedule-file.ts";
 import { PROFILES } from "./profile.ts";
 import { runSimulation, type SimulationOptions } from "./simulation.ts";
@@ -30,7 +31,8 @@ const OPTIONS: OptionSchemas<ServiceSimulation<unknown, unknown>> = {
  * Runs a service of `defineService` on simulated clusters, under partitions, crashes, pauses, packet loss and killed
  * callers, or under the given `faults`.
  *
- * @throws Error that names an invalid option or fault, or a fault that begins while its node is down
+ * @throws Error that names an invalid option or fault, or a fault that begins before the service has started on all
+ *   nodes, or while its node is down
  * @throws Error that names the seed, when `operate` or a check fails; nodes differ; a query changes the state; the
  *   service throws a TypeError or the like, returns a promise, or uses a clock, a timer or random numbers of its own; a
  *   call is never answered; or no call succeeds
@@ -49,6 +51,7 @@ export async function simulateService<State, Client, Told = undefined>(
   for (const seed of seeds) {
     const workload = new ServiceWorkload(service, options, { seed, durationMs });
     await runService(workload, { nodeCount, profile: SERVICE_PROFILE, becomesIdle: false });
+    checkFaultsFollowStart(options.faults ?? [], workload.servedAtMs);
     successes += workload.successes;
     lastRejection = workload.lastRejection ?? lastRejection;
   }
@@ -68,6 +71,15 @@ function checkFaults(faults: readonly Fault[], nodeCount: number, durationMs: nu
     if ("link" in fault && fault.link)
       throw new Error(`${where}: link must be 0, because the nodes have only one link`);
   }
+}
+
+/** Refuses a fault that came before the service had started, because nothing failed over, and the run tested too little. */
+function checkFaultsFollowStart(faults: readonly Fault[], servedAtMs: number | null): void {
+  const early = faults.findIndex(({ atMs }) => servedAtMs === null || atMs < servedAtMs);
+  if (early === -1) return;
+  throw new Error(
+    `faults[${early}]: it begins before the service has started on all nodes, so it tests no failover. Raise atMs to ${FIRST_FAULT_MS} or more.`,
+  );
 }
 
 /** Makes one run. @throws Error that names the seed */

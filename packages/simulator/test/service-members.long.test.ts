@@ -77,6 +77,11 @@ describe("scripted faults", () => {
     [[{ ...kill, forMs: 6001 }], "faults[0]: it ends at 8001 ms, but durationMs is 8000"],
     [[{ kind: "link", link: 1, nodes: [1], loss: 1, atMs: 0, forMs: 1 }], "faults[0]: link must be 0"],
     [[kill, { ...kill, atMs: 3000 }], "faults[1]: its node is already down"],
+    [[{ ...kill, atMs: 0 }], "faults[0]: it begins before the service has started on all nodes"],
+    [
+      [kill, { kind: "partition", sides: [[1]], atMs: 1, forMs: 1000 }],
+      "faults[1]: it begins before the service",
+    ],
   ])("are refused if they would not happen as written (%#)", async (faults, text) => {
     const run = simulateService(viewService(true), { ...options, faults: faults as Fault[] });
     await expect(run).rejects.toThrow(text);

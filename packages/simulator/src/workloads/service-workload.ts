@@ -63,8 +63,9 @@ export interface ServiceSimulation<State, Client, Told = undefined> {
   /** The virtual time with faults in each run. Default: 20 s. */
   readonly durationMs?: number;
   /**
-   * The faults of each run, instead of random ones. Nodes are numbered from 1, and each fault must end within
-   * `durationMs`. A partition replaces an earlier one. Slight packet loss, clock drift and killed callers remain.
+   * The faults of each run, instead of random ones. Nodes are numbered from 1. Each fault must begin after the service
+   * has started on all nodes, for which 2000 ms are enough, and end within `durationMs`. A partition replaces an earlier
+   * one. Slight packet loss, clock drift and killed callers remain.
    */
   readonly faults?: readonly Fault[];
   /** The keys of the service's section in corosync.conf. */
@@ -93,6 +94,8 @@ interface Program<Client> {
 export class ServiceWorkload<State, Client, Told> implements Workload {
   successes = 0;
   lastRejection: unknown;
+  /** The virtual time at which the service first served on all nodes together; null until then. */
+  servedAtMs: number | null = null;
   #cluster!: Cluster;
   readonly #random: SeededRandom;
   readonly #checker: ServiceChecker;
@@ -113,7 +116,11 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     this.#installed = options.upgradeFrom ?? service;
     this.#history = { told: options.told?.() as Told };
     this.#checker = new ServiceChecker(
-      (state, members) => options.check?.(state as State, members),
+      (state, members) => {
+        if (members.length === this.#cluster.ids.length)
+          this.servedAtMs ??= this.#cluster.context.scheduler.nowMs;
+        options.check?.(state as State, members);
+      },
       (error) => {
         // The first nodes make their initial states before the run has begun.
         if (this.#cluster === undefined) throw error;
