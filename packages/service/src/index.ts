@@ -47,6 +47,7 @@ export type {
   StatePart,
   Synchronized,
   Timers,
+  Unavailable,
 } from "./defined/definition.ts";
 export type {
   MessageHandler,

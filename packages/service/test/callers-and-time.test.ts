@@ -76,8 +76,8 @@ it("synchronized comes before the events of timers and callers that a new round 
   ring.pass(100);
   ring.form(1, 2);
   const types: string[] = [];
-  for await (const { type } of events) if (types.push(type) === 3) break;
-  expect(types).toEqual(["synchronized", "added", "left"]);
+  for await (const { type } of events) if (types.push(type) === 4) break;
+  expect(types).toEqual(["unavailable", "synchronized", "added", "left"]);
 });
 
 describe("the agreed time", () => {

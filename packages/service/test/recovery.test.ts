@@ -431,7 +431,8 @@ describe("a loss", () => {
     const events = (await ring.on(2).subscribe())[Symbol.asyncIterator]();
     loseAll(ring);
     let event = (await events.next()).value;
-    while (event?.type === "synchronized") event = (await events.next()).value;
+    while (event?.type === "synchronized" || event?.type === "unavailable")
+      event = (await events.next()).value;
     expect(event).toEqual({ type: "stateLost", reason: expect.stringContaining(LOSS) });
     expect((await events.next()).value).toMatchObject({ type: "synchronized" });
     ring.pass(23 * 3_600_000);

@@ -1,7 +1,13 @@
 import { CsError } from "@corosync/ipc";
 import { abortable } from "@corosync/support";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import type { ArgumentOf, ServiceDefinition, StateLost, Synchronized } from "../defined/definition.ts";
+import type {
+  ArgumentOf,
+  ServiceDefinition,
+  StateLost,
+  Synchronized,
+  Unavailable,
+} from "../defined/definition.ts";
 import { decodeText, LOSS_REPORT_PREFIX, REQUEST } from "../defined/protocol.ts";
 import { deserialize, serialize } from "../defined/state-slices.ts";
 import { responseHeader } from "../message-header.ts";
@@ -52,7 +58,7 @@ export type DefinedClient<Operations, Schemas, Event extends TypedEvent> = {
   /** Subscribes to the events that the service emits from now on. `signal` ends the wait for the subscription. */
   subscribe(
     options?: CallOptions,
-  ): Promise<Subscription<SubscriptionEvent<Event | Synchronized | StateLost>>>;
+  ): Promise<Subscription<SubscriptionEvent<Event | Synchronized | Unavailable | StateLost>>>;
 };
 
 const queues = new WeakMap<ServiceConnector, CallQueue>();

@@ -192,13 +192,23 @@ export interface ServiceDefinition<
 }
 
 /**
- * The service goes on after a change of the members. The state may have changed without events, and `callerLeft` may
- * have run for this program, so query the state and register again.
+ * The service is serving on this node again, after a membership change or `unavailable`. The state may have changed
+ * without events, and `callerLeft` may have run for this program, so query the state and register again.
  */
 export interface Synchronized {
   readonly type: "synchronized";
   /** The ids of the nodes of the ring that run the service, ascending. */
   readonly members: readonly number[];
+}
+
+/**
+ * The service is not serving on this node, and other nodes may continue without this node. Stop any work that the service
+ * has assigned to this program or node, until `synchronized`. An ordinary membership change does not cause this event.
+ */
+export interface Unavailable {
+  readonly type: "unavailable";
+  /** Why the service is not serving, as one or more sentences. A later change of the reason causes no event. */
+  readonly reason: string;
 }
 
 /**

@@ -281,10 +281,9 @@ describe("callerLeft", () => {
     for (const caller of [ONE, ABSENT, TWO, "1.77.1"]) machine.do(() => undefined, caller);
     machine.tick(1);
     expect(machine.lines).toEqual([]);
-    const { callers, events } = machine.start();
+    const { callers } = machine.start();
     expect(machine.lines).toEqual([ABSENT, "1.77.1"]);
     expect(callers).toEqual([ONE, TWO]);
-    expect(events?.map(deserialize)).toEqual([{ type: "synchronized", members: [1, 2] }]);
   });
 
   it.each([
@@ -321,7 +320,7 @@ describe("membersChanged", () => {
       "timer",
       "callerLeft",
     ]);
-    expect(events?.map(deserialize)).toMatchObject([{ type: "synchronized" }, { type: "changed" }]);
+    expect(events?.map(deserialize)).toMatchObject([{ type: "changed" }]);
   });
 
   it.each([

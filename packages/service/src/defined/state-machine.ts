@@ -9,7 +9,6 @@ import {
   MEMBERS_CHANGED,
   type ServiceDefinition,
   type SetupContext,
-  type Synchronized,
   type Timers,
 } from "./definition.ts";
 import { changeOf, mergeKnownMembers } from "./known-members.ts";
@@ -106,12 +105,7 @@ export class StateMachine {
     if (this.#writer !== null) invariantViolated(`a ${entry.type} changes a state that is being written`);
     const { snapshot } = this;
     const effects: Effects = {};
-    if (entry.type === "start") {
-      this.#enter(entry.view);
-      // This is the first event of a round, because it tells subscribers that they may have missed some.
-      const synchronized: Synchronized = { type: "synchronized", members: [...this.#memberIds] };
-      emit(effects, synchronized);
-    }
+    if (entry.type === "start") this.#enter(entry.view);
     snapshot.nowMs = Math.max(snapshot.nowMs, entry.nowMs);
     // This comes first, so that it can cancel the overdue timer of a node that is back.
     if (entry.type === "start") this.#tellMembers(effects);

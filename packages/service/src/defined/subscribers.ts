@@ -1,5 +1,6 @@
 import type { ServerConnection } from "@corosync/ipc";
 import { encodeReply } from "./calls.ts";
+import type { Synchronized, Unavailable } from "./definition.ts";
 import type { Copy } from "./messages.ts";
 import { compareEpochs } from "./plan.ts";
 import {
@@ -10,6 +11,7 @@ import {
   REQUEST,
 } from "./protocol.ts";
 import type { ServiceStatus } from "./service-status.ts";
+import { serialize } from "./state-slices.ts";
 
 /** After writing this much, which takes a few milliseconds, the ring gets a turn. */
 const TURN_BYTES = 2 * 1024 * 1024;
@@ -40,6 +42,8 @@ export class Subscribers {
   #turnBytes = 0;
   /** Undefined until the node has a state. It is kept here because a merge can drop it from the state's description. */
   #lastLoss: Copy["loss"] | undefined;
+  /** The serialized event `unavailable`, from when the service stops serving until it serves again. */
+  #unavailable: string | null = null;
 
   /** @param queued called when the queue grows, and with a negative number when it shrinks */
   constructor(
@@ -54,13 +58,22 @@ export class Subscribers {
   add(connection: ServerConnection): void {
     if (this.#connections.includes(connection)) return;
     this.#connections = [...this.#connections, connection];
-    if (this.#lastLoss === undefined) return;
-    // This bypasses the queue, so that the subscriber has it before it can learn anything about the state.
-    const bytes = encodeReply(REQUEST.subscribe, {
-      kind: "result",
-      text: lossReport(this.#lastLoss, false),
-    })!;
-    connection.event(bytes.length).write(0, bytes.subarray());
+    // These events bypass the queue, so that the subscriber has them before it can learn anything about the state.
+    if (this.#lastLoss !== undefined) writeEvent(connection, lossReport(this.#lastLoss, false));
+    if (this.#unavailable !== null) writeEvent(connection, this.#unavailable);
+  }
+
+  /** Sends `synchronized`. It precedes the events of the round, because subscribers may have missed earlier events. */
+  servingStarted(members: readonly number[]): void {
+    this.#unavailable = null;
+    this.emit([serialize({ type: "synchronized", members } satisfies Synchronized)]);
+  }
+
+  /** Sends `unavailable`, once for each outage. A new subscriber gets the latest reason. */
+  servingStopped(reason: string): void {
+    const wasServing = this.#unavailable === null;
+    this.#unavailable = serialize({ type: "unavailable", reason } satisfies Unavailable);
+    if (wasServing) this.emit([this.#unavailable]);
   }
 
   /** Called for each state that the node accepts, with the last loss in its history. For `isNew`, see `LossReport`. */
@@ -138,6 +151,11 @@ export class Subscribers {
     this.#queuedBytes += bytes;
     this.queued(bytes);
   }
+}
+
+function writeEvent(connection: ServerConnection, text: string): void {
+  const bytes = encodeReply(REQUEST.subscribe, { kind: "result", text })!;
+  connection.event(bytes.length).write(0, bytes.subarray());
 }
 
 function lossReport(loss: Copy["loss"], isNew: boolean): string {
