@@ -106,7 +106,7 @@ export const AREAS = {
     tests: ["packages/embedded/test/peer-service.test.ts"],
   },
   "service-plan": {
-    files: ["packages/service/src/defined/{plan,origin,history,lost-copies,voters,agreed-time}.ts"],
+    files: ["packages/service/src/defined/{plan,history,lost-copies,voters,agreed-time}.ts"],
     tests: [
       "packages/service/src/defined/{plan,history,voters,agreed-time}.test.ts",
       "packages/service/test/{saved-copy,recovery,moved-hosts}.test.ts",

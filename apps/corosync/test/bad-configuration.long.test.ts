@@ -184,6 +184,7 @@ ${path}:3:12: error: transport must be knet, udpu or udp, but is "updu"
     const report = JSON.parse(stdout) as { findings: Record<string, unknown>[] };
     expect([exit, report]).toMatchObject([8, { valid: false, exitCode: 8 }]);
     expect(report.findings.map(({ severity, line, text }) => [severity, line, text])).toEqual([
+      ["note", 23, "a service is loaded, but totem.cluster_uuid is not set"],
       ["error", 20, 'There is no quorum provider "corosync_votequroum"'],
       ["error", 23, expect.stringContaining("/usr/local/lib/node_modules/@corosync/lokc does not exist")],
       ["warning", 3, "unknown key totem.transprot"],

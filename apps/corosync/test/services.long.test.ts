@@ -73,6 +73,17 @@ describe("a service section", () => {
     await start().logged(READY);
   });
 
+  it("finds the service's file after the cluster has got a uuid", async () => {
+    const file = join(sandbox.path, "echo.mjs");
+    const logsStorage =
+      'host = given; host.log("notice", host.storage.fileName + " has " + host.storage.load())';
+    writeFileSync(file, ECHO.replace("host = given", logsStorage));
+    writeFileSync(join(sandbox.stateDirectory, "service_my_echo_1@sandbox"), "its data");
+    const totem = "transport: udpu\ncluster_uuid: 0f";
+    sandbox.configure({ totem, logging: "to_stderr: yes", more: `service {\nname: ${file}\n}` });
+    await start().logged("service_my_echo_1@0f has its data");
+  });
+
   it("whose state is not saved makes the daemon exit with 23", async () => {
     const file = join(sandbox.path, "echo.mjs");
     writeFileSync(

@@ -89,6 +89,17 @@ describe("init", () => {
     expect(alpha.loaded).toBe(loaded);
   });
 
+  it("gives each cluster its own uuid, which a joining host gets too", async () => {
+    const { alpha, beta, gamma, token } = await invitedHosts();
+    const uuidOf = ({ text }: FakeHost) => summarize(text).settings.string("totem.cluster_uuid");
+    const uuid = uuidOf(alpha);
+    await init(gamma);
+    await join(beta, token);
+    expect(uuid).toMatch(/^[0-9a-f]{32}$/);
+    expect([uuidOf(alpha), uuidOf(beta)]).toEqual([uuid, uuid]);
+    expect(uuidOf(gamma)).not.toBe(uuid);
+  });
+
   it("turns on early exclusion with --fast-failover only, and does not ignore the option on a second run", async () => {
     const [alpha, beta] = fakeHosts();
     const fast = (host: FakeHost) =>

@@ -346,6 +346,11 @@ const ADVICE: readonly (readonly [CauseName, string, Difference])[] = [
     "last_man_standing",
     { file: { findings: [finding("note", "quorum.last_man_standing is safe only with fencing")] } },
   ],
+  [
+    "no-cluster-uuid",
+    "a service without a uuid",
+    { file: { findings: [finding("note", "a service is loaded, but totem.cluster_uuid is not set")] } },
+  ],
   ["key-file", "a key that everybody can read", { file: { keyWarning: "Authkey /a has mode 0644." } }],
 
   [

@@ -172,7 +172,7 @@ describe("keys that clients may not change (spec quorum 4.6)", () => {
     "system.x",
     "nodelist.node.0.name",
     ..."crypto_cipher crypto_hash crypto_model keyfile key secauth ip_version rrp_mode transport cluster_name"
-      .concat(" netmtu threads version nodeid clear_node_high_bit")
+      .concat(" cluster_uuid netmtu threads version nodeid clear_node_high_bit")
       .split(" ")
       .map((name) => `totem.${name}`),
     "config.reload_in_progress",

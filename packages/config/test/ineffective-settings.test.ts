@@ -323,3 +323,13 @@ describe("risky settings", () => {
     expect(read(`${twoNode}${nodes(2)}`)).toMatchObject({ risks: [], summaries: [] });
   });
 });
+
+it.each([
+  { lines: "cluster_name: a", service: "/opt/jobs", isRecommended: true },
+  { lines: "cluster_uuid: 0f", service: "/opt/jobs", isRecommended: false },
+  { lines: "cluster_name: a", service: "@corosync/lock", isRecommended: false },
+])("recommends a uuid with $lines and the service $service: $isRecommended", (row) => {
+  const text = `${totem(`transport: udpu\n${row.lines}`)}service {\nname: ${row.service}\n}\n${NODES}`;
+  const note = "note 7: a service is loaded, but totem.cluster_uuid is not set";
+  expect(read(text).summaries.filter((one) => one.includes("uuid"))).toEqual(row.isRecommended ? [note] : []);
+});

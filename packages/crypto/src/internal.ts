@@ -21,5 +21,5 @@ export { CounterWindow } from "./replay/counter-window.ts";
 export { MESSAGE_LANE } from "./replay/guarded-peer.ts";
 export { ReceivedLabel } from "./replay/received-label.ts";
 export { ALL_RECEIVERS, RECEIPT_BYTES, ReplayGuard, type Verdict } from "./replay/replay-guard.ts";
-export { checkSecrets, secretEnvelope } from "./secret.ts";
+export { checkSecrets, secretDigests, secretEnvelope } from "./secret.ts";
 export { fillSystemRandom } from "./system-random.ts";

@@ -1,6 +1,7 @@
+import { hkdfSync } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { OpenFailure, type PacketEnvelope } from "./envelope/packet-envelope.ts";
-import { checkSecrets, secretEnvelope } from "./secret.ts";
+import { checkSecrets, secretDigests, secretEnvelope } from "./secret.ts";
 
 const NEW = "n".repeat(32);
 const OLD = "o".repeat(32);
@@ -60,5 +61,17 @@ describe("a list of secrets", () => {
 
   it("cannot be combined with insecure", () => {
     expect(() => checkSecrets([NEW], true)).toThrow("cannot be combined");
+  });
+});
+
+describe("the digests of secrets", () => {
+  it("never change, because files are named after them, and are not derived like the key", () => {
+    const digest = (secret: string) =>
+      Buffer.from(hkdfSync("sha256", secret, "", "corosync embedded cluster identity", 8)).toString("hex");
+    expect(secretDigests([NEW, OLD])).toEqual([digest(NEW), digest(OLD)]);
+  });
+
+  it("do not exist with insecure", () => {
+    expect(secretDigests(checkSecrets(undefined, true))).toEqual([]);
   });
 });

@@ -1,5 +1,6 @@
 import { hkdf } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
+import { bytesToHex } from "@noble/hashes/utils.js";
 import { authkeyFromBytes, MIN_AUTHKEY_BYTES } from "./authkey.ts";
 import { CRYPTO_LIBRARIES, type CryptoLibrary } from "./envelope/crypto-library.ts";
 import type { PacketFormat } from "./envelope/envelope-options.ts";
@@ -10,6 +11,7 @@ const SECRET_CHARACTERS_MIN = 32;
 const ADVICE = 'Make one with "openssl rand -hex 32", and give all instances the same.';
 /** With `insecure`, packets have the same format, so that a node can tell that its peer has no secret. */
 const PUBLIC_SECRET = "insecure";
+const DIGEST_BYTES = 8;
 
 /**
  * Returns the secrets that keys are derived from, the newest first. Surrounding white space, such as a file's line end,
@@ -85,17 +87,26 @@ export function secretEnvelope(
   };
 }
 
-/** Returns an envelope with AES-256 and HMAC-SHA-256, whose key is derived from the secret by HKDF. */
+/**
+ * Returns a digest of each secret as 16 hexadecimal digits, or no digest with `insecure`. A digest may be published:
+ * HKDF derives it independently of the key, and it helps to guess the secret no more than any captured packet does.
+ * @param secrets the result of `checkSecrets`
+ */
+export function secretDigests(secrets: readonly string[]): string[] {
+  return secrets
+    .filter((secret) => secret !== PUBLIC_SECRET)
+    .map((secret) => bytesToHex(derive(secret, "corosync embedded cluster identity", DIGEST_BYTES)));
+}
+
+/** Returns an envelope with AES-256 and HMAC-SHA-256, whose key is derived from the secret. */
 function derivedEnvelope(secret: string, format: PacketFormat, library: CryptoLibrary): PacketEnvelope {
-  const bytes = (text: string) => new TextEncoder().encode(text);
-  const derived = hkdf(
-    sha256,
-    bytes(secret),
-    undefined,
-    bytes("corosync embedded authkey"),
-    MIN_AUTHKEY_BYTES,
-  );
-  const key = authkeyFromBytes(derived, "secret");
+  const key = authkeyFromBytes(derive(secret, "corosync embedded authkey", MIN_AUTHKEY_BYTES), "secret");
   const createEnvelope = CRYPTO_LIBRARIES[library];
   return createEnvelope({ cipher: "aes256", hash: "sha256", key, format });
+}
+
+/** Derives bytes from a secret by HKDF. The results for different purposes reveal nothing about each other. */
+function derive(secret: string, purpose: string, lengthBytes: number): Uint8Array {
+  const bytes = (text: string) => new TextEncoder().encode(text);
+  return hkdf(sha256, bytes(secret), undefined, bytes(purpose), lengthBytes);
 }

@@ -29,7 +29,8 @@ export interface PeerOptions {
   /**
    * At least 32 random characters, the same for all instances; `openssl rand -hex 32` makes one. Packets are encrypted
    * and authenticated with a key that is derived from it. Undefined is refused, unless `insecure` is set.
-   * To change it, restart the instances one by one with `[new, old]`, and then again with `new` alone.
+   * To change it, restart the instances one by one with `[new, old]`, and then again with `new` alone. The files
+   * of `services` are named after a digest of the secret, and only that procedure renames them.
    */
   readonly secret?: string | readonly string[] | undefined;
   /** Runs without a secret. Anyone who can reach the port can then read and change everything. */

@@ -2,6 +2,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync
 import { join } from "node:path";
 import { connect } from "@corosync/client";
 import { startExecutive } from "@corosync/executive";
+import { Icmap } from "@corosync/icmap";
 import { replicatedMap } from "@corosync/replica";
 import { defineService } from "@corosync/service";
 import { createRing } from "@corosync/totem";
@@ -36,7 +37,7 @@ const RUNS = {
     meanwhile?.();
     return { number, problem: (await cluster.health()).services[0]?.problem };
   },
-  async startExecutive(meanwhile?: () => void) {
+  async startExecutive(meanwhile?: () => void, options: { readonly map?: Icmap } = {}) {
     const ring = await createRing({
       nodeId: 1,
       ...memoryRing(1).options,
@@ -48,6 +49,7 @@ const RUNS = {
       ring,
       services: [service.createEngine(new Map())],
       socketDirectory,
+      ...options,
     });
     await using cluster = await connect({ socketDirectory, services: [service.ipcName] });
     const number = await cluster.service(service).next();
@@ -94,6 +96,14 @@ describe.each(Object.entries(RUNS))("a service of %s", (_, run) => {
       expect(await run()).toEqual({ number: 3, problem: null });
     },
   );
+});
+
+it("startExecutive names the files after the cluster of its map", async () => {
+  const map = new Icmap();
+  map.setString("totem.cluster_name", "gold");
+  map.setNumber("nodelist.node.0.nodeid", "u32", 1);
+  await RUNS.startExecutive(undefined, { map });
+  expect(readdirSync(stateDirectory)).toContain("service_counter_1@gold.snapshot");
 });
 
 describe("a cluster of one", () => {

@@ -83,6 +83,24 @@ describe("the option services", () => {
     expect((await again.health()).services[0]?.problem).toBeNull();
   });
 
+  it("keeps its state when the secret is set or changed in two steps, but not under an unrelated one", async () => {
+    const peers = await freePeers(1);
+    const options = { self: peers[0]!, peers, stateDirectory: temporaryDirectory(), services: [MODULE] };
+    const [old, next, unrelated] = ["o".repeat(32), "n".repeat(32), "u".repeat(32)];
+    const steps = [{ insecure: true }, { secret: old }, { secret: [next, old] }, { secret: next }];
+    for (const [index, step] of steps.entries()) {
+      await using cluster = await openCluster({ ...options, ...step });
+      expect(await cluster.service(service).open(1)).toBe(index + 1);
+    }
+    const warnings = vi.spyOn(process, "emitWarning").mockReturnValue();
+    onTestFinished(() => warnings.mockRestore());
+    await using moved = await openCluster({ ...options, secret: unrelated });
+    expect(await moved.service(service).open(1)).toBe(1);
+    expect((await moved.health()).services[0]?.problem).toMatch(
+      /The files are: service_ledger_\d+@[0-9a-f]{16}, /,
+    );
+  });
+
   it("makes close reject if the state cannot be saved", async () => {
     const peers = await freePeers(1);
     const cluster = await openPeer(peers[0]!, peers, [MODULE]);

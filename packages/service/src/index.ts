@@ -62,4 +62,4 @@ export { messageId, requestHeader, responseHeader, stampRequest } from "./messag
 export { multicastAll, Outbox, type OutgoingMessage } from "./outbox.ts";
 export { QuorumState } from "./quorum-state.ts";
 export type { ServiceClient, ServicePackage, ServiceSettings } from "./service-package.ts";
-export type { ServiceStorage } from "./service-storage.ts";
+export type { OtherFile, ServiceStorage } from "./service-storage.ts";

@@ -1,5 +1,6 @@
 import { expect } from "vitest";
-import type { ServiceStorage } from "../src/index.ts";
+import type { OtherFile, ServiceStorage } from "../src/index.ts";
+import { memoryStorage } from "../src/internal.ts";
 import type { JournalRing } from "./journal-ring.ts";
 
 export function force(ring: JournalRing, nodeId: number): void {
@@ -24,6 +25,17 @@ export function changeStorage(
   ring.node(nodeId).storage = () => ({ ...real, ...change(real) });
   ring.start(nodeId);
   ring.form(...ring.nodeIds);
+}
+
+/** Returns a disk with a file that the service does not use. @param real the other files; by default there are none */
+export function diskWith(file: OtherFile, real = memoryStorage()("journal")): () => ServiceStorage {
+  return () => ({ ...real, inspect: () => ({ ...real.inspect(), otherFiles: [file] }) });
+}
+
+/** Returns the disk of a host that has been this node in the cluster "staging". */
+export function movedDisk(nodeId: number): () => ServiceStorage {
+  const name = `service_journal_${nodeId}@staging.snapshot`;
+  return diskWith({ name, nodeId, isForeign: true, isSnapshot: true });
 }
 
 /** Stands for `readSnapshot` on a failing disk. */

@@ -102,6 +102,7 @@ export const CAUSES = {
   "no-quorum-provider": "none",
   "two-node-missing": "none",
   "needs-fencing": "none",
+  "no-cluster-uuid": "none",
   "file-setting": "none",
   "key-file": "none",
   /** There are symptoms, and none of the above explains them. It is listed first, or after a rule that withholds quorum. */

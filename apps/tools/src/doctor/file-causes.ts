@@ -13,7 +13,7 @@ const NEEDS_FULL_RESTART = /^totem\.(transport|interface\.\d+\.(mcastport|mcasta
 /** The keys that turn encryption on or off, for which udp and udpu need a restart of all nodes. */
 const ENCRYPTION = /^totem\.(secauth|crypto_cipher|crypto_hash)$/;
 /** The keys in which nodes may differ, so that they can restart one after the other. */
-const OF_ONE_NODE = /^(system\.|resources\.|service|totem\.(block_unlisted_ips|ip_dscp))/;
+const OF_ONE_NODE = /^(system\.|resources\.|service|totem\.(block_unlisted_ips|ip_dscp|cluster_uuid))/;
 
 /** Finds faults in the nodes' files and keys, and differences between those and what the daemons run with. */
 export function causesInFiles(evidence: Evidence): readonly Cause[] {
@@ -83,6 +83,8 @@ function causesInOwnFile(file: FileEvidence, evidence: Evidence): readonly Cause
     causes.push(
       advice("needs-fencing", sentence(unfenced[0]!), unfenced.map(findingText), here("man 5 votequorum")),
     );
+  const noUuid = file.findings.find(({ text }) => text.endsWith("totem.cluster_uuid is not set"));
+  if (noUuid !== undefined && !isC) causes.push(advice("no-cluster-uuid", sentence(noUuid), [noUuid.reason]));
   if (file.keyWarning !== null) {
     const keyFile = /^Authkey (\S+)/.exec(file.keyWarning)?.[1];
     const command = keyFile === undefined ? `chmod 600 ${file.path}` : `chmod 400 ${keyFile}`;

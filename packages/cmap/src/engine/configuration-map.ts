@@ -116,6 +116,7 @@ const KEYS = [
     "rrp_mode",
     "transport",
     "cluster_name",
+    "cluster_uuid",
     "netmtu",
     "threads",
     "version",

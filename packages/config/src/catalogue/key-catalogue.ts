@@ -59,12 +59,10 @@ export function catalogueKey(path: string): CatalogueKey | undefined {
 
 /** Sections that may contain any key, because other programs read them or the user chooses the names. */
 const FREE_SECTIONS = /^(quorum\.device\.[^.]+|resources\.(system|process)\..+|pacemaker|sbd)\./;
-/** pcs uses this key to distinguish clusters with the same name. */
-const KEY_OF_PCS = "totem.cluster_uuid";
 
-/** Whether a key belongs to another program, or is in a section that may contain any key. */
+/** Whether a key is in a section that may contain any key. */
 export function isFreeKey(path: string): boolean {
-  return path === KEY_OF_PCS || FREE_SECTIONS.test(path);
+  return FREE_SECTIONS.test(path);
 }
 
 /** Whether this is an unknown key in a known section. Nodes are exempt, because other programs add keys to them. */

@@ -24,6 +24,12 @@ const CLUSTER = section("totem", [
     meaning: "name of the cluster; udp derives its multicast address from it",
   },
   {
+    name: "cluster_uuid",
+    type: "str",
+    use: "own",
+    meaning: "identity of the cluster, which is part of the names of its services' files",
+  },
+  {
     name: "config_version",
     type: "u64",
     notCompared: "indirectly",

@@ -22,6 +22,7 @@ const FIXED_KEYS: readonly string[] = [
   "system.ipc_backlog_limit",
   "system.crypto_library",
   "totem.nodeid",
+  "totem.cluster_uuid",
 ];
 /** The keys that decide how packets are encrypted and authenticated. */
 export const CRYPTO_KEYS: readonly string[] = [

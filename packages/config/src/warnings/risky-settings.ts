@@ -7,6 +7,7 @@ import { timerConflictsInFile } from "./timer-conflicts.ts";
 
 /** The longest advisable time without a ring. Common watchdogs fire after 60 s, and the new ring needs time too. */
 const STALL_MAX_MS = 45_000;
+const SERVICE_WITHOUT_FILES = "@corosync/lock";
 
 /** A valid setting that takes effect and puts the cluster at risk. */
 export interface RiskySetting {
@@ -24,11 +25,24 @@ export function riskySettings(map: ReadonlyConfigMap): readonly RiskySetting[] {
 }
 
 /**
- * Returns the settings of an evaluated configuration that are right or wrong depending on the cluster's fencing, which
- * the file does not show.
+ * Returns the settings of an evaluated configuration that are right or wrong depending on what the file does not show,
+ * such as the cluster's fencing.
  */
 export function notableSettings(map: ReadonlyConfigMap): readonly RiskySetting[] {
-  return [...settingsThatNeedFencing(map), ...longStall(map)];
+  return [...settingsThatNeedFencing(map), ...longStall(map), ...missingClusterUuid(map)];
+}
+
+function missingClusterUuid(map: ReadonlyConfigMap): readonly RiskySetting[] {
+  const mayKeepFiles = map.services.some(({ name }) => name !== SERVICE_WITHOUT_FILES);
+  if (!mayKeepFiles || map.string("totem.cluster_uuid")) return [];
+  return [
+    {
+      key: "service.name",
+      text: "a service is loaded, but totem.cluster_uuid is not set",
+      reason:
+        'Without a uuid, the files of a service are tied only to cluster_name. A host from a cluster with the same name can then replace the data, and a renamed cluster does not find its files. Create one value with "openssl rand -hex 16", set it on all nodes, and restart them one at a time. Do not change cluster_name in the same step.',
+    },
+  ];
 }
 
 /** Returns a timer in effect. Evaluation publishes all of them, so the map must be the `cmap` of a configuration. */

@@ -171,6 +171,13 @@ describe("a setting that cannot change at run time", () => {
     expect(harness.node.running.totem.tokenTimeoutMs).toBe(5000);
   });
 
+  it("includes cluster_uuid, because the files of running services keep their names", () => {
+    const harness = new ReloadHarness(file({ totem: "cluster_uuid: 0a\n" }), environment);
+    harness.reload(file({ totem: "cluster_uuid: 0b\n" }));
+    expect(harness.map.string(RESTART_KEY)).toBe("totem.cluster_uuid");
+    expect(harness.map.string("totem.cluster_uuid")).toBe("0a");
+  });
+
   it("keeps its value when its line is removed, which is reported too", () => {
     const harness = new ReloadHarness(file(), environment);
     harness.reload(file().replace("transport: udpu\n", ""));

@@ -22,6 +22,7 @@ import { createExecutive, type Executive, type ExecutiveOptions, type Listen } f
 import { LEAVE_TIMEOUT_MS, serviceEnvironment, stopServices } from "../node/host-services.ts";
 import type { ExecutiveLog } from "../rare-log.ts";
 import { serviceFile } from "./service-file.ts";
+import { clusterIdentitiesOf, type FileOwner } from "./service-file-names.ts";
 import { StateDirectory } from "./state-directory.ts";
 import { SYSTEM_CLOCKS } from "./system-platform.ts";
 
@@ -30,6 +31,7 @@ export interface StartExecutiveOptions extends Pick<ExecutiveOptions, "services"
   /**
    * The node's configuration map, by whose nodelist services count votes. Default: one whose nodelist follows the ring's
    * member list. The nodelist of your own map may have names and votes, so update it yourself after `setMemberList`.
+   * Its `totem.cluster_uuid`, or else its `totem.cluster_name`, becomes part of the names of the services' files.
    */
   readonly map?: Icmap;
   /** What `createRing` returns with `forExecutive: true`. The executive starts it, and leaves it when it closes. */
@@ -85,10 +87,11 @@ export async function startExecutive(options: StartExecutiveOptions): Promise<St
   const { ring, services, map, signal } = options;
   const unstarted = takeUnstartedRing(ring);
   const log = subsystemLogs(options.logger);
+  const owner = { nodeId: ring.nodeId, clusterIdentities: map === undefined ? [] : clusterIdentitiesOf(map) };
   const platform = {
     log,
     ...SYSTEM_CLOCKS,
-    serviceStorage: storageIn(unstarted.directory, ring.nodeId, log),
+    serviceStorage: storageIn(unstarted.directory, owner, log),
   };
   // A ring throws its error if nobody listens for it. During the start, this function rejects with the error instead.
   const stopHandlingErrors = ring.on("error", () => undefined);
@@ -149,12 +152,12 @@ export async function startExecutive(options: StartExecutiveOptions): Promise<St
 /** Returns the storage of each service by its name: files in the ring's directory, or memory if it has none. */
 function storageIn(
   path: string | undefined,
-  nodeId: number,
+  owner: FileOwner,
   log: ExecutiveLog,
 ): (service: string) => ServiceStorage {
   if (path === undefined) return memoryStorage();
   const directory = new StateDirectory(path, log);
-  return (service) => serviceFile(directory, service, nodeId);
+  return (service) => serviceFile(directory, service, owner, log);
 }
 
 /** Returns a map whose nodelist follows the ring's member list, because services count their votes by it. */

@@ -20,9 +20,7 @@ function setUp(recordText?: string) {
   const tasks: Task[] = [];
   const backlog: boolean[] = [];
   const runner = { run: (task: Task) => void tasks.push(task) } as Runner;
-  const replica: LocalReplica = new LocalReplica("jobs", host, runner, () =>
-    backlog.push(replica.isBacklogFull),
-  );
+  const replica: LocalReplica = new LocalReplica(host, runner, () => backlog.push(replica.isBacklogFull));
   return {
     node,
     storage: host.storage,

@@ -53,6 +53,7 @@ it.each<ProtocolMessage>([
       loss: { epoch, text: "lost" },
     },
     record: { format: 1, epoch, release, members: [1], voterLists: [voters], isCopied: true },
+    unusedFileNodeIds: [7],
     finalProgress: [{ nodeId: 1, epochId: "id", completed: 1 }],
     nowMs: 1,
     timeOfDayMs: 2,

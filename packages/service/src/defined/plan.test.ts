@@ -51,6 +51,7 @@ function member(nodeId: number, copy: Partial<Copy> | null = {}, fields: Partial
     release: releaseOf(1),
     copy: copy && { ...defaults, ...copy },
     record: recordOf({ epoch }),
+    unusedFileNodeIds: [],
     finalProgress: [],
     nowMs: 0,
     timeOfDayMs: 0,
@@ -528,124 +529,8 @@ describe("the release", () => {
   });
 });
 
-it("gives no origin while a member has an earlier build, whose files may have one", () => {
-  const originWith = (third: Partial<Announced>) =>
-    plan([1, 2, 3].map((nodeId) => member(nodeId, {}, nodeId === 3 ? third : { knowsOrigins: true }))).copy
-      .origin;
-  expect([originWith({}), originWith({ knowsOrigins: true })]).toEqual([undefined, epochOf(100).id]);
-});
-
-it("gives no origin unless most nodes have the service, because the others may keep its files", () => {
-  const originWithout = (...withoutService: number[]) => {
-    const nodeIds = [1, 2, 3, 4].filter((nodeId) => !withoutService.includes(nodeId));
-    const members = nodeIds.map((nodeId) =>
-      blank(nodeId, { knowsOrigins: true, voters: votersOf(1, 2, 3, 4) }),
-    );
-    return plan(members, { ...MERGING, withoutService }).copy.origin;
-  };
-  expect([originWithout(3, 4), originWithout(4)]).toEqual([undefined, epochOf(100).id]);
-});
-
-describe("of two origins", () => {
-  const UNUSED = { history: [] };
-  const pair = { voters: votersOf(1, 2) };
-  const from = (origin: string, nodeId: number, copy: Partial<Copy> | null, fields?: Partial<Announced>) =>
-    member(nodeId, copy && { ...copy, origin }, { record: recordOf({ origin }), ...fields });
-  const savedCopy = (origin: string, copy: Partial<Copy>) => ({
-    copy: from(origin, 0, copy).copy!,
-    nowMs: 0,
-  });
-  const DIFFERENT = waiting("different clusters");
-
-  it("none decides that has a majority of only one member's nodelist", () => {
-    expect(decision([from("a", 1, null, { voters: votersOf(1) }), from("b", 2, null, pair)])).toMatchObject(
-      DIFFERENT,
-    );
-  });
-
-  it("the majority's excludes a running one, if any of its nodes has the state", () => {
-    expect(decision([from("a", 1, {}), from("a", 2, null), from("b", 3, {})])).toMatchObject({
-      type: "exclude",
-      nodeIds: [3],
-      reason: expect.stringContaining("stop node 3, move the files"),
-    });
-  });
-
-  it("a majority without commands does not decide against a saved copy that has some, however old", () => {
-    const five = { voters: votersOf(1, 2, 3, 4, 5) };
-    const against = (third: Partial<Copy> | null, fields: Partial<Announced>) =>
-      decision([
-        from("a", 1, UNUSED, five),
-        from("a", 2, UNUSED, five),
-        from("a", 3, third, five),
-        from("b", 4, null, { ...five, ...fields }),
-        from("b", 5, null, five),
-      ]);
-    const outdated = { saved: savedCopy("b", { epoch: epochOf(2) }) };
-    const FOREIGN = { type: "foreign", nodeIds: [4, 5] };
-    expect(against(UNUSED, outdated)).toMatchObject(DIFFERENT);
-    expect(against(UNUSED, { saved: savedCopy("b", UNUSED) })).toEqual(FOREIGN);
-    expect(against(null, outdated)).toEqual(FOREIGN);
-  });
-
-  it("a majority that is not in use does not decide if any other node is", () => {
-    const five = { voters: votersOf(1, 2, 3, 4, 5) };
-    const moved = [1, 2, 3].map((nodeId) => from("a", nodeId, null, five));
-    expect(decision([...moved, from("b", 4, {}, five), from("b", 5, null, five)])).toMatchObject(DIFFERENT);
-  });
-
-  it("one whose start was forced decides only against nodes that were absent then, and have not served since", () => {
-    const four = { voters: votersOf(1, 2, 3, 4) };
-    const against = (absent: number[], record: Announced["record"]) =>
-      decision([
-        from("a", 1, { forcedStart: { sequence: 50, absent } }, four),
-        from("a", 2, null, four),
-        from("b", 3, null, four),
-        from("b", 4, null, { ...four, record, saved: savedCopy("b", {}) }),
-      ]);
-    const servedIn = (sequence: number) => recordOf({ origin: "b", epoch: epochOf(sequence) });
-    expect(against([3, 4], servedIn(49))).toEqual({ type: "foreign", nodeIds: [3, 4] });
-    expect(against([3, 4], servedIn(50))).toMatchObject(DIFFERENT);
-    expect(against([3, 4], null)).toMatchObject(DIFFERENT);
-    expect(against([3], servedIn(49))).toMatchObject(DIFFERENT);
-  });
-
-  it("one whose start was forced does not decide if any of those nodes is in use", () => {
-    const four = { voters: votersOf(1, 2, 3, 4) };
-    const forced = from("a", 1, { forcedStart: { sequence: 50, absent: [3, 4] } }, four);
-    const others = [from("b", 3, {}, four), from("b", 4, null, four)];
-    expect(decision([forced, from("a", 2, null, four), ...others])).toMatchObject(DIFFERENT);
-  });
-
-  it("a forced start is remembered until the absent nodes have joined", () => {
-    const after = (absent: number[]) =>
-      plan([1, 2].map((nodeId) => from("a", nodeId, { forcedStart: { sequence: 2, absent } }))).copy
-        .forcedStart;
-    expect([after([2, 3]), after([2])]).toEqual([{ sequence: 2, absent: [3] }, undefined]);
-  });
-
-  it("the only one with commands decides, if no member lists an absent node", () => {
-    expect(decision([from("a", 1, UNUSED, pair), from("b", 2, {}, pair)])).toEqual({
-      type: "foreign",
-      nodeIds: [1],
-    });
-    expect(decision([from("a", 1, UNUSED), from("b", 2, {}, pair)])).toMatchObject(DIFFERENT);
-  });
-
-  it.each<[string, Partial<Copy> | null, Partial<Announced>]>([
-    ["has served since it saved", null, { saved: savedCopy("a", { ...UNUSED, epoch: epochOf(2) }) }],
-    ["has no record", null, { saved: savedCopy("a", UNUSED), record: null }],
-    ["has only a record", null, {}],
-    ["has lost a copy", { ...UNUSED, lostCopies: [{ epochId: "2.1", otherNodeIds: [9] }] }, {}],
-  ])("one may have had commands if a node %s", (_, copy, fields) => {
-    const four = { voters: votersOf(1, 2, 3, 4) };
-    const others = [from("a", 2, UNUSED, four), from("b", 3, {}, four), from("b", 4, {}, four)];
-    expect(decision([from("a", 1, copy, { ...four, ...fields }), ...others])).toMatchObject(DIFFERENT);
-  });
-});
-
 it("does not wait for the files of another node id if it has a state and no loss", () => {
   const served = member(1, {}, { record: recordOf({ voterLists: [] }), voters: votersOf(1, 2, 3) });
-  const added = [2, 3].map((nodeId) => blank(nodeId, { otherNodeIds: [9] }));
+  const added = [2, 3].map((nodeId) => blank(nodeId, { unusedFileNodeIds: [9] }));
   expect(plan([{ ...served, copy: { ...served.copy!, members: [1] } }, ...added]).copy.loss).toBeNull();
 });

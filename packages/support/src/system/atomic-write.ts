@@ -59,13 +59,14 @@ export function replaceFileSync(
   // The `rmSync` of Node 23.0, 24.0 and 25.0 leaves a dangling link in place.
   if (lstatSync(temporary, { throwIfNoEntry: false }) !== undefined) unlinkSync(temporary);
   writeFileSync(temporary, content, { mode, flag: "wx" });
-  sync(temporary);
+  syncPathSync(temporary);
   beforeRename();
   renameSync(temporary, path);
-  sync(dirname(path));
+  syncPathSync(dirname(path));
 }
 
-function sync(path: string): void {
+/** Makes the content of a file, or the names in a directory, survive a power cut. It blocks. */
+export function syncPathSync(path: string): void {
   const descriptor = openSync(path, "r");
   try {
     fsyncSync(descriptor);

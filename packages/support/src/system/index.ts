@@ -1,6 +1,6 @@
 // For the other packages of this project. Any release may change these.
 
-export { replaceFile, replaceFileSync, syncDirectory, writeNewFile } from "./atomic-write.ts";
+export { replaceFile, replaceFileSync, syncDirectory, syncPathSync, writeNewFile } from "./atomic-write.ts";
 export { bootId } from "./boot-id.ts";
 export { disableDebugSignal } from "./debug-signal.ts";
 export { lockDirectory } from "./directory-lock.ts";
