@@ -44,13 +44,13 @@ export const CI_STAGES = { checks: 1, unit: 2, sockets: 1, simulations: 2, inter
 /** The tests of these folders have a hosted job of their own. */
 const STORE = ["packages/replica/", "packages/adapters/", "packages/embedded/"];
 
-/** Long tests with more cases than in CI: the variable that sets their number, and the arguments of vitest. */
+/** Long tests with more cases than in CI: the variables that set their number, and the arguments of vitest. */
 const SWEEPS = {
   merge: ["MERGE_SEEDS=1000", "merge.long"],
   unstable: ["HOST_SEEDS=1000", "lost-hosts.long", "-t", "unstable"],
   replay: ["REPLAY_SEEDS=1000", "replay.long"],
   "service-history": ["SERVICE_SEEDS=1020", "service-history"],
-  "service-sequences": ["SERVICE_DEPTH=3", "all-sequences", "--testTimeout=1800000"],
+  "service-sequences": ["SERVICE_DEPTH=3 SERVICE_SEQUENCES=5000", "sequences.long", "--testTimeout=1800000"],
 };
 
 /** What a release needs besides CI. docs/contributors/releasing.md has their times. */
@@ -117,7 +117,7 @@ export function listSuites(root, firstSeed = "1") {
       name: `sweep ${name}`,
       parameter: "NAME",
       about: "a long test with many more cases",
-      command: ["env", cases, "vitest", ...unit, ...args],
+      command: ["env", ...cases.split(" "), "vitest", ...unit, ...args],
       simulates: true,
     })),
     ...NODES.map((version) => ({

@@ -3,23 +3,16 @@
  * only the first is continued. The nightly suite `sweep service-sequences` raises the depth.
  */
 import { expect, it } from "vitest";
-import { ignoringCallers, journal } from "./journal-ring.ts";
-import { SequenceRun } from "./sequence-run.ts";
+import { SEQUENCE_SERVICES, SequenceRun } from "./sequence-run.ts";
 
 const DEPTH = Number(process.env["SERVICE_DEPTH"] ?? 2);
-const merging = journal({
-  merge: (parts) => ({ lines: [...new Set(parts.flatMap(({ state }) => state.lines))] }),
-});
 /** The second reaches old saved copies and restarts at a low depth. */
 const BEGINNINGS = [
   ["command on 1"],
   ["command on 1", "stop 3", "command on 1", "stop 2", "stop 1", "start 1", "start 3"],
 ];
 
-it.each([
-  { kind: "with", service: journal() },
-  { kind: "without", service: ignoringCallers(merging) },
-])(
+it.each(SEQUENCE_SERVICES)(
   `$kind requireQuorum, no ${DEPTH} steps lose an acknowledged command without a report`,
   async ({ service }) => {
     async function after<Result>(steps: string[], then: (run: SequenceRun) => Result): Promise<Result> {

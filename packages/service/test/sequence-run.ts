@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { CS_OK } from "@corosync/ipc/internal";
 import { encodeCall } from "../src/client/call-queue.ts";
-import { compareEpochs } from "../src/defined/plan.ts";
+import { compareEpochs, FORCE_PREFIX } from "../src/defined/plan.ts";
 import { REQUEST } from "../src/defined/protocol.ts";
-import { LOSS_NOTICE, serialize } from "../src/internal.ts";
+import { LOSS_NOTICE, memoryStorage, serialize } from "../src/internal.ts";
 import { TestClient, type TestNode } from "../src/testing/index.ts";
-import { JournalRing } from "./journal-ring.ts";
+import { ignoringCallers, JournalRing, journal } from "./journal-ring.ts";
+import { force, movedDisk } from "./recovery-steps.ts";
 
 const NODES = [1, 2, 3];
 const PARTITIONS = ["123", "1|23", "2|13", "3|12", "1|2|3"];
@@ -16,6 +17,15 @@ const IGNORED_FIELDS = ["release", "voters", "voterLists", "nowMs", "lastCommand
 const MERGE_FIELDS = ["history", "quorateSequence", "isRestored", "hasCallers"];
 /** Those that have none either unless a copy is interrupted, because all others of an epoch are equal between steps. */
 const PROGRESS_FIELDS = ["applied", "baseId", "members", "finalProgress"];
+
+const merging = journal({
+  merge: (parts) => ({ lines: [...new Set(parts.flatMap(({ state }) => state.lines))] }),
+});
+/** The services on which sequences are run. */
+export const SEQUENCE_SERVICES = [
+  { kind: "with", service: journal() },
+  { kind: "without", service: ignoringCallers(merging) },
+];
 
 /** One sequence of steps on three nodes, and what their callers have been told. */
 export class SequenceRun {
@@ -30,7 +40,11 @@ export class SequenceRun {
   #looping: number[] = [];
   #partition = "123";
   #commandCount = 0;
-  #hasCrashed = false;
+  /** Whether a node has crashed or lost its disk, or a start was forced. Only then may a loss be reported. */
+  #mayReportLoss = false;
+  /** The node whose disk has been replaced. If a majority loses its disks, a loss cannot be detected. */
+  #replacedNodeId: number | null = null;
+  #hasMovedHost = false;
   hasReportedLoss = false;
 
   constructor(service: JournalRing["service"]) {
@@ -66,16 +80,33 @@ export class SequenceRun {
     return steps;
   }
 
+  /** The possible steps that replace a disk or force a start. They are too many for a search of all sequences. */
+  administrativeSteps(): Map<string, () => unknown> {
+    const steps = new Map<string, () => unknown>();
+    for (const id of NODES) {
+      if (this.#ring.nodes.has(id)) {
+        if (this.#advisesForce(id)) steps.set(`force ${id}`, () => this.#force(id));
+      } else if ((this.#replacedNodeId ?? id) === id) {
+        steps.set(`lose disk ${id}`, () => this.#replaceDisk(id, "empty"));
+        steps.set(`move in ${id}`, () => this.#replaceDisk(id, "moved"));
+      }
+    }
+    return steps;
+  }
+
   /** @throws AssertionError if a node then serves without an acknowledged command */
   async take(step: string): Promise<void> {
-    const action = this.steps().get(step) ?? assert.fail(`${step} is not possible`);
-    await this.#run(action);
+    const action = this.steps().get(step) ?? this.administrativeSteps().get(step);
+    await this.#run(action ?? assert.fail(`${step} is not possible`));
   }
 
   /** Starts and connects all nodes. @throws AssertionError unless all then serve, with all acknowledged commands */
   async finish(): Promise<void> {
     await this.#run(() => this.#formRings("123"));
     for (const id of NODES) if (!this.#ring.nodes.has(id)) await this.take(`start ${id}`);
+    // The moved host's files might be the missing ones, so a loss needs an administrator's consent.
+    if (this.#hasMovedHost && this.#ring.status(1, "reason")?.includes("of another cluster"))
+      await this.take("force 1");
     for (const id of NODES) {
       assert.ok(this.#serves(id), `node ${id} does not serve: ${this.#ring.status(id, "reason")}`);
       if (this.#requiresQuorum || !this.hasReportedLoss) this.#checkLines(id);
@@ -122,7 +153,7 @@ export class SequenceRun {
       (id) => `${ids.includes(id) ? ids.indexOf(id) : ids.push(id) - 1}`,
     );
     return (
-      JSON.stringify([running, this.#partition, this.#hasCrashed, this.hasReportedLoss, calls]) + renamed
+      JSON.stringify([running, this.#partition, this.#mayReportLoss, this.hasReportedLoss, calls]) + renamed
     );
   }
 
@@ -139,7 +170,7 @@ export class SequenceRun {
     for (const [id, { log }] of this.#nodes) {
       const report = log.splice(0).find((line) => line.includes(LOSS_NOTICE));
       if (report === undefined) continue;
-      assert.ok(this.#hasCrashed, `nothing has crashed, but node ${id} reports: ${report}`);
+      assert.ok(this.#mayReportLoss, `nothing has crashed, but node ${id} reports: ${report}`);
       this.hasReportedLoss = true;
       // A report excuses only what is missing now.
       this.#acknowledged = this.#acknowledged.filter((line) => this.#ring.linesOf(id).includes(line));
@@ -192,9 +223,33 @@ export class SequenceRun {
   }
 
   #crash(id: number): void {
-    this.#hasCrashed = true;
+    this.#mayReportLoss = true;
     this.#ring.remove(id);
     this.#formRings(this.#partition);
+  }
+
+  #advisesForce(id: number): boolean {
+    return (["reason", "problem"] as const).some((key) => this.#ring.status(id, key)?.includes(FORCE_PREFIX));
+  }
+
+  #force(id: number): void {
+    this.#mayReportLoss = true;
+    force(this.#ring, id);
+  }
+
+  /** Starts a stopped node with an empty disk, or with that of a host from another cluster. */
+  #replaceDisk(id: number, disk: "empty" | "moved"): void {
+    this.#mayReportLoss = true;
+    this.#replacedNodeId = id;
+    this.#hasMovedHost = disk === "moved";
+    this.#nodes.get(id)!.storage = disk === "moved" ? movedDisk(id) : memoryStorage();
+    this.#savedLines.delete(id);
+    // Without `requireQuorum`, a loss is not detected if the disk had the last copy; see lost-copies.ts.
+    const held = NODES.flatMap((other) =>
+      this.#ring.nodes.has(other) ? this.#ring.linesOf(other) : (this.#savedLines.get(other) ?? []),
+    );
+    if (!this.#requiresQuorum) this.#acknowledged = this.#acknowledged.filter((line) => held.includes(line));
+    this.#start(id);
   }
 
   #start(id: number): void {

@@ -1,0 +1,41 @@
+/**
+ * Takes random sequences of the steps of `SequenceRun`. They are longer than those of all-sequences.long.test.ts, and
+ * include lost disks, moved hosts and forced starts. The nightly suite `sweep service-sequences` raises their number.
+ */
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import { SEQUENCE_SERVICES, SequenceRun } from "./sequence-run.ts";
+
+const SEQUENCE_COUNT = Number(process.env["SERVICE_SEQUENCES"] ?? 150);
+const STEP_COUNT = 20;
+/** Each step is chosen by a number, which also works for the shorter sequences to which a failure is reduced. */
+const choices = fc.array(fc.noBias(fc.record({ isAdministrative: fc.boolean(), index: fc.nat(999) })), {
+  maxLength: STEP_COUNT,
+  size: "max",
+});
+
+it.each(SEQUENCE_SERVICES)(
+  "$kind requireQuorum, no loss of one disk, moved host or forced start loses an acknowledged command without a report",
+  async ({ service }) => {
+    const kindsTaken = new Set<string>();
+    const property = fc.asyncProperty(choices, async (sequence) => {
+      const run = new SequenceRun(service);
+      const taken = ["command on 1"];
+      try {
+        await run.take(taken[0]!);
+        for (const { isAdministrative, index } of sequence) {
+          const preferred = isAdministrative ? run.administrativeSteps() : new Map();
+          const steps = [...(preferred.size > 0 ? preferred : run.steps()).keys()];
+          taken.push(steps[index % steps.length]!);
+          await run.take(taken.at(-1)!);
+        }
+        await run.finish();
+      } catch (cause) {
+        throw new Error(`after ${taken.join(", ")}: ${cause}`, { cause });
+      }
+      for (const step of taken) kindsTaken.add(step.replace(/ \d+$/, ""));
+    });
+    await fc.assert(property, { numRuns: SEQUENCE_COUNT });
+    expect([...kindsTaken]).toEqual(expect.arrayContaining(["lose disk", "move in", "force"]));
+  },
+);
