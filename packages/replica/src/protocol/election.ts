@@ -65,7 +65,7 @@ export function elect(input: ElectionInput): Plan | Blocked {
 function areOfDifferentClusters(logs: readonly Report[]): boolean {
   const origins = logs
     .filter(({ hasWrites, lastTerm }) => hasWrites && lastTerm!.mode === "disk")
-    .flatMap(({ lastTerm }) => lastTerm!.origin ?? []);
+    .map(({ lastTerm }) => lastTerm!.origin);
   return new Set(origins).size > 1;
 }
 
@@ -91,8 +91,7 @@ function termOf({ lastTerm }: Status): number {
  * one brings its own quorum when it moves, and the terms of two clusters cannot be compared.
  */
 function givesWay(log: Report, other: Report, input: ElectionInput): boolean {
-  const origins = [log.lastTerm!.origin, other.lastTerm!.origin];
-  if (origins.includes(undefined) || origins[0] === origins[1] || !other.hasWrites) return false;
+  if (log.lastTerm!.origin === other.lastTerm!.origin || !other.hasWrites) return false;
   const votes = possibleVotes(other, input);
   const mayHaveQuorum = isQuorum(other.lastTerm!.voters, (id) => votes.some((vote) => vote[1] === id));
   const nodeCount = (some: Votes) => new Set(some.map(([nodeId]) => nodeId)).size;

@@ -12,8 +12,8 @@ export interface TermEntry {
   readonly id: number;
   /** The id of the term that created the state, or that last went on without a quorum. */
   readonly epoch: number;
-  /** The id of the term that created the state. It tells clusters apart. Earlier builds neither write nor keep it. */
-  readonly origin?: number | undefined;
+  /** The id of the term that created the state. It tells clusters apart. */
+  readonly origin: number;
   readonly mode: Mode;
   readonly voters: Voters;
   /** The size limit with which the state was created. Only a command to the state can change its limit. */

@@ -24,7 +24,7 @@ const TERM = v.object({
   term: COUNT,
   id: COUNT,
   epoch: COUNT,
-  origin: v.optional(COUNT),
+  origin: COUNT,
   mode: MODE,
   voters: VOTERS,
   limitBytes: COUNT,
@@ -61,8 +61,8 @@ const STATUS = v.object({
   lastTerm: v.nullable<v.GenericSchema<unknown, TermEntry>>(TERM),
   /** Whether a quorum is known to have `lastTerm`. */
   isEstablished: FLAG,
-  /** Whether the member has been in sync with a quorum since its program started. Earlier builds do not send it. */
-  hasServed: v.optional(FLAG),
+  /** Whether the member has been in sync with a quorum since its program started. */
+  hasServed: FLAG,
   hasWrites: FLAG,
   lastIndex: COUNT,
   /** The digests from the last certain index to `lastIndex`. */

@@ -8,7 +8,6 @@ import { DamageError, Database, damageOf } from "../storage/database.ts";
 import { readLog } from "../storage/log-storage.ts";
 import { openSqlite } from "../storage/sqlite.ts";
 import { checkTables } from "./tables.ts";
-import { formatOfTotals } from "./tables-head.ts";
 
 /** Reads every page and every row, and changes nothing. @throws DamageError; SQLite's errors */
 export function checkDatabase(file: string): void {
@@ -22,7 +21,7 @@ export function checkDatabase(file: string): void {
     for (const [name] of connection.all<[Buffer]>("SELECT name FROM records")) database.record(`${name}`);
     // Another format is not damage, although its tables would fail the checks.
     const format = database.record<{ format: number }>("owner")?.format ?? STORE_FORMATS.oldest;
-    const unreadable = unreadableStore(format) ?? unreadableStore(formatOfTotals(database.record("totals")));
+    const unreadable = unreadableStore(format);
     if (unreadable !== null) throw new Error(`the database ${unreadable}`);
     readLog(database);
     checkTables(database);

@@ -20,13 +20,6 @@ export interface Totals {
   revision: number;
   /** Null until a command changes the limit with which the store was created. */
   limitBytes: number | null;
-  /** The size of the pages by which entries are counted. The first map sets it. */
-  pageBytes?: number;
   /** The sum of the checksums of all entries, which reveals a missing or an old one. */
   checksum: number;
-}
-
-/** A store that was created in format 1 has counted its entries by other pages, whatever format its log has reached. */
-export function formatOfTotals(totals: Totals | undefined): number {
-  return totals !== undefined && totals.lastId > 0 && totals.pageBytes === undefined ? 1 : 2;
 }

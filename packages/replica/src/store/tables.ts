@@ -5,8 +5,7 @@
  * that it replaces is deleted in slices.
  */
 import { invariantViolated } from "@corosync/support";
-import { checkFormat } from "../protocol/store-format.ts";
-import { checksumOf, DamageError, type Database, PAGE_BYTES } from "../storage/database.ts";
+import { checksumOf, DamageError, type Database } from "../storage/database.ts";
 import {
   checked,
   decodeKey,
@@ -20,7 +19,7 @@ import {
   SLICE_ENTRIES,
 } from "./entry.ts";
 import { decodeChunk } from "./snapshot-chunk.ts";
-import { formatOfTotals, type MapRow, type TablesHead, type Totals } from "./tables-head.ts";
+import type { MapRow, TablesHead, Totals } from "./tables-head.ts";
 
 export type EntryContent = Omit<Entry, "id" | "mapId" | "checksum">;
 
@@ -111,7 +110,6 @@ export class Tables {
 
   createMap(name: string, isCache: boolean): MapRow {
     const map = { id: ++this.totals.lastId, name, isCache, count: 0, bytes: 0 };
-    this.totals.pageBytes = PAGE_BYTES;
     this.maps.set(name, map);
     this.bytes += mapBytes(name);
     this.#changed.add(map);
@@ -183,7 +181,6 @@ export class Tables {
     const add = (bytes: Buffer) => {
       const chunk = decodeChunk(bytes, head === undefined);
       head = chunk.head ?? head;
-      checkFormat(formatOfTotals(head!.totals));
       incoming.expectedBytes = head!.maps.reduce((sum, map) => sum + map.bytes, 0);
       for (const id of chunk.removedIds) {
         const row = database.connection.get<Row>(`SELECT * FROM ${table} WHERE id = ?`, id);

@@ -114,8 +114,6 @@ describe("the base", () => {
 
     it.each<[string, Report[]]>([
       ["has the origin of the others'", [...local("ab"), moved({ origin: 7 })]],
-      ["is of an earlier build", [...local("ab"), moved({ origin: undefined })]],
-      ["meets one of an earlier build", [...local("ab", {}, { origin: undefined }), moved()]],
       ["alone has writes", [...local("ab", { hasWrites: false }), moved()]],
       [
         "is in use, and meets one that has just started",
@@ -152,7 +150,6 @@ describe("the base", () => {
     it.each<[string, Report[], string]>([
       ["has no writes", reports({}, { hasWrites: false }), "a"],
       ["has the same origin", reports({ origin: 7 }), "x"],
-      ["is of an earlier build", reports({ origin: undefined }), "x"],
     ])("is recovered if its log %s", (_, all, base) => {
       expect(planOf(all, FORCED).base.id).toBe(base);
     });

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { joinFields } from "../../src/protocol/fields.ts";
-import { NO_LIMIT, stateWith, take } from "../store/test-state.ts";
+import { NO_LIMIT, stateWith } from "../store/test-state.ts";
 import { type Member, SteppedGroup, threeMembers } from "./stepped-group.ts";
 
 const PRESENT = { oldest: 1, newest: 1 };
@@ -63,13 +63,9 @@ it("a release that has dropped the store's format stays out", () => {
   expect(b.errors).toEqual([]);
 });
 
-it("a member takes neither the commands nor the snapshot of a store that was created in format 1", () => {
-  const { state, set } = stateWith();
+it("a member does not apply the commands of a format that it cannot read", () => {
   const command = joinFields(['["map",["delete",["key"]]]']);
-  expect(() => state.apply(command, 0, NO_LIMIT, 1)).toThrow("The store has format 1");
-  set("map", "key");
-  delete state.tables.totals.pageBytes;
-  expect(() => take(stateWith().state, state.snapshot())).toThrow("The store has format 1");
+  expect(() => stateWith().state.apply(command, 0, NO_LIMIT, 1)).toThrow("The store has format 1");
 });
 
 it.each([

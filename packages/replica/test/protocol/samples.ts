@@ -26,6 +26,7 @@ export function voters(current: Holders, previous?: Holders): Voters {
 export function term(number: number, changes: Partial<TermEntry> = {}): TermEntry {
   const rest = {
     epoch: 7,
+    origin: 7,
     mode: "disk",
     voters: voters(ABC),
     limitBytes: 1000,
@@ -64,6 +65,7 @@ export function report(id: string, changes: Partial<Report> = {}): Report {
     hasSharedTime: false,
     lastTerm: null,
     isEstablished: false,
+    hasServed: false,
     hasWrites: false,
     lastIndex: 0,
     digests: [0],

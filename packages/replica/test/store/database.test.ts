@@ -138,13 +138,6 @@ describe("the check of a file", () => {
     expect(answer()).toMatch(/^the database (?!is damaged).*255/);
   });
 
-  it("refuses a store that was created in format 1, although its file has reached format 2", () => {
-    create((database) =>
-      database.setRecord("totals", { ...database.record<object>("totals"), pageBytes: undefined }),
-    );
-    expect(answer()).toMatch(/^the database has format 1.*dump/);
-  });
-
   it("leaves no connection open, which would keep the write-ahead log", () => {
     create();
     const writer = openSqlite(file);
