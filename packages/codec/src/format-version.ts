@@ -9,8 +9,8 @@ export interface Formats {
   readonly newest: number;
 }
 
-/** For all but the store and defined services, which have ranges of their own. Here formats 1 and 2 are the same. */
-export const FORMATS: Formats = { oldest: 1, newest: 2 };
+/** For all but the store and defined services, which have ranges of their own. */
+export const FORMATS: Formats = { oldest: 1, newest: 1 };
 
 /** A stamp is the format in which a message is written, and the newest one that its sender has, in a byte each. */
 export const STAMP_BYTES = 2;
