@@ -306,12 +306,12 @@ describe("hosts that have moved", () => {
 
   it.each<[string, readonly MembershipRecord[]]>([
     ["already has the cluster's new name", under({ ...TODAY, clusterName: "new" }, UNPLUGGED)],
-    ["runs a version that records no nodelist", UNPLUGGED],
+    ["is embedded, and records no nodelist", UNPLUGGED],
   ])("lists a failure once if a node %s", (_, records) => {
     expect(headlines({ 1: under(TODAY, SURVIVOR), 3: records })).toEqual([RETURNED]);
   });
 
-  it("gives a record of an earlier version the hosts that another member has recorded, and otherwise today's", () => {
+  it("gives a record without a nodelist the hosts that another member has recorded, and otherwise today's", () => {
     const former = except({ 3: { name: "delta" } });
     const lost = SURVIVOR.slice(0, 2);
     expect(headlines({ 1: lost, 2: under(former, lost) })).toEqual([
@@ -330,8 +330,11 @@ describe("hosts that have moved", () => {
     expect(failures).toMatchObject([{ text: "gamma left" }]);
   });
 
-  it("shows the former hosts in corosync-quorumtool --history, up to a start of an earlier version", () => {
-    const records = [...under({ ...STAGING, clusterName: "staging" }, ALPHA_LOST), start(12, 3), whole(20)];
+  it("shows the former hosts in corosync-quorumtool --history, up to the next nodelist", () => {
+    const records = [
+      ...under({ ...STAGING, clusterName: "staging" }, ALPHA_LOST),
+      ...under(TODAY, [start(12, 3), whole(20)]),
+    ];
     const text = historyText(
       parseHistory(3, records.map((one) => JSON.stringify(one)).join("\n"))!.records,
       TODAY,

@@ -18,7 +18,7 @@ import {
 import { checkLine } from "./json-lines.ts";
 
 const BOOT = "0123456789abcdef".repeat(2);
-const PORT_CLOSED = { kind: "portClosed", nodeIds: [3] } as const;
+const PORT_CLOSED = { kind: "portClosed", nodeIds: [3], ms: 8000 } as const;
 const DELAYED = { kind: "delayed", nodeIds: [3], link: 0, ms: 2800 } as const;
 const NO_DEVICE_VOTE = { kind: "quorumLost", withoutDeviceVote: true } as const;
 const undecryptable = (nodeId: number) => ({ kind: "undecryptable", nodeIds: [nodeId] }) as const;
@@ -93,7 +93,6 @@ it.each<[incident: string, alpha: Records, gamma: Records, cause: RegExp]>([
     /^paused: .* gamma.* 28.0 s/,
   ],
   ["it is fenced before it has a new ring", alpha(), [pausing(15_000, 1007), REBOOTED], /^paused/],
-  ["an earlier version is suspended", alpha(), fenced({ kind: "paused", ms: 9000 }), /^paused/],
   ["a long pause was over long before a cut", alpha(), fenced(undefined, pausing(5000, 900)), /^network/],
   [
     "a machine is paused with its clocks",
@@ -138,7 +137,6 @@ it.each<[incident: string, alpha: Records, gamma: Records, cause: RegExp]>([
     /^host-down/,
   ],
   ["a cut ends just before the node has its own ring", alpha(), resumed(27_000), /^network/],
-  ["an earlier version has not measured that time", alpha(), resumed(0), /^unknown: no cause was recorded/],
   [
     "a node hears the others for longer than they hear it",
     alpha(),
@@ -167,7 +165,7 @@ it.each<[incident: string, alpha: Records, gamma: Records, cause: RegExp]>([
   ["it is replaced at once", [FIRST, ring(1000, [1, 2, 3], { otherRing: [3] })], [FIRST, KILLED], /^killed/],
   ["a daemon hangs", alpha(), [FIRST, KILLED], /^hung: .* its host kept running/],
   ["a host loses power", alpha(), [FIRST, REBOOTED], /^host-down: the host of gamma/],
-  ["an earlier version does not know which", alpha(), [FIRST, start(1012, 3)], /^unknown/],
+  ["the host has no boot id that tells which", alpha(), [FIRST, start(1012, 3)], /^unknown/],
   ["a cut-off daemon is stopped later", alpha(), [FIRST, alone(), start(1012, 3, 0)], /^network/],
   ["a cable is pulled", alpha(), fenced(NO_CARRIER), /^interface: eth0 on gamma had no carrier/],
   [

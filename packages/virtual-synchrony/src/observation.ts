@@ -11,7 +11,7 @@ import { byId, seconds } from "./describe-reason.ts";
  * | `carrierLost` | that interface had lost its carrier about `ms` milliseconds earlier, and had it again |
  * | `delayed` | round trips to `nodeIds` on a knet `link` took `ms` milliseconds, because of the link or of a host |
  * | `lossy` | at least `percent` of the recent pings to `nodeIds` on a knet `link` were lost |
- * | `portClosed` | the addresses of `nodeIds` had answered "port unreachable" for `ms` milliseconds, if that is known |
+ * | `portClosed` | the addresses of `nodeIds` had answered "port unreachable" for `ms` milliseconds |
  * | `undecryptable` | `nodeIds` were outside its ring, and kept sending packets that it could not decrypt |
  * | `diskStalled` | it could not store a ring id in time, so the others may have gone on without it |
  * | `quorumExpired` | its candidates for the next ring, `nodeIds`, lacked the votes, and `ms` later no ring had decided on quorum |
@@ -46,7 +46,7 @@ export type MembershipObservation =
       readonly link: number;
       readonly ms: number;
     }
-  | { readonly kind: "portClosed"; readonly nodeIds: readonly number[]; readonly ms?: number }
+  | { readonly kind: "portClosed"; readonly nodeIds: readonly number[]; readonly ms: number }
   | { readonly kind: "undecryptable"; readonly nodeIds: readonly number[] }
   | { readonly kind: "quorumExpired"; readonly nodeIds: readonly number[]; readonly ms: number }
   | { readonly kind: "quorumLost"; readonly withoutDeviceVote?: true }

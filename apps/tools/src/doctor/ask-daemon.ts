@@ -131,8 +131,7 @@ export function parseHistory(nodeId: number, text: string): NodeHistory | null {
 export function measured(first: NodeStatus, last: NodeStatus, windowMs: number): NodeReport {
   const growth = (key: keyof NodeStatus["statistics"]) =>
     Math.max(0, (last.statistics[key] ?? 0) - (first.statistics[key] ?? 0));
-  // A node of an earlier version gives a negative age after its clock was set back.
-  const inWindow = ({ agoMs }: { readonly agoMs: number }) => agoMs >= 0 && agoMs <= windowMs;
+  const inWindow = ({ agoMs }: { readonly agoMs: number }) => agoMs <= windowMs;
   const measuredMs = (last.uptimeMs ?? 0) - (first.uptimeMs ?? 0);
   const isStuck = ({ pid, queuedEvents, sentEvents }: NodeStatus["clients"][number]) =>
     queuedEvents >= QUEUED_EVENTS_MAX ||

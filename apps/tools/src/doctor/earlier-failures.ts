@@ -88,7 +88,7 @@ export function joinFailures(received: readonly NodeHistory[], today: RecordedNo
   return failures.sort((a, b) => a.ring.ringId.sequence - b.ring.ringId.sequence);
 }
 
-/** Gives every record a nodelist. One from an earlier version gets that of another member of its ring, or else today's. */
+/** Gives every record a nodelist. An embedded node records none, and gets that of a daemon in its ring, or else today's. */
 function completeNodelists(received: readonly NodeHistory[], today: RecordedNodelist): NodeHistory[] {
   const histories = received.map(({ nodeId, records }) => ({ nodeId, records: withNodelists(records) }));
   const recorded = new Map(

@@ -141,12 +141,4 @@ describe("the nodelist of the records", () => {
     for (const sequence of [8, 12, 16]) history.add(change(sequence));
     expect(recorded(history)).toEqual([nodelist, undefined]);
   });
-
-  it("does not pass to a run of an earlier version", () => {
-    const history = ofTwo();
-    history.add(change(4), [], nodelist);
-    history.add({ ...change(8), reason: { ...reason, cause: { ...reason.cause, kind: "started" } } });
-    history.add(change(12));
-    expect(recorded(history)).toEqual([undefined, undefined]);
-  });
 });

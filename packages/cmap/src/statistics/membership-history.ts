@@ -27,15 +27,14 @@ export function historyFileName(nodeId: number): string {
 export function linesFrom(lines: readonly string[], first: number): string[] {
   const [line, ...later] = lines.slice(first);
   if (line === undefined) return [];
-  const source = lines.slice(0, first + 1).findLast(beginsNodelist) ?? line;
+  const source = lines.slice(0, first + 1).findLast(hasNodelist) ?? line;
   const nodelist = source === line ? undefined : JSON.parse(source).nodelist;
   return [nodelist === undefined ? line : JSON.stringify({ ...JSON.parse(line), nodelist }), ...later];
 }
 
-/** A start without a nodelist is from an earlier version, and ends the one before. Few lines need to be parsed. */
-function beginsNodelist(line: string): boolean {
-  if (line.includes('"nodelist":')) return true;
-  return line.includes('"started"') && JSON.parse(line).reason.cause.kind === "started";
+/** Searches the text, so that few lines need to be parsed. */
+function hasNodelist(line: string): boolean {
+  return line.includes('"nodelist":');
 }
 
 type EventList = "quarantines" | "observations";

@@ -105,8 +105,6 @@ it.each([
   const run = "2027-01-02T03:12:07.000Z 0 Stopped";
   const own = { ...writer, ...change };
   expect(otherHostOfExits([exitsHeader(writer), run], own)).toEqual(isOther ? writer : null);
-  // Earlier versions write no header.
-  expect(otherHostOfExits([run], own)).toBeNull();
 });
 
 it("gives no age for an exit whose time lies in the future", () => {

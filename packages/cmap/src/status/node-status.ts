@@ -229,7 +229,7 @@ const EXITS_HEADER = v.pipe(
   v.object({ nodeId: number, name: text, address: text }),
 );
 
-/** Returns the first line of the file `last_exits`, which says whose runs follow. Earlier versions skip it. */
+/** Returns the first line of the file `last_exits`, which says whose runs follow. */
 export function exitsHeader({ nodeId, name, address }: RecordedHost): string {
   return `# ${JSON.stringify({ nodeId, name, address })}`;
 }

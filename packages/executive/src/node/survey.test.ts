@@ -104,7 +104,7 @@ it("collects a node's whole history", () => {
   expect(new Set(history)).toEqual(new Set([ANSWERING_NODE]));
 });
 
-it("gets the reports of an older node, which ignores the request for its history", () => {
+it("gets the reports of a node whose history does not arrive", () => {
   const { answering, survey } = network(100);
   answering.channel.serve("history", () => undefined);
   const { last, history } = survey(ANSWERING_NODE);

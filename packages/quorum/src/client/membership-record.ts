@@ -16,8 +16,8 @@ export interface MembershipRecord {
   readonly members: readonly number[];
   readonly reason: MembershipReason;
   /**
-   * The hosts that the node ids stood for, in this record and the following ones, up to the next start or the next record
-   * that has this field. Embedded nodes and earlier versions do not record them.
+   * The hosts that the node ids stood for, in this record and the following ones, up to the next record that has this
+   * field. Embedded nodes do not record them.
    */
   readonly nodelist?: RecordedNodelist;
   /** The latest quarantines that began or ended before the next ring, the oldest first. Absent if there were none. */
@@ -59,7 +59,7 @@ const OBSERVATION = v.variant("kind", [
   v.object({ time, kind: v.literal("delayed"), nodeIds: IDS, link: number, ms: number }),
   v.object({ time, kind: v.literal("carrierLost"), link: number, device: v.string(), ms: number }),
   v.object({ time, kind: v.literal("lossy"), nodeIds: IDS, link: number, percent: number }),
-  v.object({ time, kind: v.literal("portClosed"), nodeIds: IDS, ms: v.exactOptional(number) }),
+  v.object({ time, kind: v.literal("portClosed"), nodeIds: IDS, ms: number }),
   v.object({ time, kind: v.literal("undecryptable"), nodeIds: IDS }),
   v.object({ time, kind: v.literal("quorumExpired"), nodeIds: IDS, ms: number }),
   v.object({ time, kind: v.literal("quorumLost"), withoutDeviceVote: v.exactOptional(v.literal(true)) }),
@@ -111,7 +111,7 @@ export function parseMembershipRecord(line: string): MembershipRecord | null {
 export function withNodelists(records: readonly MembershipRecord[]): MembershipRecord[] {
   let nodelist: RecordedNodelist | undefined;
   return records.map((record) => {
-    if (record.nodelist !== undefined || record.reason.cause.kind === "started") nodelist = record.nodelist;
+    nodelist = record.nodelist ?? nodelist;
     return nodelist === undefined ? record : { ...record, nodelist };
   });
 }
