@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import type { OtherFile } from "../src/index.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 import { diskWith, force, movedDisk, startAgain } from "./recovery-steps.ts";
 
@@ -80,6 +81,43 @@ it("with requireQuorum, a cluster that has only files of another identity waits 
   );
   force(ring, 1);
   expect(await linesOf(ring)).toEqual(onAll(ring));
+});
+
+describe("with requireQuorum, a cluster whose records all count as copies", () => {
+  async function restartWith(otherFileOf: (nodeId: number) => OtherFile): Promise<JournalRing> {
+    const ring = JournalRing.formed();
+    await ring.on(1).add("outdated");
+    await ring.stop(1, 2, 3);
+    for (const nodeId of ring.nodeIds) {
+      const real = ring.node(nodeId).storage("journal");
+      const copied = { ...real, inspect: () => ({ ...real.inspect(), isCopied: true }) };
+      ring.node(nodeId).storage = diskWith(otherFileOf(nodeId), copied);
+      ring.start(nodeId);
+    }
+    await ring.formWithDisks(1, 2, 3);
+    return ring;
+  }
+  const snapshotOf = (nodeId: number, cluster = "") => ({
+    name: `service_journal_${nodeId}${cluster}.snapshot`,
+    nodeId,
+    isForeign: cluster !== "",
+    isSnapshot: true,
+  });
+
+  it("waits if the nodes have files of another identity, under which they may have served since", async () => {
+    const ring = await restartWith((nodeId) => snapshotOf(nodeId, "@former"));
+    expect(ring.states).toEqual(["waiting", "waiting", "waiting"]);
+    expect(ring.status(1, "reason")).toContain("of nodes 1, 2, 3 has files");
+    force(ring, 1);
+    await ring.settleWithDisks();
+    expect(await linesOf(ring)).toEqual(onAll(ring, "outdated"));
+  });
+
+  it("only reports a loss if the nodes share a directory that was restored", async () => {
+    const ring = await restartWith((nodeId) => snapshotOf((nodeId % 3) + 1));
+    expect(ring.states).toEqual(["serving", "serving", "serving"]);
+    expect(ring.status(1, "problem")).toContain("is a copy, such as a backup");
+  });
 });
 
 describe("without requireQuorum", () => {

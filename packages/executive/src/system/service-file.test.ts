@@ -126,6 +126,15 @@ it("takes a record for a copy if the node has served under another identity sinc
   expect(storageOf(["0f", "gold"]).inspect()).toMatchObject({ isCopied: true, snapshotHeader: "old" });
 });
 
+it("does not take a record for outdated because of files that an administrator has put next to it", async () => {
+  await save(storageOf(["0f"]), "text");
+  const record = join(path, "service_jobs_1@0f");
+  fs.utimesSync(record, 1, 1);
+  for (const suffix of ["", ".snapshot"]) fs.copyFileSync(record + suffix, `${record}-backup${suffix}`);
+  fs.mkdirSync(`${record}-folder`);
+  expect(storageOf(["0f"]).inspect().isCopied).toBe(false);
+});
+
 describe("the files of a former identity", () => {
   const RENAMED = ["service_jobs_1@0f", "service_jobs_1@0f.snapshot"];
 
