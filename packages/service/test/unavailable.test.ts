@@ -166,3 +166,15 @@ it("a round that starts to serve after its node has lost quorum sends no synchro
   ring.settle();
   expect(await heard()).toEqual([unavailable(NO_QUORUM)]);
 });
+
+it("a round whose ring ends before its start is safe sends no synchronized", async () => {
+  const ring = JournalRing.formed();
+  const heard = await listen(ring, 1);
+  const writes = ring.startWithSlowDisk(3);
+  ring.form(1, 2, 3);
+  ring.node(1).confirmsSafe = false;
+  writes[0]!();
+  ring.settle();
+  ring.form(1);
+  expect(await heard()).toEqual([unavailable(NO_QUORUM)]);
+});

@@ -203,7 +203,8 @@ export interface Synchronized {
 
 /**
  * The service is not serving on this node, and other nodes may continue without this node. Stop any work that the service
- * has assigned to this program or node, until `synchronized`. An ordinary membership change does not cause this event.
+ * has assigned to this program or node, until `synchronized`. A membership change causes this event only if this node
+ * loses its quorum, has to wait, or has to fetch a state from other nodes.
  */
 export interface Unavailable {
   readonly type: "unavailable";
