@@ -73,9 +73,11 @@ export class Connections implements SessionEnvironment {
     this.maxReconnectDelayMs = this.reconnect === null ? 0 : new BackOff(this.reconnect).maxMs;
   }
 
-  /** Whether no connection is missing. A loss also ends when the executive has refused all sessions, which leaves none. */
+  /** Whether no connection is missing, and the executive accepts this program. */
   get connected(): boolean {
-    return !this.#lost && !this.#isClosed && [...this.#sessions].some((session) => session.isConnected);
+    if (this.#lost || this.#isClosed) return false;
+    // A loss also ends when the executive has refused all sessions. In that case none is open, and none has been opened.
+    return this.#reachable || [...this.#sessions].some((session) => session.isConnected);
   }
 
   get #isClosed(): boolean {

@@ -328,6 +328,14 @@ describe("a cluster that does not reconnect", () => {
     expect(await cluster.cpg.localNodeId()).toBe(2);
     expect(cluster.connected).toBe(true);
   });
+
+  it("stays connected when it closes the only connection that it has opened since a loss", async () => {
+    const executive = new FakeExecutive();
+    const cluster = await connected(executive, { reconnect: false });
+    await Promise.all([nextEvent(cluster, "disconnected"), executive.drop()]);
+    await (await cluster.service(numbers)).close();
+    expect(cluster.connected).toBe(true);
+  });
 });
 
 describe("the executive", () => {
