@@ -369,6 +369,7 @@ describe("a file that differs from what a C daemon runs with", () => {
     ["system.sched_rr", "no", "healthy", /^systemctl restart/],
     ["totem.netmtu", "1400", "healthy", /^editor .* the same on all nodes.* stop all before/],
     ["totem.ip_dscp", "40", "healthy", /one node at a time/],
+    ["totem.cluster_uuid", "0f", "healthy", /one node at a time/],
     ["nodelist.node.0.nodeid", "2", "problem", /^$/],
     ["totem.transport", "udpu", "problem", /restore totem.transport/],
     ["nodelist.node.1.ring0_addr", "127.0.0.33", "problem", /address of node 3, stop it, remove it/],

@@ -33,6 +33,13 @@ it("only advises of trust_port_unreachable, in which an embedded node and a daem
   ]);
 });
 
+it("only advises of cluster_uuid, which differs while the nodes restart one at a time to get it", () => {
+  const withUuid = (value: string) => report({ "totem.cluster_uuid": value });
+  expect(causes(withUuid("not set"), withUuid("0f"))).toMatchObject([
+    { name: "settings-mismatch", severity: "advice" },
+  ]);
+});
+
 it("does not print an encryption key that was put into the wrong section", () => {
   const secret = "k".repeat(128);
   const found = causes(report({}), report({}, { "quorum.device.net.key": secret }));

@@ -11,7 +11,7 @@ const TOKEN_MS_PER_NODE = 100;
 const ESSENTIAL = [
   /^totem\.token$/,
   /^quorum\./,
-  /^totem\.(consensus|failure_timeout|netmtu|knet_mtu|link_mode|cluster_name|cluster_uuid)$/,
+  /^totem\.(consensus|failure_timeout|netmtu|knet_mtu|link_mode|cluster_name)$/,
   /mcastaddr$|compression_model$/,
 ];
 /** The keys of corosync-qdevice, which the catalogue lacks. The commands of its heuristics may differ between hosts. */
