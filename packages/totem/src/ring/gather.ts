@@ -28,15 +28,22 @@ import { noteJoinDuringHold } from "./token-timing.ts";
  *
  * The membership policy (policy/membership-policy.ts) adds its decisions to Totem in these places:
  *
- * - `receiveJoin` drops the joins of ignored nodes, except for leave messages. Their tokens, merge detects and foreign
- *   mcasts are dropped before they reach this file. The policy still sees their joins and stability probes.
+ * - `receiveJoin` drops the joins of ignored nodes, except for leave messages, and their earlier joins no longer count
+ *   as agreement. Their tokens, merge detects and foreign mcasts are dropped before they reach this file. The policy
+ *   still sees their joins and stability probes.
  * - `mayAdmit`: a packet from a node that is kept out does not make its sender a candidate.
  * - `proposeNeeded`: a node that is kept out becomes a candidate after all if the next ring needs it for quorum.
  * - `excludeCandidates`: a candidate that cannot be in the next ring is put on the failed list without a timeout.
- * - `mergeLists`: if the policy excludes the sender of a join, the sender's failed list is not adopted.
+ * - `mergeLists`: if the policy finds the sender of a join unreachable, the sender is put on the failed list, and the
+ *   sender's own failed list is not adopted.
  * - `dropUnlisted` and the policy's action `enterGather` enter GATHER, so that `excludeCandidates` can exclude a node.
  *
- * The failure detector (failure-detector.ts) can also put a node on the failed list early; see `excludeFailed`.
+ * Three more of our rules are not part of the policy:
+ *
+ * - The failure detector (failure-detector.ts) can put a node on the failed list early; see `excludeFailed`. With a
+ *   failure timeout, the consensus timeout is shorter too; see `consensusExpired`.
+ * - Outside nodes wait until all members have installed a new ring; see `mayAdmit`.
+ * - A join is dropped if its sender has since been heard in a later ring; see late-joins.ts.
  */
 
 /**

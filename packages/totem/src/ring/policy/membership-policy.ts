@@ -1,6 +1,6 @@
 /**
- * The membership policy holds the rules that this project adds to Totem's membership protocol. The policy decides which
- * nodes may be in the ring. This file is the only part of the folder that the ring may import.
+ * The membership policy holds the rules for broken paths and unstable nodes that this project adds to Totem. The policy
+ * decides which nodes may be in the ring. This file is the only part of the folder that the ring may import.
  *
  * ## The problem
  *
@@ -22,36 +22,43 @@
  *
  * 1. Retransmit, and use another link. The ring and knet do this without the policy.
  * 2. Wait. The policy leaves a silent member to Totem's timeouts or to the failure detector. While this node's own
- *    timers run late, the policy draws no conclusions from a consensus timeout, normally for up to 30 s (spec totem 6.9).
+ *    timers run late, the policy does not take a consensus timeout for evidence of a broken path, normally for up to
+ *    30 s (spec totem 6.9).
  * 3. Exclude the right node. If two candidates cannot reach each other, nodes with the same evidence choose the same
  *    one. A failed list is not adopted if its author loses more packets than the node that it names. See `exclusions`.
  * 4. Keep the excluded node out until its paths work again (spec totem 6.7). See `mayAdmit`.
  * 5. Ignore a node that keeps stalling the ring (spec totem 6.8). Step 4 cannot hold such a node back, because some of
- *    its packets get through. The ring drops the packets of an ignored node, so Totem treats the node as dead.
+ *    its packets get through. The ring drops an ignored node's tokens and joins, so Totem treats the node as dead.
  *
- * None of these steps can violate Totem's guarantees, because to Totem each step looks like packet loss or a timeout.
+ * Steps 3 to 5 cannot violate Totem's guarantees, because to Totem each step looks like packet loss or a timeout.
  *
  * ## Terms
  *
  * - A *candidate* is a node that GATHER proposes for the next ring, and has not put on its failed list.
- * - A *verdict* is a node's finding, after a failed attempt to form a ring, that its path to another node is broken.
- * - A *hello* lists the nodes that its sender hears, and the sender's verdicts. Nodes multicast hellos while a node is
- *   kept out. Verdicts and hellos *expire* after about one consensus timeout, unless they are renewed.
+ * - A node is *excluded* when it is put on the failed list. It is *kept out* while hearing it starts no merge. It is
+ *   *ignored* while the ring drops its packets.
+ * - A *verdict* is a node's finding that another node is not in its node list, is not heard, or does not hear it. Most
+ *   verdicts are made when an attempt to form a ring times out.
+ * - A *hello* lists the nodes that its sender hears, and the sender's verdicts. A running ring multicasts hellos while a
+ *   node is kept out. Verdicts and hellos *expire* after about one consensus timeout, unless they are renewed.
  * - A *stall* is a time of at least half the token timeout (or failure timeout) in which messages do not reach all
- *   members. During a stall, nodes measure their packet loss with *stability probes*. Each probe also carries the
- *   sender's *opinions*: which nodes miss its probes, and which nodes it wants to ignore.
+ *   members. During a stall, nodes measure their packet loss with *stability probes*. They continue to probe a node that
+ *   is ignored or on probation, to learn when its fault has ended. Each probe also carries the sender's *opinions*:
+ *   which nodes miss its probes, and which nodes it wants to ignore.
  * - A *failover* is the time that a crash costs: the token timeout plus the consensus timeout, but at least 4 s.
  * - A *C node* runs C Corosync, which has none of these rules.
  *
  * ## What keeps a node out, and what ends that
  *
- * An exclusion lasts only until the next ring is installed. After that, `mayAdmit` keeps a node N out for these reasons:
+ * An exclusion lasts only until the next ring is installed. After that, `mayAdmit` keeps a node N out for the reasons
+ * below. N still becomes a candidate if another candidate proposes N; `exclusions` then decides whether N may stay.
  *
  * | reason                                                 | ends when                                                  |
  * |--------------------------------------------------------|------------------------------------------------------------|
  * | N is not in the node list.                             | N is added to the node list.                               |
- * | This node has a verdict on N.                          | A hello or join of N shows that N hears this node. The     |
- * |                                                        | verdict also expires once no node hears N.                 |
+ * | This node has a verdict on N.                          | A hello or join of N shows that N hears this node. A node  |
+ * |                                                        | that was not heard gets a new chance when its join         |
+ * |                                                        | arrives. The verdict also expires once no node hears N.    |
  * | A member has a verdict on N, or N has one on a member. | That node's next hello or join omits the verdict.          |
  * | A merge with N has just failed.                        | About an eighth of the consensus timeout has passed.       |
  * | The running ring has a C node, which sends no hellos.  | The C node hears N, and so proposes N.                     |
@@ -66,8 +73,8 @@
  *
  * | this node ignores                                      | until                                                      |
  * |--------------------------------------------------------|------------------------------------------------------------|
- * | `quarantined`: a node that a quorate majority blames   | the fault has not recurred for `quarantine_time`, or the   |
- * | for long stalls                                        | node is needed for quorum                                  |
+ * | `quarantined`: a node that a quorate majority blames   | the fault has not recurred for `quarantine_time` (5 s by   |
+ * | for long stalls (about 16 s with three nodes)          | default), or the node is needed for quorum                 |
  * | `quarantined`: a node that is cut off from some nodes, | the majority has formed a quorate ring, or the node        |
  * | and so prevents a majority from forming a quorate ring | answers again                                              |
  * | `quarantinedBy`: each node that says that a majority   | that node stops saying so, or is not heard for one         |
@@ -89,7 +96,7 @@
  * - At 3.65 s, the token timeout expires and all nodes enter GATHER. Nodes 2 and 3 do not receive each other's joins.
  * - At 8 s, node 3's consensus timeout expires. Its ring puts node 2 on the failed list, and calls `timedOut`. The policy
  *   gives node 2 the verdict `unheard`, and `joinReport` appends that verdict to node 3's joins. Node 1 records the
- *   report in `joinReceived`. Nodes 1 and 3 form a ring.
+ *   report in `joinReceived`. Node 2 has been waiting in COMMIT and has reported nothing, so nodes 1 and 3 form a ring.
  * - Node 1 still hears node 2, so plain Totem would now start a merge. But node 3 repeats its verdict in every hello, so
  *   `mayAdmit` returns false at node 1, and the ring keeps delivering messages.
  * - At 30 s, the path is repaired. Nodes 2 and 3 receive each other's hellos, which ends their verdicts. Node 2 passes
