@@ -42,7 +42,9 @@ describe.each(KINDS)("$kind, a host from another cluster", ({ service }) => {
     expect(ring.status(3, "problem")).toMatch(
       /right only if they hold this cluster's data.* to journal and journal\.snapshot.*: service_journal_3@staging\.snapshot\.$/,
     );
-    expect([ring.errors(1), ring.errors(2), ring.errors(3).length]).toEqual([[], [], 1]);
+    expect([...ring.errors(1), ...ring.errors(2)]).toEqual([]);
+    const logged = ring.errors(3).map((line) => line.replace(/^.*?Service journal: /, ""));
+    expect(logged.join(" ")).toBe(ring.status(3, "problem"));
   });
 
   it.each([
@@ -70,6 +72,22 @@ describe.each(KINDS)("$kind, a host from another cluster", ({ service }) => {
     expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
     expect(ring.status(3, "problem")).toContain("service_journal_3@staging.snapshot");
   });
+});
+
+it("the report of foreign files is logged in lines that the daemon's log does not cut", () => {
+  const DAEMON_LINE_BYTES = 511;
+  const TIME_AND_SUBSYSTEM_BYTES = 60;
+  const recordOf = (uuidDigit: string) => `service_warehouse-reservations_1@${uuidDigit.repeat(32)}`;
+  const file = { name: `${recordOf("a")}.snapshot`, nodeId: 1, isForeign: true, isSnapshot: true };
+  const ring = new JournalRing();
+  ring.node(1).storage = diskWith(file, { ...ring.node(1).storage("journal"), fileName: recordOf("b") });
+  ring.start(1);
+  const visible = ring.errors(1).map((line) => line.slice(0, DAEMON_LINE_BYTES - TIME_AND_SUBSYSTEM_BYTES));
+  expect(visible).toEqual([
+    expect.stringMatching(/right only if they hold this cluster's data.*unless another node uses them\.$/),
+    expect.stringContaining(`${recordOf("b")} and ${recordOf("b")}.snapshot.`),
+    expect.stringContaining(`The files are: ${file.name}.`),
+  ]);
 });
 
 it("with requireQuorum, a cluster that has only files of another identity waits instead of starting anew", async () => {

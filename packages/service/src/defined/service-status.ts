@@ -14,6 +14,9 @@ export type Availability =
       readonly reason: string;
     };
 
+/** One or more sentences. The parts of a list are logged as separate lines, because the daemon cuts lines at 511 bytes. */
+type Text = string | readonly string[];
+
 type ProblemKind = "conflict" | "difference" | "postponement" | "serialization" | "upgrade" | IncidentKind;
 
 const HOUR_MS = 3_600_000;
@@ -44,8 +47,8 @@ export class ServiceStatus {
     this.setNumber("bytes", 0);
   }
 
-  log(level: LogLevel, text: string): void {
-    this.host.log(level, `Service ${this.outline.name}: ${text}`);
+  log(level: LogLevel, text: Text): void {
+    for (const line of [text].flat()) this.host.log(level, `Service ${this.outline.name}: ${line}`);
   }
 
   /** Logs an error that may repeat with every command. */
@@ -67,10 +70,11 @@ export class ServiceStatus {
   }
 
   /** Lists and logs a problem, or with null ends the one of this kind. */
-  setProblem(kind: ProblemKind, text: string | null): void {
+  setProblem(kind: ProblemKind, text: Text | null): void {
+    const joined = [text].flat().join(" ");
     if (text === null) this.#problems.delete(kind);
-    else if (this.#problems.get(kind) !== text) {
-      this.#problems.set(kind, text);
+    else if (this.#problems.get(kind) !== joined) {
+      this.#problems.set(kind, joined);
       this.log("error", text);
     }
     // The newest comes first, because the text may be shortened.
@@ -79,7 +83,7 @@ export class ServiceStatus {
   }
 
   /** Logs something that has happened, even if it has happened before, and lists it as a problem for a while. */
-  reportIncident(kind: IncidentKind, text: string): void {
+  reportIncident(kind: IncidentKind, text: Text): void {
     const end = () => this.setProblem(kind, null);
     this.#cancelExpiry.get(kind)?.();
     this.#cancelExpiry.set(kind, this.host.setTimer(INCIDENT_MS[kind], end));
