@@ -5,6 +5,7 @@ import { responseHeader } from "../message-header.ts";
 import type { TestClient } from "../testing/index.ts";
 import { decodeText } from "./protocol.ts";
 import { ServiceStatus } from "./service-status.ts";
+import { deserialize } from "./state-slices.ts";
 import { Subscribers } from "./subscribers.ts";
 
 /** Three of these are more than one turn writes. */
@@ -108,4 +109,23 @@ it("subscribers learn of the first state and of each new or later loss, and a la
   const [early, late] = clients.map((each) => each.takeEvents().map((bytes) => responseText(bytes, "")));
   expect(early).toEqual(['loss {"loss":null,"isNew":false}', report(8), report(12), report(4, true)]);
   expect(late).toEqual([report(4)]);
+});
+
+it("subscribers get unavailable once for each outage, and a late subscriber gets the latest reason", () => {
+  const { subscribers, clients, connect } = setUp(1);
+  const eventsOf = (client: TestClient) =>
+    client.takeEvents().map((bytes) => deserialize(responseText(bytes, "")));
+  const unavailable = (reason: string) => ({ type: "unavailable", reason });
+  const late = connect();
+  subscribers.servingStopped("first");
+  subscribers.servingStopped("second");
+  subscribers.add(late);
+  expect(eventsOf(late)).toEqual([unavailable("second")]);
+  subscribers.servingStarted([1, 2]);
+  subscribers.servingStopped("third");
+  expect(eventsOf(clients[0]!)).toEqual([
+    unavailable("first"),
+    { type: "synchronized", members: [1, 2] },
+    unavailable("third"),
+  ]);
 });
