@@ -74,6 +74,16 @@ describe.each(KINDS)("$kind, a host from another cluster", ({ service }) => {
   });
 });
 
+it("the report of foreign files lists them in alphabetical order", () => {
+  const fileOf = (name: string) => ({ name, nodeId: 1, isForeign: true, isSnapshot: false });
+  const ring = new JournalRing();
+  const real = ring.node(1).storage("journal");
+  const otherFiles = [fileOf("service_journal_1@test"), fileOf("service_journal_1@staging")];
+  ring.node(1).storage = () => ({ ...real, inspect: () => ({ ...real.inspect(), otherFiles }) });
+  ring.start(1);
+  expect(ring.status(1, "problem")).toContain("service_journal_1@staging, service_journal_1@test.");
+});
+
 it("the report of foreign files is logged in lines that the daemon's log does not cut", () => {
   const DAEMON_LINE_BYTES = 511;
   const TIME_AND_SUBSYSTEM_BYTES = 60;
