@@ -6,8 +6,8 @@ import { waitFor } from "@corosync/lab-process";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { createLab, type Host, type LabProcess } from "../src/index.ts";
 
-/** The oldest commit from which a rolling upgrade is promised; see docs/administrators/upgrades.md. */
-const PINNED_COMMIT = "9a2183d37bb4da9ce843d66758f6a8c5ff811d31";
+/** The commit that stands in for the previous release until there is one; see docs/administrators/upgrades.md. */
+const PINNED_COMMIT = "7635526374dbd9061503cd4c707fdee3f989cbdc";
 const PRESENT = join(import.meta.dirname, "../../..");
 const MEMBER = join(import.meta.dirname, "upgrade-member.mjs");
 
