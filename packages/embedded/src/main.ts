@@ -17,6 +17,7 @@ Commands:
   init         creates an empty cluster from the running instances. Use it once, and only if no absent instance has data
   recover      continues after the majority is lost, without the writes that only it had. The running voters remain
 
+An instance counts as running once "list" shows it as present, so check the list before "init" or "recover".
 Each command prints the list. COROSYNC_SOCKET_DIR must name the option socketDirectory of a running instance.`;
 
 async function main(): Promise<void> {
@@ -39,34 +40,21 @@ async function main(): Promise<void> {
     startAdvice: START_THE_DAEMON,
   });
   const client = new PeersClient(connection, signal);
-  const look = () => client.ask({}, (state) => state.members.length > 0);
-  const before = await look();
-  const { self, voters, members, isOpen } = before;
   if (verb === "set") {
     const entries = args.flatMap((argument) => argument.split(","));
     const names = parsePeers(entries).map(({ name }) => name);
-    const absent = awaitedPeers(names, before);
+    const absent = awaitedPeers(names, await client.state());
     if (absent.length > 0) console.error(`corosync-peers: waiting for ${absent.join(", ")} to run`);
     await client.setVoters(names);
   } else if (verb === "init") {
-    await client.found(members);
+    await client.found();
   } else if (verb === "recover") {
-    if (isOpen) throw new Error("the cluster has its majority, so there is nothing to recover");
-    if (voters.length === 0) throw new Error("this instance has no data; use one that has");
-    await client
-      .ask({ isForced: true }, (state) => state.isOpen)
-      .catch((cause: Error) => {
-        throw cause.name === "TimeoutError" ? new Error(NOT_RECOVERED, { cause }) : cause;
-      });
-    await client.setVoters(members.filter((name) => name === self || voters.includes(name)));
+    await client.recover();
   }
-  const after = await look();
-  console.log(listLines(after).join("\n"));
+  console.log(listLines(await client.state()).join("\n"));
   await connection.close();
 }
 
-const NOT_RECOVERED =
-  "timed out before the store had recovered, so the request is withdrawn. The instance's warnings say what the store waits for. If an instance has the store of another cluster, stop it, and repeat this command";
 const TIMED_OUT =
   'timed out waiting for a majority, or for the new voters. If "list" shows the change as requested, it may still happen; to withdraw it, "set" the present voters';
 await main().catch(({ name, message }: Error) => {

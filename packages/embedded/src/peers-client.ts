@@ -18,6 +18,8 @@ import {
 } from "./peer-messages.ts";
 
 const POLL_MS = 25;
+const NOT_RECOVERED =
+  "timed out before the store had recovered, so the request is withdrawn. The instance's warnings say what the store waits for. If an instance has the store of another cluster, stop it, and repeat this command";
 
 /** The client of a node's peer service. Nothing else may use its connection. */
 export class PeersClient {
@@ -45,14 +47,36 @@ export class PeersClient {
     }
   }
 
+  /** Returns the node's state. While the ring is changing, this waits until the members are known. */
+  state(): Promise<PeersState> {
+    return this.ask({}, hasMembers);
+  }
+
   /** Founds a cluster of the members of the ring. @throws Error if the node knows of a cluster */
-  async found(members: Names): Promise<void> {
+  async found(): Promise<void> {
     await this.ask({ founds: true }).catch((cause: CsError) => {
       throw cause.code === "CS_ERR_EXIST" ? new Error("a cluster exists already", { cause }) : cause;
     });
-    const { self, voters } = await this.ask({}, (state) => state.isOpen);
+    const { self, voters, members } = await this.ask({}, (state) => state.isOpen && hasMembers(state));
     if (!isSameList(voters, [self])) throw new Error("this instance has joined a cluster meanwhile");
     await this.setVoters(members, true);
+  }
+
+  /**
+   * Continues without the lost majority. This node becomes the only voter, and then adds the former voters that are in
+   * the ring.
+   * @throws Error if the store has its majority, has no data, or has not recovered when the signal times out
+   */
+  async recover(): Promise<void> {
+    const { self, voters: formerVoters, isOpen } = await this.state();
+    if (isOpen) throw new Error("the cluster has its majority, so there is nothing to recover");
+    if (formerVoters.length === 0) throw new Error("this instance has no data; use one that has");
+    await this.ask({ isForced: true }, (state) => state.isOpen).catch((cause: Error) => {
+      throw cause.name === "TimeoutError" ? new Error(NOT_RECOVERED, { cause }) : cause;
+    });
+    // The members are read again, because a voter may have joined or left the ring during the recovery.
+    const { members } = await this.state();
+    await this.setVoters(members.filter((name) => name === self || formerVoters.includes(name)));
   }
 
   /** Does the work of `EmbeddedCluster.setPeers`. */
@@ -64,6 +88,10 @@ export class PeersClient {
       throw new CsError("CS_ERR_INTERRUPT", "setPeers", { advice });
     });
   }
+}
+
+function hasMembers({ members }: PeersState): boolean {
+  return members.length > 0;
 }
 
 function isSameList(a: Names, b: Names): boolean {

@@ -3,6 +3,7 @@ import { randomInt } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { waitFor } from "@corosync/lab-process";
 import { replicatedMap } from "@corosync/replica";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { type EmbeddedCluster, openCluster } from "../src/index.ts";
@@ -70,7 +71,7 @@ it("does what each command on the page about operations says", { timeout: 120_00
   const { peers, start, stop, emptyDirectories, runScript, openOrders, setOrder } = await startService();
   const notRun = namedScripts();
   const run = (name: string) => {
-    const script = notRun.get(name) ?? expect.unreachable(`the page has no block "${name}"`);
+    const script = namedScripts().get(name) ?? expect.unreachable(`the page has no block "${name}"`);
     notRun.delete(name);
     return runScript(script);
   };
@@ -91,6 +92,7 @@ it("does what each command on the page about operations says", { timeout: 120_00
   await run("restore");
   await start();
   const voters = peers.map((name) => `${name} voter present\n`).join("");
+  await waitFor(async () => expect(await run("present")).toBe(voters));
   expect(await run("recover")).toBe(`${voters}42\t'paid'\n`);
   await setOrder("43", "again");
 

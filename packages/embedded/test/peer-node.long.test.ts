@@ -11,6 +11,7 @@ import { startStoreThread, storeDirectory, storeSettings } from "@corosync/repli
 import { describe, expect, it, type TestContext } from "vitest";
 import { connectNode } from "../src/embedded-cluster.ts";
 import { parsePeer, parsePeers } from "../src/peer-list.ts";
+import type { PeersRequest } from "../src/peer-messages.ts";
 import { startPeerNode } from "../src/peer-node.ts";
 import { PeersClient } from "../src/peers-client.ts";
 
@@ -82,6 +83,15 @@ function network({ onTestFinished }: TestContext) {
     };
   };
   return { name, idOf, list, port, start };
+}
+
+/** Makes the client run `work` before it sends a request that has this field. */
+function beforeRequest(client: PeersClient, field: keyof PeersRequest, work: () => Promise<void>): void {
+  const ask = client.ask.bind(client);
+  client.ask = async (request, isDone) => {
+    if (field in request) await work();
+    return await ask(request, isDone);
+  };
 }
 
 describe.concurrent("nodes that are given by self and peers", { timeout: 120_000 }, () => {
@@ -241,6 +251,36 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     expect(await map.read("key")).toBe("kept");
   });
 
+  it("keep a voter that joins the ring during a recovery, and drop one that leaves it", async (context) => {
+    const { list, name, start } = network(context);
+    const five = list(1, 2, 3, 4, 5);
+    const [a, b, ...others] = await Promise.all([1, 2, 3, 4, 5].map((at) => start(at, five)));
+    await (await replicatedMap(a!.cluster, "m")).set("key", "kept");
+    for (const { cluster } of others) await cluster.close();
+    await a!.reaches({ members: 2, quorate: false });
+    const client = await a!.peersClient();
+    await client.ask({}, ({ isOpen }) => !isOpen);
+    beforeRequest(client, "isForced", async () => {
+      await b!.cluster.close();
+      await start(3, five);
+      await client.ask({}, ({ members }) => members.join() === [name(1), name(3)].join());
+    });
+    await client.recover();
+    expect(await client.state()).toMatchObject({ voters: [name(1), name(3)] });
+  });
+
+  it("give a vote to an instance that joins the ring while they found a cluster", async (context) => {
+    const { list, name, start } = network(context);
+    const a = await start(1, list(1, 2, 3));
+    const client = await a.peersClient();
+    beforeRequest(client, "founds", async () => {
+      await start(2, list(1, 2, 3));
+      await a.reaches({ members: 2, quorate: false });
+    });
+    await client.found();
+    expect(await client.state()).toMatchObject({ voters: [name(1), name(2)] });
+  });
+
   it.for([false, true])(
     "begin without a listed instance only by command, and meet a cluster that began apart; writes on both: %s",
     async (hasWrites, context) => {
@@ -254,11 +294,10 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
       await context
         .expect(replicatedMap(b.cluster, "m", { waitMs: 3000 }))
         .rejects.toThrow(`waiting for node ${name(1)}, which may have it`);
-      const founders = [name(2), name(3)];
       const clientOfB = await b.peersClient();
-      await clientOfB.found(founders);
+      await clientOfB.found();
       const clientOfC = await c.peersClient();
-      await context.expect(clientOfC.found(founders)).rejects.toThrow("exists already");
+      await context.expect(clientOfC.found()).rejects.toThrow("exists already");
       const map = await replicatedMap(b.cluster, "m");
       if (hasWrites) await map.set("key", "second");
       const nodes = [await start(1, list(1, 2, 3)), b, c];
