@@ -119,8 +119,10 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     await side[1]!.reaches({ members: 3, quorate: false });
     await b.reaches({ members: 2, quorate: true });
     const second = leader(side[1]!.cluster, "job", { waitMs: 3000 });
-    await leader(b.cluster, "job");
-    await context.expect(second).rejects.toMatchObject({ code: "CS_ERR_TIMEOUT" });
+    await Promise.all([
+      leader(b.cluster, "job"),
+      context.expect(second).rejects.toMatchObject({ code: "CS_ERR_TIMEOUT" }),
+    ]);
     for (const node of side) await node.reaches({ members: 3, quorate: false });
     for (const node of [b, c, ...side]) node.block();
     await b.reaches({ members: 5, quorate: true });
@@ -204,13 +206,15 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const three = list(1, 2, 3);
     const [a, _b, c] = await Promise.all([start(1, three), start(2, three), start(3, three)]);
     await a.reaches({ members: 3, quorate: true });
+    // Two nodes may create the store. The store tolerates a failure only after the third node has received its vote.
+    const client = await a.peersClient();
+    await client.ask({}, ({ isSettled }) => isSettled);
     await c.cluster.close();
     await a.reaches({ members: 2, quorate: true });
     const map = await replicatedMap(a.cluster, "m");
     const signal = AbortSignal.timeout(500);
     await context.expect(a.cluster.setPeers([name(1), name(3)], { signal })).rejects.toThrow("timeout");
     await map.set("key", "after the request");
-    const client = await a.peersClient();
     context.expect((await client.ask({})).requested).toBeNull();
     await a.setPeers(list(1, 2, 3));
   });
