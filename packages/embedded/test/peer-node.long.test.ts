@@ -273,6 +273,25 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     expect(await client.state()).toMatchObject({ voters: [name(1), name(3)] });
   });
 
+  it("recover the newest copy when the command runs on an instance that missed a change of the voters", async (context) => {
+    const { list, start } = network(context);
+    const three = list(1, 2, 3);
+    const [first, b, c] = await Promise.all([start(1, three), start(2, three), start(3, three)]);
+    await first.setPeers(three);
+    await first.cluster.close();
+    const [newest, e] = await Promise.all([start(4, three), start(5, three)]);
+    await b.setPeers(list(1, 2, 3, 4, 5));
+    await (await replicatedMap(newest.cluster, "m")).set("key", "written without the first instance");
+    for (const { cluster } of [b, c, e]) await cluster.close();
+    const outdated = await start(1, three);
+    await newest.reaches({ members: 2, quorate: false });
+    // biome-ignore lint/plugin: the time for a quorate ring must run out, and an inquorate node does not report that
+    await sleep(newest.node.ringConfig.tokenTimeoutMs * 2);
+    await (await outdated.peersClient()).recover();
+    const map = await replicatedMap(outdated.cluster, "m");
+    context.expect(await map.read("key")).toBe("written without the first instance");
+  });
+
   it("give a vote to an instance that joins the ring while they found a cluster", async (context) => {
     const { list, name, start } = network(context);
     const a = await start(1, list(1, 2, 3));

@@ -126,6 +126,18 @@ describe("a ring of the node's own (spec services-quorum-cmap-cfg 3.14)", () => 
     expect(onOwnRingNeeded).toHaveBeenCalledOnce();
   });
 
+  it("is not requested if the option isQuorate decides, although the quorum expires", () => {
+    const onOwnRingNeeded = vi.fn();
+    const cluster = new VoteCluster(3, {}, () => ({ isQuorate: () => true, onOwnRingNeeded }));
+    cluster.boot(1, 2, 3);
+    cluster.form([1, 2, 3]);
+    const node = cluster.nodes.get(1)!;
+    node.engine.ringProposed!({ candidates: [1], tokenTimeoutMs: TOKEN_MS });
+    node.pass(LONG_MS);
+    expect(node.quorum.quorate).toBe(false);
+    expect(onOwnRingNeeded).not.toHaveBeenCalled();
+  });
+
   it("is requested after an inquorate ring too, which may be too slow for programs", () => {
     const { cluster, node, reasons, onOwnRingNeeded, propose } = member(5);
     propose(1, 2);

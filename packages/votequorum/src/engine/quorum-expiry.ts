@@ -36,7 +36,8 @@ export interface ExpiryListener {
   readonly onQuorumExpired?: (reason: MembershipObservation) => void;
   /**
    * Called at most once for each timer that fires before a ring is quorate. The owner should then make this node form
-   * a ring by itself, unless the present ring works. The call can come from within `ringProposed`.
+   * a ring by itself, unless the present ring works. The call can come from within `ringProposed`. An engine with the
+   * option `isQuorate` never makes this call.
    */
   readonly onOwnRingNeeded?: () => void;
 }
@@ -118,6 +119,9 @@ export class QuorumExpiry {
     const cancel = host.setTimer(ms, () => {
       this.#timers.delete(awaited);
       if (host.quorum.quorate) this.#giveUpQuorum({ kind: "quorumExpired", nodeIds, ms });
+      // With the option isQuorate, the count of votes cannot tell whether the candidates need this node. A request could
+      // wait in a working ring, and then take this node out of the next ring.
+      if (this.decision.isQuorate !== undefined) return;
       this.#overdue.add(awaited);
       this.#requestOwnRing();
     });
