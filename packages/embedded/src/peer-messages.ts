@@ -86,6 +86,11 @@ export type PeersRequest = v.InferOutput<typeof PEERS_REQUEST>;
 export interface PeersState {
   readonly self: string;
   readonly voters: Names;
+  /**
+   * The voters of the highest term that a member of the ring has in this instance's epoch, including any change that
+   * this instance has missed. During a change, the list has both the old and the new voters.
+   */
+  readonly latestVoters: Names;
   /** The members of the ring; none while it is changing. */
   readonly members: Names;
   /** The last list that was asked for. */

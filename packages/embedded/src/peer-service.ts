@@ -199,12 +199,16 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     const { lastTerm, isOpen, readOnlyReason, members: holders } = store.state;
     const { current = [], previous = null } = lastTerm?.voters ?? {};
     const names = new Map([...this.knownPeers.keys()].map((name) => [idOf(name), name]));
+    const namesOf = (votes: typeof current) =>
+      [...new Set(votes.map(([id]) => names.get(id) ?? `node ${id}`))].sort();
+    const latest = latestTerms(this.#currentStatuses.values()).find(({ epoch }) => epoch === lastTerm?.epoch);
     const hasVotes = current.every(
       ([id, holder]) => !this.#ring.members.includes(id) || holders.includes(holder),
     );
     return {
       self,
-      voters: current.map(([id]) => names.get(id) ?? `node ${id}`).sort(),
+      voters: namesOf(current),
+      latestVoters: latest === undefined ? [] : namesOf(allVotes(latest.voters)),
       members: this.#hasAllStatuses ? [...this.#ring.statuses.values()].map(({ name }) => name).sort() : [],
       requested: requestedVoters(store.state),
       isOpen,

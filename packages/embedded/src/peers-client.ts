@@ -63,20 +63,20 @@ export class PeersClient {
   }
 
   /**
-   * Continues without the lost majority. This node becomes the only voter, and then adds the former voters that are in
-   * the ring.
+   * Continues without the lost majority. This node becomes the only voter, and then adds those of
+   * `PeersState.latestVoters` that are in the ring.
    * @throws Error if the store has its majority, has no data, or has not recovered when the signal times out
    */
   async recover(): Promise<void> {
-    const { self, voters: formerVoters, isOpen } = await this.state();
+    const { self, voters, latestVoters, isOpen } = await this.state();
     if (isOpen) throw new Error("the cluster has its majority, so there is nothing to recover");
-    if (formerVoters.length === 0) throw new Error("this instance has no data; use one that has");
+    if (voters.length === 0) throw new Error("this instance has no data; use one that has");
     await this.ask({ isForced: true }, (state) => state.isOpen).catch((cause: Error) => {
       throw cause.name === "TimeoutError" ? new Error(NOT_RECOVERED, { cause }) : cause;
     });
     // The members are read again, because a voter may have joined or left the ring during the recovery.
     const { members } = await this.state();
-    await this.setVoters(members.filter((name) => name === self || formerVoters.includes(name)));
+    await this.setVoters(members.filter((name) => name === self || latestVoters.includes(name)));
   }
 
   /** Does the work of `EmbeddedCluster.setPeers`. */

@@ -274,7 +274,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
   });
 
   it("recover the newest copy when the command runs on an instance that missed a change of the voters", async (context) => {
-    const { list, start } = network(context);
+    const { list, name, start } = network(context);
     const three = list(1, 2, 3);
     const [first, b, c] = await Promise.all([start(1, three), start(2, three), start(3, three)]);
     await first.setPeers(three);
@@ -287,7 +287,9 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     await newest.reaches({ members: 2, quorate: false });
     // biome-ignore lint/plugin: the time for a quorate ring must run out, and an inquorate node does not report that
     await sleep(newest.node.ringConfig.tokenTimeoutMs * 2);
-    await (await outdated.peersClient()).recover();
+    const client = await outdated.peersClient();
+    await client.recover();
+    context.expect(await client.state()).toMatchObject({ voters: [name(1), name(4)] });
     const map = await replicatedMap(outdated.cluster, "m");
     context.expect(await map.read("key")).toBe("written without the first instance");
   });

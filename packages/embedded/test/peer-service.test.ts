@@ -307,6 +307,12 @@ describe("a change of the voters", () => {
   );
 });
 
+it("reports the old and new voters of the highest term in its own epoch", () => {
+  const a = instance("abc", { lastTerm: termOf("abc", { term: 2 }) });
+  a.ring({ e: termOf("e", { term: 9, epoch: 2 }), d: termOf("ad", { term: 3, previous: "ab" }) });
+  expect(a.ask({})).toMatchObject({ voters: namesOf("abc"), latestVoters: namesOf("abd") });
+});
+
 it.each([
   { address: "192.0.2.1", count: 0 },
   { address: "192.0.2.9", count: 1 },
