@@ -140,7 +140,10 @@ export interface NodePlatform {
   readonly stateDirectory?: StateDirectory;
   /** Without it, the membership history ends with the node. */
   readonly history?: HistoryStore;
-  /** Replaces votequorum's count of votes, for an owner whose own service decides which nodes vote. */
+  /**
+   * Replaces votequorum's count of votes, for an owner whose own service decides which nodes vote. The node then forms
+   * no ring of its own after it has lost quorum.
+   */
   readonly isQuorate?: () => boolean;
   /** Opens the server that the clients of a service connect to. */
   readonly listen: Listen;

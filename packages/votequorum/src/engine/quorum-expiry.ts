@@ -9,6 +9,7 @@
  * 1. The node gives up its quorum, unless a ring has already found that the quorum is lost.
  * 2. The node asks for a ring of its own. Pacemaker records the loss of quorum through the ring, so it stops no
  *    resource until some ring delivers messages. A quorum device also needs a new ring to report to its server.
+ *    An engine with the option `isQuorate` omits this step.
  *
  * For example, nodes 4 and 5 of five are cut off, and exclude the other three after 11 s. The timer of node 4 fires
  * 5 s later, while node 4 is still trying to agree with node 5. Node 4 reports that it is inquorate, and forms a ring
