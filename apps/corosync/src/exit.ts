@@ -36,7 +36,7 @@ export class DaemonExit extends Error {
   constructor(exitCode: number, text: string, options?: ErrorOptions) {
     super(text, options);
     this.exitCode = exitCode;
-    // The origin of the error is more useful than the code that passed it on.
+    // The source of the error is more useful than the code that passed it on.
     this.site = callSite(options?.cause instanceof Error ? options.cause : this);
   }
 }

@@ -154,9 +154,9 @@ describe("a program that sends before it continues reading", { timeout: 120_000 
 
 describe("a client that claims to read and does not", () => {
   it("is disconnected, and its group is notified", async () => {
-    const witness = await cluster.cpg.join("g", { pid: 3 });
+    const bystander = await cluster.cpg.join("g", { pid: 3 });
     const gone = new Promise<string>((resolve) => {
-      witness.on("membership", ({ left }) => {
+      bystander.on("membership", ({ left }) => {
         for (const one of left) if (one.pid === 4) resolve(one.reason);
       });
     });
@@ -166,9 +166,9 @@ describe("a client that claims to read and does not", () => {
     joining.on("message", () => undefined);
     joining.on("error", () => undefined); // it is about to be disconnected
     connection.pause();
-    for (let sent = 0; sent < 200; sent++) await witness.multicast(new Uint8Array(MEBIBYTE / 2));
+    for (let sent = 0; sent < 200; sent++) await bystander.multicast(new Uint8Array(MEBIBYTE / 2));
     expect(await gone).toBe("procDown");
     await daemons[0]!.logged("it does not read");
-    await witness.close();
+    await bystander.close();
   });
 });

@@ -10,7 +10,7 @@ import type { Icmap } from "@corosync/icmap";
 import { abortable, strerror } from "@corosync/support";
 import { startError } from "../config-check/start-faults.ts";
 import { parseWithoutLookups } from "./configuration-file.ts";
-import { fileOrigin } from "./file-store.ts";
+import { fileProvenance } from "./file-store.ts";
 
 type FileStatus = NonNullable<NodeStatus["file"]>;
 type Preview = (loaded: LoadedFile, file: ConfigMap) => Promise<Partial<FileStatus>>;
@@ -58,7 +58,7 @@ async function compareFile(
     const changed = changedKeys(inForce(loaded.running, map, file), file).filter(
       (key) => !key.startsWith("uidgid."),
     );
-    const { digest, isCommitted } = await fileOrigin(path, Buffer.from(main.content).toString());
+    const { digest, isCommitted } = await fileProvenance(path, Buffer.from(main.content).toString());
     return {
       notLoaded: [...new Set([...changed.slice(0, 20), ...loaded.restartKeys])],
       origin: { digest: digest.slice(0, 8), isCommitted },

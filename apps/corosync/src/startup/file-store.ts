@@ -268,7 +268,7 @@ export class FileStore implements ConfigurationStore {
 }
 
 /** Returns the digest of a text of corosync.conf, and whether it is the one that the daemon last committed. */
-export async function fileOrigin(path: string, text: string) {
+export async function fileProvenance(path: string, text: string) {
   const digest = digestOf(text);
   const record = await readFile(path + RECORD, "utf8").catch(() => "");
   return { digest, isCommitted: recordedSequence(record, digest) > 0 };

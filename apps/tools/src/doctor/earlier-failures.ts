@@ -62,19 +62,19 @@ export function joinFailures(received: readonly NodeHistory[], today: RecordedNo
   const leftAsPlanned = plannedDepartures(steps, keyOf);
   const outlived = new Set(steps.filter(({ to }) => !isStart(to)).map(({ from }) => keyOf(from)));
   // If no member outlived a ring, only their next starts show that it failed.
-  const isUnwitnessed = ({ from, to }: Step) => hasFailedBefore(to) && !outlived.has(keyOf(from));
+  const hasNoSurvivor = ({ from, to }: Step) => hasFailedBefore(to) && !outlived.has(keyOf(from));
 
   const failures: Failure[] = [];
   const explained = new Set<MembershipRecord>();
   // Losses come first, because they explain most restarts.
   const losing = steps.filter((step) => lostIn(step, leftAsPlanned).length > 0);
-  for (const step of [...losing, ...steps.filter(isUnwitnessed)]) {
+  for (const step of [...losing, ...steps.filter(hasNoSurvivor)]) {
     if (explained.has(step.to)) continue;
     const ring = step.from;
     const planned = leftAsPlanned(ring);
     const members = distinct(ring.members).filter((nodeId) => !planned.has(nodeId));
-    const { records: witnessed } = histories.find(({ nodeId }) => nodeId === step.nodeId)!;
-    const later = witnessed.slice(witnessed.indexOf(step.to));
+    const { records: ownRecords } = histories.find(({ nodeId }) => nodeId === step.nodeId)!;
+    const later = ownRecords.slice(ownRecords.indexOf(step.to));
     const accounts = histories.flatMap(({ nodeId, records }) => {
       const nextShared = later.find((one) => one.members.includes(nodeId));
       const position = nodeId === step.nodeId ? records.indexOf(ring) : positionOf(ring, records, nextShared);

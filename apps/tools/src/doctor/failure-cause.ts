@@ -33,7 +33,7 @@ interface Context {
   readonly sides: string;
   readonly linkCount: number;
   /** Whether any member lived to record the end of the ring. */
-  readonly isWitnessed: boolean;
+  readonly hasSurvivor: boolean;
   readonly name: (nodeId: number) => string;
 }
 
@@ -130,8 +130,8 @@ const RULES = {
     lost.every(isMeasuredSilence) &&
     lostByOthers.some(isMeasuredSilence) &&
     `the network between ${sides} failed, or a firewall dropped all packets; both sides kept running`,
-  "no-quorum": ({ observations, account }, { who, isWitnessed }) => {
-    if (isWitnessed || !account?.restart) return false;
+  "no-quorum": ({ observations, account }, { who, hasSurvivor }) => {
+    if (hasSurvivor || !account?.restart) return false;
     const sinceMs = account.restart.time.getTime() - REBOOT_MS;
     const loss = observations
       .filter((one) => one.kind === "quorumLost")
@@ -141,10 +141,10 @@ const RULES = {
   },
   "host-down": ({ exit, keptRunning }, { who }) =>
     !keptRunning && exit?.boot?.hasEnded && `the host of ${who} lost power, crashed, froze or was reset`,
-  hung: ({ exit, keptRunning }, { who, isWitnessed }) =>
+  hung: ({ exit, keptRunning }, { who, hasSurvivor }) =>
     !keptRunning &&
     exit?.boot?.hasEnded === false &&
-    `the daemon on ${who} ${isWitnessed ? "hung, " : ""}was killed or crashed; its host kept running`,
+    `the daemon on ${who} ${hasSurvivor ? "hung, " : ""}was killed or crashed; its host kept running`,
 } satisfies Record<string, Rule>;
 
 type FailureCauseName = keyof typeof RULES;
@@ -169,7 +169,7 @@ const BETWEEN_NODES: Partial<Record<FailureCauseName, Rule>> = {
  * @param linkCount the number of links that each node has
  */
 export function causeOfFailure(
-  { suspects, nodes, witnesses }: FailureFacts,
+  { suspects, nodes, survivors }: FailureFacts,
   linkCount: number,
   name: (nodeId: number) => string,
 ): FailureCause {
@@ -178,7 +178,7 @@ export function causeOfFailure(
     const rest = nodes.filter((node) => !found.includes(node)).map(({ nodeId }) => name(nodeId));
     const others = rest.length === 1 ? listed(rest) : "the other nodes";
     const sides = rest.length === 0 ? who : `${who} and ${others}`;
-    return { who, others, sides, linkCount, isWitnessed: witnesses.length > 0, name };
+    return { who, others, sides, linkCount, hasSurvivor: survivors.length > 0, name };
   };
   for (const [cause, rule] of Object.entries(RULES) as [FailureCauseName, Rule][]) {
     const found = suspects.filter((node) => rule(node, contextOf([node])));

@@ -23,10 +23,10 @@ export interface EvidenceLine {
 }
 
 /** Returns what a node has recorded of a failure, the oldest first. Each text is about that node, unless it names another. */
-export function notesOf(node: NodeFacts, account: Account, { witnesses }: FailureFacts, name: Name): Note[] {
+export function notesOf(node: NodeFacts, account: Account, { survivors }: FailureFacts, name: Name): Note[] {
   const { nodeId, observations, missingMs, exit } = node;
   const { losses, restart, before } = account;
-  const reasons = witnesses.flatMap((one) => one.losses.flatMap(({ reason }) => reason.left));
+  const reasons = survivors.flatMap((one) => one.losses.flatMap(({ reason }) => reason.left));
   const notes: Omit<Note, "nodeId">[] = [];
   if (observations.some(({ kind }) => kind === "quorumLost") && losses.length === 0)
     for (const { time, reason } of sinceLastJoin(before))

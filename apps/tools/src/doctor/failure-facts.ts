@@ -36,8 +36,11 @@ export interface NodeFacts {
 export interface FailureFacts {
   /** By the clock of a node on the largest side. If no node outlived the ring, it is the time of the next start. */
   readonly time: Date;
-  /** The accounts with losses, the largest side first. */
-  readonly witnesses: readonly Account[];
+  /**
+   * The accounts of the survivors, which are the nodes whose daemons kept running and recorded the loss of a member.
+   * The largest side comes first.
+   */
+  readonly survivors: readonly Account[];
   readonly nodes: readonly NodeFacts[];
   /** The nodes where the cause may lie. A side that continued as a majority is not among them. */
   readonly suspects: readonly NodeFacts[];
@@ -45,15 +48,15 @@ export interface FailureFacts {
 
 /** Returns null if no account has a time for the failure. */
 export function factsOf({ members, accounts }: Failure): FailureFacts | null {
-  const witnesses = accounts
+  const survivors = accounts
     .filter(({ losses }) => losses.length > 0)
     .sort((a, b) => b.side.length - a.side.length);
-  const [witness] = witnesses;
-  const time = (witness?.losses[0] ?? accounts.find(({ restart }) => restart !== null)?.restart)?.time;
+  const [survivor] = survivors;
+  const time = (survivor?.losses[0] ?? accounts.find(({ restart }) => restart !== null)?.restart)?.time;
   if (time === undefined) return null;
 
-  const leadMs = LEAD_MS + silenceMs(witnesses.flatMap(reasonsOf));
-  const noted = accounts.map((account) => ({ account, ...notedBy(account, witness, leadMs) }));
+  const leadMs = LEAD_MS + silenceMs(survivors.flatMap(reasonsOf));
+  const noted = accounts.map((account) => ({ account, ...notedBy(account, survivor, leadMs) }));
   const nodes = members.map((nodeId): NodeFacts => {
     const {
       account = null,
@@ -70,16 +73,17 @@ export function factsOf({ members, accounts }: Failure): FailureFacts | null {
       lostByOthers: others.flatMap((one) => reasonsOf(one.account)).filter(isAboutIt),
       keptRunning: lost.length > 0 || observations.some(({ kind }) => kind === "quorumExpired"),
       exit: (account?.restart && previousExit(account.restart)) ?? null,
-      missingMs: account === null ? 0 : missingMs(account, witnesses),
+      missingMs: account === null ? 0 : missingMs(account, survivors),
     };
   });
-  return { time, witnesses, nodes, suspects: suspectsAmong(nodes, witness) };
+  return { time, survivors, nodes, suspects: suspectsAmong(nodes, survivor) };
 }
 
-function suspectsAmong(nodes: readonly NodeFacts[], witness: Account | undefined): readonly NodeFacts[] {
-  if (witness === undefined) return nodes.filter(({ exit }) => exit !== null && exit.code !== 0);
+function suspectsAmong(nodes: readonly NodeFacts[], survivor: Account | undefined): readonly NodeFacts[] {
+  if (survivor === undefined) return nodes.filter(({ exit }) => exit !== null && exit.code !== 0);
   const members = nodes.map(({ nodeId }) => nodeId);
-  if (isMajority(witness.side, members)) return nodes.filter(({ nodeId }) => !witness.side.includes(nodeId));
+  if (isMajority(survivor.side, members))
+    return nodes.filter(({ nodeId }) => !survivor.side.includes(nodeId));
   // A peer that has died explains the loss, and also a lost carrier on a cable that leads straight to it.
   const died = nodes.filter(({ exit, keptRunning }) => exit !== null && !keptRunning);
   return died.length > 0 ? died : nodes;
@@ -95,9 +99,9 @@ function reasonsOf({ losses }: Account): NodesReason<LeftKind>[] {
 }
 
 /** A record collects events until the next ring, which may be weeks later, so only some of them bear on the failure. */
-function notedBy(account: Account, witness: Account | undefined, leadMs: number) {
+function notedBy(account: Account, survivor: Account | undefined, leadMs: number) {
   const { before, losses } = account;
-  const endsMs = possibleEndsMs(account, witness);
+  const endsMs = possibleEndsMs(account, survivor);
   const agoMs = ({ time }: Observation) =>
     Math.min(...endsMs.map((endMs) => Math.abs(endMs - time.getTime())));
   // What was noted before an earlier change of the members explains that change.
@@ -117,14 +121,14 @@ function notedBy(account: Account, witness: Account | undefined, leadMs: number)
 
 /**
  * Returns when the ring may have ended by a node's own clock. If it recorded no loss, its clock either agreed with the
- * witness's, or still differed as it did when that ring was formed.
+ * survivor's, or still differed as it did when that ring was formed.
  */
-function possibleEndsMs({ losses, restart, before }: Account, witness: Account | undefined): number[] {
-  const own = losses[0] ?? (witness === undefined ? restart : null);
+function possibleEndsMs({ losses, restart, before }: Account, survivor: Account | undefined): number[] {
+  const own = losses[0] ?? (survivor === undefined ? restart : null);
   if (own !== null) return [own.time.getTime()];
-  if (witness === undefined) return [];
-  const endMs = witness.losses[0]!.time.getTime();
-  return [endMs, endMs + before.at(-1)!.time.getTime() - witness.before.at(-1)!.time.getTime()];
+  if (survivor === undefined) return [];
+  const endMs = survivor.losses[0]!.time.getTime();
+  return [endMs, endMs + before.at(-1)!.time.getTime() - survivor.before.at(-1)!.time.getTime()];
 }
 
 function explainsLoss(loss: MembershipRecord, one: Observation): boolean {
@@ -161,8 +165,8 @@ export function sinceLastJoin(records: readonly MembershipRecord[]): readonly Me
  * A hypervisor stops the clocks of a machine that it pauses, so the daemon there measures no pause. But both sides have
  * measured the time from their last contact to their next common ring.
  */
-function missingMs(account: Account, witnesses: readonly Account[]): number {
-  const other = witnesses.find(({ side }) => !side.includes(account.nodeId));
+function missingMs(account: Account, survivors: readonly Account[]): number {
+  const other = survivors.find(({ side }) => !side.includes(account.nodeId));
   if (other === undefined || account.restart !== null) return 0;
   const [own, theirs] = [absence(account, other.nodeId), absence(other, account.nodeId)];
   if (own === null || theirs === null || own.ring !== theirs.ring) return 0;

@@ -108,15 +108,15 @@ function describe(
 
 function headline(
   { ring, members }: Failure,
-  { witnesses, suspects, time }: FailureFacts,
+  { survivors, suspects, time }: FailureFacts,
   name: Name,
 ): string {
   const names = (nodeIds: readonly number[]) => listed(nodeIds.toSorted((a, b) => a - b).map(name));
-  const [witness] = witnesses;
-  if (witness === undefined)
+  const [survivor] = survivors;
+  if (survivor === undefined)
     return `${names(suspects.map(({ nodeId }) => nodeId))} started again without having been shut down`;
 
-  const { side, after, losses } = witness;
+  const { side, after, losses } = survivor;
   const lost = members.filter((id) => !side.includes(id));
   const reunion = after
     .slice(losses.length - 1)
@@ -128,7 +128,7 @@ function headline(
     const how = hasRestarted ? ` after a ${hasRebooted ? "reboot" : "restart"}` : "";
     return `${names(lost)} left${at ? `, and returned${how} at ${at}` : ""}`;
   }
-  const isEachAlone = witnesses.length === members.length && side.length === 1;
+  const isEachAlone = survivors.length === members.length && side.length === 1;
   const what = isEachAlone
     ? `${names(members)} lost contact with each other`
     : `${names(side)} lost contact with ${names(lost)}`;

@@ -228,9 +228,11 @@ function conflict(evidence: Evidence): readonly Cause[] {
   if (digests.length < 2 || !files.some(({ isCommitted }) => isCommitted)) return [];
   const lines = digests.map((digest) => {
     const having = files.filter((one) => one.digest === digest);
-    const origin = having.some(({ isCommitted }) => isCommitted) ? "by corosync-cluster" : "in another way";
+    const provenance = having.some(({ isCommitted }) => isCommitted)
+      ? "by corosync-cluster"
+      : "in another way";
     const nodeIds = having.map(({ nodeId }) => nodeId);
-    return `The file of ${nodeNames(evidence, nodeIds)} was written ${origin}. Its SHA-256 begins with ${digest}.`;
+    return `The file of ${nodeNames(evidence, nodeIds)} was written ${provenance}. Its SHA-256 begins with ${digest}.`;
   });
   const text =
     "The nodes have different corosync.conf files. A daemon does not replace a file that something else has written, so you must choose one.";

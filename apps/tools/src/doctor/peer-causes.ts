@@ -162,17 +162,19 @@ function oneWay(peer: PeerLink, evidence: Evidence, own: DaemonAnswers): Found |
 
 /** Finds a report which shows that a silent node runs. */
 function reachedByOthers({ nodeId }: PeerLink, daemon: DaemonAnswers): Found | null {
-  const witness = reportsOf(daemon).find((report) =>
+  const reporter = reportsOf(daemon).find((report) =>
     report.links.length > 0
       ? report.links.some((one) => one.nodeId === nodeId && one.connected && one.pongs > 0.5 * one.pings)
       : hasMember(report, nodeId) && !hasMember(report, daemon.nodeId),
   );
-  if (witness === undefined) return null;
+  if (reporter === undefined) return null;
   return {
     name: "path-broken",
     text: (who) => `No packets pass between this node and ${who}, although both run.`,
     evidence: [
-      witness.nodeId === daemon.nodeId ? "It answers on another link." : `Node ${witness.nodeId} reaches it.`,
+      reporter.nodeId === daemon.nodeId
+        ? "It answers on another link."
+        : `Node ${reporter.nodeId} reaches it.`,
     ],
     commands: [there(nodeId, "corosync-doctor")],
   };

@@ -160,11 +160,11 @@ export class CatchUp {
   #logConflict(nodeId: number, theirs: FileStamp, own = this.#environment.store.running.stamp): void {
     if (this.#conflicts.get(nodeId) === own.digest + theirs.digest) return;
     this.#conflicts.set(nodeId, own.digest + theirs.digest);
-    const origin = ({ sequence }: FileStamp) => (sequence > 0 ? "by corosync-cluster" : "in another way");
+    const provenance = ({ sequence }: FileStamp) => (sequence > 0 ? "by corosync-cluster" : "in another way");
     this.#host.log(
       "warning",
-      `Conflict: ${this.#environment.store.path} was written ${origin(own)}, and differs from the file of node ` +
-        `${nodeId}, which was written ${origin(theirs)}. It is not replaced`,
+      `Conflict: ${this.#environment.store.path} was written ${provenance(own)}, and differs from the file of node ` +
+        `${nodeId}, which was written ${provenance(theirs)}. It is not replaced`,
     );
   }
 
