@@ -109,16 +109,16 @@ export class Locks {
       const connection = await this.#connection.get(loss.signal);
       const number = ++this.#lastNumber >>> 0;
       const granted = new Promise<bigint>((grant) => this.#requests.set(number, { name, loss, grant }));
-      const withdraw = async () => {
+      const cancel = async () => {
         if (this.#requests.delete(number)) await send(connection, REQUEST.release.encode({ number }));
       };
       // The program's own listeners run first.
-      whenAborted(loss.signal, () => queueMicrotask(withdraw));
+      whenAborted(loss.signal, () => queueMicrotask(cancel));
       await ask(connection, REQUEST.acquire.encode({ number, waits, name }), `lock ${name}`, loss.signal);
       const token = await abortable(granted, loss.signal);
       loss.signal.throwIfAborted();
       const isHeld = () => this.#requests.has(number) && !loss.signal.aborted && this.#hasLease;
-      const release = () => this.#withinLease(withdraw());
+      const release = () => this.#withinLease(cancel());
       return {
         name,
         token,

@@ -40,7 +40,7 @@ describe("a node whose process has ended", () => {
     expect(ring.status(1, "problem")).not.toContain("may be lost");
   });
 
-  it("is not made a member by a late hello", () => {
+  it("is not made a member by a late introduction", () => {
     const ring = JournalRing.formed();
     ring.killProcess(1);
     ring.forge(1, { type: "hello", name: "journal", requireQuorum: true, incarnation: 1, hasStopped: false });
@@ -264,7 +264,7 @@ describe("without requireQuorum", () => {
   });
 });
 
-describe("a node that sends no hello", () => {
+describe("a node that sends no introduction", () => {
   function withSilent(...nodeIds: number[]): JournalRing {
     const ring = new JournalRing();
     const ignore = () => undefined;
@@ -282,11 +282,11 @@ describe("a node that sends no hello", () => {
     expect(ring.status(1, "reason")).toContain("It waits for node 2");
   });
 
-  it("does not become a member by a hello after the synchronization", () => {
+  it("does not become a member by an introduction after the synchronization", () => {
     const ring = withSilent(3);
     ring.form(1, 2, 3);
-    const { message: hello, ...tag } = ring.messages(1, "hello")[0]!;
-    const { fn, bytes } = encodeMessage(tag, hello as ProtocolMessage);
+    const { message: introduction, ...tag } = ring.messages(1, "hello")[0]!;
+    const { fn, bytes } = encodeMessage(tag, introduction as ProtocolMessage);
     for (const nodeId of [1, 2]) ring.node(nodeId).receive(3, fn, bytes.subarray());
     ring.forge(1, { type: "nextRound" });
     expect(ring.status(1, "state")).toBe("serving");

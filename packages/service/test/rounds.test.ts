@@ -279,7 +279,7 @@ describe("a message is ignored", () => {
       },
     ],
     [
-      "if it is a late hello",
+      "if it is a late introduction",
       (ring) =>
         ring.forge(2, {
           type: "hello",

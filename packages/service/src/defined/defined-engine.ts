@@ -31,7 +31,7 @@ export class DefinedEngine implements ServiceEngine {
   );
   readonly sync: SyncCallbacks = {
     init: (start) => this.#member.ringFormed(start),
-    process: () => this.#member.sendHello(),
+    process: () => this.#member.sendIntroduction(),
     activate: () => undefined,
     abort: () => undefined,
   };

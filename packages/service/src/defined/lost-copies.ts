@@ -6,10 +6,13 @@
  */
 import type { Announcement, LostCopies } from "./messages.ts";
 
-type Witness = Pick<Announcement, "copy" | "record"> & { readonly nodeId: number };
+type ReportingMember = Pick<Announcement, "copy" | "record"> & { readonly nodeId: number };
 
 /** Returns whether the state of a round is gone, and the rounds for which only absent nodes can tell. */
-export function judgeLostCopies(members: readonly Witness[]): { isLoss: boolean; undecided: LostCopies } {
+export function judgeLostCopies(members: readonly ReportingMember[]): {
+  isLoss: boolean;
+  undecided: LostCopies;
+} {
   const byEpoch = new Map<string, number[]>();
   for (const { epochId, otherNodeIds } of members.flatMap(lostCopiesOf)) {
     const known = byEpoch.get(epochId) ?? otherNodeIds;
@@ -27,7 +30,7 @@ export function judgeLostCopies(members: readonly Witness[]): { isLoss: boolean;
   };
 }
 
-function lostCopiesOf({ nodeId, copy, record }: Witness): LostCopies {
+function lostCopiesOf({ nodeId, copy, record }: ReportingMember): LostCopies {
   if (copy !== null) return copy.lostCopies;
   if (record === null) return [];
   return [{ epochId: record.epoch.id, otherNodeIds: record.members.filter((other) => other !== nodeId) }];
