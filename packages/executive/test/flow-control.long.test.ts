@@ -107,7 +107,7 @@ describe("clients that never read", () => {
 describe("a client that joins and dies in a loop", () => {
   it("is seen to come and go each time, and leaves nothing behind", async () => {
     const cluster = await pair();
-    const witness = new Member(await cluster.join(2, "g", { pid: 2 }));
+    const bystander = new Member(await cluster.join(2, "g", { pid: 2 }));
     const sizes = cluster.node(1).cpg.sizes;
     const times = 300;
     for (let i = 0; i < times; i++) {
@@ -115,13 +115,13 @@ describe("a client that joins and dies in a loop", () => {
       await cluster.during(CpgGroup.join(soleConnection(connection), "g", { pid: 7 }));
       await cluster.during(connection.close());
     }
-    await cluster.until(() => witness.seen.length === 1 + 2 * times);
+    await cluster.until(() => bystander.seen.length === 1 + 2 * times);
     const joinAndDeath = [
       { kind: "join", pid: 7 },
       { kind: "procDown", pid: 7 },
     ];
     const expected = Array.from({ length: times }, () => joinAndDeath).flat();
-    expect(witness.seen).toEqual([{ kind: "join", pid: 2 }, ...expected]);
+    expect(bystander.seen).toEqual([{ kind: "join", pid: 2 }, ...expected]);
     expect(cluster.node(1).cpg.sizes).toEqual({ ...sizes, processes: 1, groups: 1 });
   });
 

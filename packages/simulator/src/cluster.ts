@@ -175,7 +175,7 @@ export class Cluster {
       nodeIds,
       moreEngines: () => this.context.moreEngines(),
       rollout: (node) => this.context.rollout?.(node),
-      sequenceOrigin: config.sequenceOrigin ?? 0,
+      sequenceBase: config.sequenceBase ?? 0,
       stopped: (node) => scheduler.queue.after(RESTART_MS, () => this.restart(node)),
       reloaded: (node, configuration) => {
         counts.reloads++;

@@ -117,7 +117,7 @@ async function simulate(options: SimulationOptions): Promise<SimulationResult> {
     heartbeat: NO_HEARTBEAT,
     resources: [],
   };
-  const config = ringConfig(settings, start.sequenceOrigin);
+  const config = ringConfig(settings, start.sequenceBase);
   const checks = new ClusterChecks(config, nodeIds, quorum);
   const faults =
     options.faults ?? drawFaults(source(0x5eed), profile, nodeIds, durationMs, config.tokenTimeoutMs);
@@ -238,18 +238,18 @@ function drawLinks(
 
 /** Returns the initial sequence numbers of all nodes: 0, or values so close to 2^32 that they all pass it. */
 function firstSequences(random: SeededRandom, { wrapWithin }: Profile) {
-  if (wrapWithin === 0) return { sequenceOrigin: 0, firstRingSequence: 0 };
+  if (wrapWithin === 0) return { sequenceBase: 0, firstRingSequence: 0 };
   return {
-    sequenceOrigin: 2 ** 32 - 1 - random.below(wrapWithin),
+    sequenceBase: 2 ** 32 - 1 - random.below(wrapWithin),
     // Each ring adds 4.
     firstRingSequence: 2 ** 32 - 1 - random.below(Math.min(wrapWithin, 60)),
   };
 }
 
 /** Returns the initial ring settings of all nodes. @throws ConfigError if the settings are invalid */
-function ringConfig(settings: ClusterSettings, sequenceOrigin: number): TotemConfig {
+function ringConfig(settings: ClusterSettings, sequenceBase: number): TotemConfig {
   const { totem } = startConfiguration(configurationText(settings), settings.nodeIds[0]!);
-  return { ...totem, sequenceOrigin };
+  return { ...totem, sequenceBase };
 }
 
 /** The workloads that a profile asks for beside processes of CPG. */

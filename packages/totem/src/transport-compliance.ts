@@ -239,11 +239,11 @@ export const transportCases: readonly TransportCase[] = [
   },
 ];
 
-/** Checks that a message from `sender` now reaches `witness`, but not `blocker`. */
-async function notHeard(network: TransportNetwork, sender: End, blocker: End, witness: End): Promise<void> {
+/** Checks that a message from `sender` now reaches `bystander`, but not `blocker`. */
+async function notHeard(network: TransportNetwork, sender: End, blocker: End, bystander: End): Promise<void> {
   sender.transport.multicastControl(packet(CONTROL, "unheard"));
-  await network.until(() => hasReceived(witness, "unheard"));
-  witness.transport.multicastControl(packet(CONTROL, "then"));
+  await network.until(() => hasReceived(bystander, "unheard"));
+  bystander.transport.multicastControl(packet(CONTROL, "then"));
   await network.until(() => hasReceived(blocker, "then"));
   ok(!hasReceived(blocker, "unheard"), "a packet was received that should have been dropped");
 }

@@ -336,8 +336,8 @@ describe("the settings of createRing", () => {
       complaint: "settings: netMtuBytes must be an integer between 576 and 65500, but is 575",
     },
     {
-      settings: { sequenceOrigin: -1 },
-      complaint: "settings: sequenceOrigin must be an integer between 0 and 4294967295, but is -1",
+      settings: { sequenceBase: -1 },
+      complaint: "settings: sequenceBase must be an integer between 0 and 4294967295, but is -1",
     },
     {
       settings: { windowSizePackets: 0 },

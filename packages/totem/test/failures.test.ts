@@ -351,7 +351,7 @@ describe("timeouts that differ among the members (spec totem 13.6)", () => {
 it.each([2 ** 31, 2 ** 32])(
   "a ring lasts while only the token's sequence number passes %d (spec totem 3.1)",
   (limit) => {
-    const settings = { sequenceOrigin: limit - 300 };
+    const settings = { sequenceBase: limit - 300 };
     const { network, nodes, delayOf } = ringOf([settings, settings, settings]);
     const { ringId } = nodes[0]!.totem;
     const tokens = new Set<number>();

@@ -64,14 +64,14 @@ interface Merge {
   readonly sending?: boolean;
 }
 
-/** Two sides of a ring, with a witness process on each host that observes other processes leaving. */
+/** Two sides of a ring, with a bystander process on each host that observes other processes leaving. */
 class MergingSides {
   readonly #cluster: InteropCluster;
-  readonly #witnesses: readonly StressClient[];
+  readonly #bystanders: readonly StressClient[];
 
-  private constructor(cluster: InteropCluster, witnesses: readonly StressClient[]) {
+  private constructor(cluster: InteropCluster, bystanders: readonly StressClient[]) {
     this.#cluster = cluster;
-    this.#witnesses = witnesses;
+    this.#bystanders = bystanders;
   }
 
   static async start(cluster: InteropCluster): Promise<MergingSides> {
@@ -86,12 +86,12 @@ class MergingSides {
   async merge(merge: Merge): Promise<{ process: StressClient; x: string[][]; y: string[][] }> {
     const { lab } = this.#cluster;
     const [y, x] = await Promise.all([join(this.#cluster, 1), join(this.#cluster, 2)]);
-    const all = [...this.#witnesses, x, y];
-    await Promise.all(this.#witnesses.map((one) => one.waitForGroup(all)));
+    const all = [...this.#bystanders, x, y];
+    await Promise.all(this.#bystanders.map((one) => one.waitForGroup(all)));
     await this.part(...SIDES);
     const sideOf = ({ nodeId }: StressClient) => all.filter((one) => one.nodeId <= 2 === nodeId <= 2);
-    await Promise.all(this.#witnesses.map((one) => one.waitForGroup(sideOf(one))));
-    const starts = this.#witnesses.map(({ process }) => process.log.lines.length);
+    await Promise.all(this.#bystanders.map((one) => one.waitForGroup(sideOf(one))));
+    const starts = this.#bystanders.map(({ process }) => process.log.lines.length);
     if (merge.sending === true) {
       for (const one of [x, y]) one.send(100_000);
       // Otherwise the merge could start before their first messages, which would then wait until it ends.
@@ -104,12 +104,12 @@ class MergingSides {
     await inTheMiddle;
     await Promise.all([x.kill(), y.kill()]);
     // Host 1 is not held, so it reports X's departure at its position in the total order.
-    await this.#waitForDeparture(this.#witnesses[0]!, x);
+    await this.#waitForDeparture(this.#bystanders[0]!, x);
     await release();
     await this.#cluster.waitForRing(this.#cluster.numbers);
-    await Promise.all(this.#witnesses.map((one) => this.#waitForDeparture(one, y)));
+    await Promise.all(this.#bystanders.map((one) => this.#waitForDeparture(one, y)));
     const fates = (of: StressClient) =>
-      this.#witnesses.map(({ process }, i) => eventsAbout(process.log.lines.slice(starts[i]), of));
+      this.#bystanders.map(({ process }, i) => eventsAbout(process.log.lines.slice(starts[i]), of));
     return { process: x, x: fates(x), y: fates(y) };
   }
 
@@ -119,26 +119,26 @@ class MergingSides {
     await Promise.all(parts.map((part) => this.#cluster.waitForRing(part)));
   }
 
-  /** Waits until the witness on a host sees a process leave. */
+  /** Waits until the bystander on a host sees a process leave. */
   waitForDeparture(host: number, process: StressClient, from: number): Promise<string> {
-    return this.#waitForDeparture(this.#witnesses[host - 1]!, process, from);
+    return this.#waitForDeparture(this.#bystanders[host - 1]!, process, from);
   }
 
   linesOf(host: number): number {
-    return this.#witnesses[host - 1]!.process.log.lines.length;
+    return this.#bystanders[host - 1]!.process.log.lines.length;
   }
 
-  #waitForDeparture(witness: StressClient, { address }: StressClient, from = 0): Promise<string> {
-    return witness.process.waitForLog(new RegExp(`^confchg .* left.* ${address}:5\\b.* joined`), { from });
+  #waitForDeparture(bystander: StressClient, { address }: StressClient, from = 0): Promise<string> {
+    return bystander.process.waitForLog(new RegExp(`^confchg .* left.* ${address}:5\\b.* joined`), { from });
   }
 
-  /** Waits until the witness on host 1 gets a message from a process. */
+  /** Waits until the bystander on host 1 gets a message from a process. */
   #heard({ nodeId, pid }: StressClient, from: number): Promise<string> {
-    return this.#witnesses[0]!.process.waitForLog(new RegExp(`^message ${nodeId} ${pid} `), { from });
+    return this.#bystanders[0]!.process.waitForLog(new RegExp(`^message ${nodeId} ${pid} `), { from });
   }
 
   #reached(until: Merge["until"]): Promise<string> {
-    const { log } = until === "merged" ? this.#witnesses[0]!.process : this.#cluster.node(until.host);
+    const { log } = until === "merged" ? this.#bystanders[0]!.process : this.#cluster.node(until.host);
     const pattern = until === "merged" ? /^confchg .* joined .*:4$/ : until.logs;
     return log.waitFor(pattern, { from: log.lines.length });
   }

@@ -90,12 +90,12 @@ async function endAndRestart(cluster: InteropCluster, host: number): Promise<voi
   const callbacks = new Callbacks();
   const others = cluster.numbers.filter((number) => number !== host);
   await cluster.startAll();
-  const witnesses: StressClient[] = [];
-  for (const other of others) witnesses.push(await client(cluster, other));
+  const bystanders: StressClient[] = [];
+  for (const other of others) bystanders.push(await client(cluster, other));
   const doomed: StressClient[] = [];
   for (let i = 0; i < 3; i++) doomed.push(await client(cluster, host));
-  const all = [...witnesses, ...doomed];
-  await Promise.all(witnesses.map((one) => callbacks.until(one, join(all, doomed.slice(-1), "join"))));
+  const all = [...bystanders, ...doomed];
+  await Promise.all(bystanders.map((one) => callbacks.until(one, join(all, doomed.slice(-1), "join"))));
 
   await cluster.node(host).stop();
   await cluster.waitForRing(others);
@@ -104,29 +104,29 @@ async function endAndRestart(cluster: InteropCluster, host: number): Promise<voi
   const afterLeaves = (count: number) => {
     const unsent = doomed.slice(0, doomed.length - count);
     const leaves = doomed.map((one, i) =>
-      departure([...witnesses, ...doomed.slice(0, i)], [one], "procDown"),
+      departure([...bystanders, ...doomed.slice(0, i)], [one], "procDown"),
     );
-    const rest = unsent.length > 0 ? [departure(witnesses, unsent, "nodeDown")] : [];
+    const rest = unsent.length > 0 ? [departure(bystanders, unsent, "nodeDown")] : [];
     return [...leaves.slice(unsent.length).reverse(), ...rest, ring];
   };
   // Ours waits until its leaves are delivered. C sends them only if it gets the token before it exits.
   const counts = cluster.mix[host - 1] === "c" ? [3, 2, 1, 0] : [3];
-  const [seen, seenByOther] = await Promise.all(witnesses.map((one) => callbacks.until(one, ring)));
+  const [seen, seenByOther] = await Promise.all(bystanders.map((one) => callbacks.until(one, ring)));
   expect(counts.map(afterLeaves)).toContainEqual(seen);
   expect(seenByOther).toEqual(seen);
 
   cluster.start(host);
   await cluster.waitForRing(cluster.numbers);
-  await callbacks.expect(witnesses, totem(cluster, ...cluster.numbers));
+  await callbacks.expect(bystanders, totem(cluster, ...cluster.numbers));
   const lost = await client(cluster, host);
-  await callbacks.expect(witnesses, join([...witnesses, lost], [lost], "join"));
+  await callbacks.expect(bystanders, join([...bystanders, lost], [lost], "join"));
   await cluster.node(host).kill("SIGKILL");
   cluster.start(host);
   await cluster.node(host).waitForMembers(cluster.numbers);
   // One synchronization, of the members that were there before.
   await callbacks.expect(
-    witnesses,
-    departure(witnesses, [lost], "nodeDown"),
+    bystanders,
+    departure(bystanders, [lost], "nodeDown"),
     totem(cluster, host, ...others),
   );
 }

@@ -76,7 +76,7 @@ export class ConfigurationChecker {
       const entered = new Set([...ring.committed].map(({ nodeId }) => nodeId));
       const missing = members.filter((id) => !entered.has(id));
       if (missing.length > 0) this.#fail("C6", `ring ${name} installed, ${missing} did not enter COMMIT`);
-      this.#checkOrigins(ring, before.members);
+      this.#checkPreviousRings(ring, before.members);
     }
     this.#transitional = null;
     this.#members = members;
@@ -84,17 +84,17 @@ export class ConfigurationChecker {
   }
 
   /** Checks C5 against each node that has already installed the ring. */
-  #checkOrigins(ring: RingInstance, together: readonly number[]): void {
-    const origin = this.incarnation.ring;
-    for (const [nodeId, other] of ring.origins) {
-      const same = origin !== null && other.ring === origin && !origin.ambiguous;
-      if (origin?.ambiguous || other.ring?.ambiguous) continue;
-      const text = `comes from ring ${origin?.name} to ${ring.name} with ${together}, ${nodeId} from ${other.ring?.name}`;
+  #checkPreviousRings(ring: RingInstance, together: readonly number[]): void {
+    const previous = this.incarnation.ring;
+    for (const [nodeId, other] of ring.previousRings) {
+      const same = previous !== null && other.ring === previous && !previous.ambiguous;
+      if (previous?.ambiguous || other.ring?.ambiguous) continue;
+      const text = `comes from ring ${previous?.name} to ${ring.name} with ${together}, ${nodeId} from ${other.ring?.name}`;
       if (together.includes(nodeId) !== same) this.#fail("C5", text);
       if (same && other.together.join() !== together.join())
         this.#fail("C5", `${text} with ${other.together}`);
     }
-    ring.origins.set(this.incarnation.nodeId, { ring: origin, together });
+    ring.previousRings.set(this.incarnation.nodeId, { ring: previous, together });
   }
 
   #ascending(members: readonly number[]): void {

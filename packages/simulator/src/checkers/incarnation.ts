@@ -73,7 +73,7 @@ export class RingInstance {
   /** Incarnations that entered COMMIT for it. */
   readonly committed = new Set<Incarnation>();
   /** For each incarnation that installed it: the ring that it came from, and its transitional configuration. */
-  readonly origins = new Map<number, { ring: RingInstance | null; together: readonly number[] }>();
+  readonly previousRings = new Map<number, { ring: RingInstance | null; together: readonly number[] }>();
   /** The members in the order in which the token goes round, as in its commit token. */
   members: readonly number[] | null = null;
   /**

@@ -71,7 +71,7 @@ export interface NodeContext {
   moreEngines(): readonly ServiceEngine[];
   rollout(node: SimulatedNode): NodePlatform["rollout"];
   /** The value at which the sequence numbers of each ring start. */
-  readonly sequenceOrigin: number;
+  readonly sequenceBase: number;
   /** Called when a node has stopped at the request of a service. */
   stopped(node: SimulatedNode): void;
   /** Called when a node has reloaded its file. The configuration is null if the file was invalid. */
@@ -140,7 +140,7 @@ export class SimulatedNode implements TransportOwner {
     const behaviour = BEHAVIOURS[this.parts.kind];
     const configuration = {
       ...nodeConfiguration(started, readKeyFile, (text) => this.#log("MAIN", "warning", text)),
-      totem: { ...started.totem, sequenceOrigin: context.sequenceOrigin },
+      totem: { ...started.totem, sequenceBase: context.sequenceBase },
       ...(behaviour && { behaviour }),
     };
     this.daemon = await createNode(configuration, this.#platform());

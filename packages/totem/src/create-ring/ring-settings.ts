@@ -50,7 +50,7 @@ const LIMITS: Readonly<Record<SettingOfType<number>, Limits>> = {
 /** The limits of the settings that a complete configuration may lack. */
 const OPTIONAL_LIMITS = {
   windowScale: { min: UNSCALED, max: 64 },
-  sequenceOrigin: { min: 0, max: U32_MAX },
+  sequenceBase: { min: 0, max: U32_MAX },
 } as const;
 
 type Switch = SettingOfType<boolean>;

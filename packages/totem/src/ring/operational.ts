@@ -52,7 +52,7 @@ export function enterOperational(core: RingCore): void {
   });
 
   recoveryBecomesRegular(core);
-  core.rotation.lastAru = messages.origin;
+  core.rotation.lastAru = messages.sequenceBase;
   core.hold.noteNewRing();
   core.rotation.installedTokenSeq = core.rotation.tokenSeq;
   core.rotation.installedMs = core.nowMs;
@@ -83,10 +83,10 @@ function allowsEarlyHold(core: RingCore): boolean {
 /** Moves old-ring packets that arrived encapsulated into the old ring's queue (step 2). */
 function takeRecoveredMessages(core: RingCore): void {
   const { oldRing } = core;
-  const { recovery, regular, aru, origin } = core.messages;
-  const count = sequenceDistance(origin, aru);
+  const { recovery, regular, aru, sequenceBase } = core.messages;
+  const count = sequenceDistance(sequenceBase, aru);
   for (let i = 1; i <= count; i++) {
-    const seq = sequenceAfter(origin, i);
+    const seq = sequenceAfter(sequenceBase, i);
     const packet = recovery.locate(seq);
     if (packet === null) continue;
     const { bytes, view, offset, length } = packet;

@@ -38,16 +38,16 @@ export class PacketStore {
   readonly #oversize = new Map<number, ByteSpan>();
   /** Lowest sequence that can be held. */
   #head: number;
-  readonly #origin: number;
+  readonly #sequenceBase: number;
 
   /**
    * @param strideBytes longest packet that goes into the slab
-   * @param origin the sequence before the first
+   * @param sequenceBase the sequence before the first
    */
-  constructor(strideBytes: number, origin = 0) {
-    this.#origin = origin;
+  constructor(strideBytes: number, sequenceBase = 0) {
+    this.#sequenceBase = sequenceBase;
     this.strideBytes = strideBytes;
-    this.#head = origin;
+    this.#head = sequenceBase;
     let slots = FIRST_SLOTS_MAX;
     while (slots * strideBytes > FIRST_BYTES) slots /= 2;
     this.#firstSlots = slots;
@@ -81,7 +81,7 @@ export class PacketStore {
     this.#missSeqColumn.fill(0);
     this.#missColumn.fill(0);
     this.#oversize.clear();
-    this.#head = this.#origin;
+    this.#head = this.#sequenceBase;
   }
 
   has(seq: number): boolean {

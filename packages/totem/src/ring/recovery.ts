@@ -32,25 +32,25 @@ export function enterRecovery(
 ): void {
   core.log("debug", "Now in RECOVERY");
   const { messages, rotation } = core;
-  const { origin } = messages;
+  const { sequenceBase } = messages;
   const oldRings = token.entries.map(({ ringId }) => ringId);
   const transitionalMembers = core.members.filter((id) => {
     if (!token.members.includes(id)) return false;
     const position = token.members.indexOf(id);
     return sameRing(oldRings[position]!, core.oldRing.id);
   });
-  core.becomeRecovery(new RecoveryState(oldRings, transitionalMembers, origin));
+  core.becomeRecovery(new RecoveryState(oldRings, transitionalMembers, sequenceBase));
   messages.recovery.reset();
   forward(token);
   logPositions(core, token);
   queueOldMessages(core, token);
   // From here on these count in the new ring. `core.oldRing` keeps what is needed if the attempt fails.
-  messages.aru = origin;
-  messages.highSeqReceived = origin;
-  messages.lastReleased = origin;
-  messages.safeSeq = origin;
-  rotation.tokenSeq = sequenceBefore(origin);
-  rotation.lastSentSeq = origin;
+  messages.aru = sequenceBase;
+  messages.highSeqReceived = sequenceBase;
+  messages.lastReleased = sequenceBase;
+  messages.safeSeq = sequenceBase;
+  rotation.tokenSeq = sequenceBefore(sequenceBase);
+  rotation.lastSentSeq = sequenceBase;
   rotation.aruCount = 0;
   rotation.seqUnchanged = 0;
   core.flow.wrongCounts = 0;
@@ -108,7 +108,7 @@ export function sendInitialToken(core: RingCore): void {
   tokenReturned(core);
   core.log("debug", "Starting the new ring's token");
   recovery.setRetransFlg = recovery.queueLength > 0;
-  writeInitialOrfToken(savedToken.view, 0, nodeId, ringId, recovery.setRetransFlg, messages.origin);
+  writeInitialOrfToken(savedToken.view, 0, nodeId, ringId, recovery.setRetransFlg, messages.sequenceBase);
   savedToken.length = OrfToken.rtrListAt;
   core.counters.orf_token_tx++;
   core.sendSavedToken();

@@ -144,12 +144,12 @@ export class RingCore {
     readonly behaviour: TotemBehaviour,
     readonly transitions: Transitions,
   ) {
-    const origin = config.sequenceOrigin ?? 0;
+    const sequenceBase = config.sequenceBase ?? 0;
     this.netMtuBytes = packetBytes - MCAST_HEADERS_BYTES;
     const alignedBytes = Math.ceil(packetBytes / SLOT_ALIGNMENT) * SLOT_ALIGNMENT;
-    this.messages = new MessageState(alignedBytes, origin);
-    this.rotation = new RotationState(origin);
-    this.repair = new RepairState(origin);
+    this.messages = new MessageState(alignedBytes, sequenceBase);
+    this.rotation = new RotationState(sequenceBase);
+    this.repair = new RepairState(sequenceBase);
     this.policy = behaviour.handlePartialPartitions
       ? createActivePolicy(nodeId, environment)
       : PASSIVE_POLICY;
@@ -198,7 +198,7 @@ export class RingCore {
   becomeRecovery(recovery: RecoveryState): void {
     this.#become("recovery");
     this.#recovery = recovery;
-    this.repair = new RepairState(this.messages.origin);
+    this.repair = new RepairState(this.messages.sequenceBase);
   }
 
   /** Drops all data of the membership change. The next search starts from `members`, which must be the new ring's. */

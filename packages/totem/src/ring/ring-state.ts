@@ -118,19 +118,19 @@ export class MessageState {
   /** This node's own count of its mcasts, which each of them carries. */
   thisSeqno: number;
 
-  /** @param origin the sequence before a ring's first message, which is also the sequence of its first token */
+  /** @param sequenceBase the sequence before a ring's first message, which is also the sequence of its first token */
   constructor(
     strideBytes: number,
-    readonly origin: number,
+    readonly sequenceBase: number,
   ) {
-    this.regular = new PacketStore(strideBytes, origin);
-    this.recovery = new PacketStore(strideBytes, origin);
-    this.aru = origin;
-    this.highSeqReceived = origin;
-    this.highDelivered = origin;
-    this.lastReleased = origin;
-    this.safeSeq = origin;
-    this.thisSeqno = toInt32(origin);
+    this.regular = new PacketStore(strideBytes, sequenceBase);
+    this.recovery = new PacketStore(strideBytes, sequenceBase);
+    this.aru = sequenceBase;
+    this.highSeqReceived = sequenceBase;
+    this.highDelivered = sequenceBase;
+    this.lastReleased = sequenceBase;
+    this.safeSeq = sequenceBase;
+    this.thisSeqno = toInt32(sequenceBase);
   }
 
   /** Advances this node's own count of its mcasts, which is signed on the wire. */
@@ -186,10 +186,10 @@ export class RotationState {
   /** Consecutive visits at which the token requested that message and no other node had sent anything. */
   silentRotations = 0;
 
-  constructor(origin: number) {
-    this.tokenSeq = sequenceBefore(origin);
-    this.lastAru = origin;
-    this.lastSentSeq = origin;
+  constructor(sequenceBase: number) {
+    this.tokenSeq = sequenceBefore(sequenceBase);
+    this.lastAru = sequenceBase;
+    this.lastSentSeq = sequenceBase;
   }
 }
 
@@ -232,10 +232,10 @@ export class RepairState {
   /** What the next visit does first. Requests are left to the next member once they have kept this node from sending. */
   nextVisit: "answersRequests" | "sendsOwnPackets" = "answersRequests";
 
-  constructor(origin: number) {
-    this.overdueSeq = origin;
-    this.notedSeq = origin;
-    this.resentSeq = origin;
+  constructor(sequenceBase: number) {
+    this.overdueSeq = sequenceBase;
+    this.notedSeq = sequenceBase;
+    this.resentSeq = sequenceBase;
   }
 }
 

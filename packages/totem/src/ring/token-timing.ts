@@ -25,7 +25,8 @@ export function tokenReturned(core: RingCore): void {
   const sinceRequestMs = hold.state === "requested" ? nowMs - hold.requestedMs : null;
   const waitedMs = rotationMs ?? sinceRequestMs;
   // Before recovery has sent anything, a rotation includes the members' writes of the ring id.
-  const carriesPackets = core.state === "recovery" && core.rotation.lastSentSeq !== core.messages.origin;
+  const carriesPackets =
+    core.state === "recovery" && core.rotation.lastSentSeq !== core.messages.sequenceBase;
   if ((isOperational || carriesPackets) && waitedMs !== null && core.behaviour.repairEarly)
     core.congestion.returned(waitedMs, rotationMs !== null, core.silenceLimitMs, nowMs);
   core.detector.tokenReturned(passedMs, nowMs);

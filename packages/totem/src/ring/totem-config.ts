@@ -87,7 +87,7 @@ export interface TotemConfig {
    * The number from which each new ring counts messages and tokens; all members must agree on it. It is 0 by default
    * and in every real cluster. Simulations set it close to 2^32 to test wraparound.
    */
-  readonly sequenceOrigin?: number;
+  readonly sequenceBase?: number;
 }
 
 /** The settings that `corosync.conf` may leave out, for rings that are configured in code. */

@@ -58,7 +58,7 @@ export function hasRequests(token: DataView): boolean {
 
 /**
  * Writes the token that starts a ring (spec totem 8.2). Until the representative updates it, aru is one less than the
- * sequence origin, which makes it all ones when the origin is 0.
+ * sequence base, which makes it all ones when the base is 0.
  */
 export function writeInitialOrfToken(
   view: DataView,
@@ -66,12 +66,12 @@ export function writeInitialOrfToken(
   nodeId: number,
   ringId: RingId,
   retransFlg: boolean,
-  sequenceOrigin = 0,
+  sequenceBase = 0,
 ): void {
   writeHeader(view, offset, PacketType.orfToken, NOT_MCAST, nodeId);
-  view.setUint32(offset + OrfToken.seqAt, sequenceOrigin, true);
-  view.setUint32(offset + OrfToken.tokenSeqAt, sequenceOrigin, true);
-  view.setUint32(offset + OrfToken.aruAt, sequenceOrigin - 1, true);
+  view.setUint32(offset + OrfToken.seqAt, sequenceBase, true);
+  view.setUint32(offset + OrfToken.tokenSeqAt, sequenceBase, true);
+  view.setUint32(offset + OrfToken.aruAt, sequenceBase - 1, true);
   view.setUint32(offset + OrfToken.aruAddrAt, nodeId, true);
   writeRingId(view, offset + OrfToken.ringIdAt, ringId);
   view.setUint32(offset + OrfToken.backlogAt, 0, true);
