@@ -3,4 +3,4 @@
 import { fileURLToPath } from "node:url";
 import { installPackages } from "./installation.mjs";
 
-installPackages(fileURLToPath(new URL("../..", import.meta.url)));
+await installPackages(fileURLToPath(new URL("../..", import.meta.url)));

@@ -1,6 +1,6 @@
 // @ts-check
 // The first step of every command in the README. It is plain JavaScript, because nothing is installed yet.
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
@@ -10,12 +10,40 @@ import { join } from "node:path";
  *
  * @param {string} root folder of the workspace's package.json
  */
-export function installPackages(root) {
+export async function installPackages(root) {
   requireNode();
   const reason = whyInstall(root);
   if (reason === undefined) return;
-  console.error(`installing packages (${reason}) …`);
-  runSilently(root, "npm", ["ci", "--no-audit", "--no-fund"]);
+  await runWithProgress(`installing packages (${reason})`, root, "npm", ["ci", "--no-audit", "--no-fund"]);
+}
+
+/**
+ * Runs a command, and shows its progress on standard error instead of its output: the title, a dot for each second,
+ * and the total time, as in `building ........ 8 s`. A command that takes less than a second shows nothing. If the
+ * command fails, prints its output and exits with 1.
+ *
+ * @param {string} title
+ * @param {string} root the working directory of the command
+ * @param {string} command
+ * @param {string[]} args
+ */
+export async function runWithProgress(title, root, command, args) {
+  const child = spawn(command, args, optionsOf(root, process.env));
+  let output = "";
+  for (const stream of [child.stdout, child.stderr])
+    stream?.setEncoding("utf8").on("data", (text) => {
+      output += text;
+    });
+  let seconds = 0;
+  const timer = setInterval(() => process.stderr.write(++seconds === 1 ? `${title} .` : "."), 1000);
+  /** @type {{ status?: number | null, error?: Error }} */
+  const { status, error } = await new Promise((resolve) => {
+    child.on("error", (error) => resolve({ error }));
+    child.on("close", (status) => resolve({ status }));
+  });
+  clearInterval(timer);
+  if (seconds > 0) console.error(` ${seconds} s`);
+  if (status !== 0) exitAfterFailure([command, ...args], output, error);
 }
 
 /**
@@ -27,16 +55,28 @@ export function installPackages(root) {
  * @param {NodeJS.ProcessEnv} [env] its environment variables
  */
 export function runSilently(root, command, args, env = process.env) {
-  const step = spawnSync(command, args, {
-    cwd: root,
-    encoding: "utf8",
-    stdio: ["ignore", "pipe", "pipe"],
-    maxBuffer: 64 << 20,
-    env: { ...env, TURBO_TELEMETRY_DISABLED: "1" },
-  });
-  if (step.status === 0) return;
-  process.stderr.write(`${step.stdout ?? ""}${step.stderr ?? ""}`);
-  console.error(`failed: ${command} ${args.join(" ")}${step.error ? `: ${step.error.message}` : ""}`);
+  const step = spawnSync(command, args, { ...optionsOf(root, env), encoding: "utf8", maxBuffer: 64 << 20 });
+  if (step.status !== 0)
+    exitAfterFailure([command, ...args], `${step.stdout ?? ""}${step.stderr ?? ""}`, step.error);
+}
+
+/**
+ * @param {string} root
+ * @param {NodeJS.ProcessEnv} env
+ * @returns {import("node:child_process").CommonSpawnOptions}
+ */
+function optionsOf(root, env) {
+  return { cwd: root, stdio: ["ignore", "pipe", "pipe"], env: { ...env, TURBO_TELEMETRY_DISABLED: "1" } };
+}
+
+/**
+ * @param {string[]} commandLine
+ * @param {string} output
+ * @param {Error | undefined} error why the command could not be started
+ */
+function exitAfterFailure(commandLine, output, error) {
+  process.stderr.write(output);
+  console.error(`failed: ${commandLine.join(" ")}${error ? `: ${error.message}` : ""}`);
   process.exit(1);
 }
 

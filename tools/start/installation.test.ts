@@ -1,8 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { isSupportedNode, whyInstall } from "./installation.mjs";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { isSupportedNode, runWithProgress, whyInstall } from "./installation.mjs";
 
 describe("whyInstall", () => {
   let root: string;
@@ -72,4 +72,53 @@ describe("whyInstall", () => {
 it("accepts the versions of Node on which the build tools run", () => {
   const versions = ["18.20.0", "20.18.3", "20.19.0", "21.7.3", "22.11.0", "22.12.0", "23.0.0", "26.1.0"];
   expect(versions.filter(isSupportedNode)).toEqual(["20.19.0", "22.12.0", "23.0.0", "26.1.0"]);
+});
+
+describe("runWithProgress", () => {
+  let printed: string;
+
+  beforeEach(() => {
+    printed = "";
+    vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+    vi.spyOn(process.stderr, "write").mockImplementation((text) => {
+      printed += text;
+      return true;
+    });
+    vi.spyOn(console, "error").mockImplementation((line) => {
+      printed += `${line}\n`;
+    });
+    vi.spyOn(process, "exit").mockImplementation((code) => {
+      throw new Error(`exit ${code}`);
+    });
+  });
+  afterEach(() => {
+    vi.restoreAllMocks();
+    vi.useRealTimers();
+  });
+
+  const build = (script: string) => runWithProgress("building", tmpdir(), "sh", ["-c", script]);
+
+  it("prints a dot for each second while the command is running, and then the total time", async () => {
+    const running = build("echo details");
+    vi.advanceTimersByTime(3000);
+    expect(printed).toBe("building ...");
+    await running;
+    vi.advanceTimersByTime(3000);
+    expect(printed).toBe("building ... 3 s\n");
+  });
+
+  it("prints nothing for a command that ends within a second", async () => {
+    await build("echo details");
+    expect(printed).toBe("");
+  });
+
+  it("prints the output of a command that fails, and exits with 1", async () => {
+    await expect(build("echo details; exit 3")).rejects.toThrow("exit 1");
+    expect(printed).toBe("details\nfailed: sh -c echo details; exit 3\n");
+  });
+
+  it("says why a command cannot be started", async () => {
+    await expect(runWithProgress("building", tmpdir(), "no-such-program", [])).rejects.toThrow("exit 1");
+    expect(printed).toBe("failed: no-such-program: spawn no-such-program ENOENT\n");
+  });
 });

@@ -1,21 +1,19 @@
 // @ts-check
 // The script for `npm start`. It is plain JavaScript, because nothing is installed or built yet.
 import { spawn } from "node:child_process";
-import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { installPackages, runSilently } from "./installation.mjs";
+import { installPackages, runWithProgress } from "./installation.mjs";
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
 // Node would start its debugger.
 process.on("SIGUSR1", () => {});
-installPackages(root);
-const main = join(root, "apps", "local-cluster", "dist", "main.js");
-if (!existsSync(main)) console.error("building …");
+await installPackages(root);
+const turbo = join(root, "node_modules", "turbo", "bin", "turbo");
 // turbo compares the sources' content with its last build, so a second run has nothing to do.
-runSilently(root, process.execPath, [join(root, "node_modules", "turbo", "bin", "turbo"), "run", "build"]);
-run(main, process.argv.slice(2));
+await runWithProgress("building", root, process.execPath, [turbo, "run", "build"]);
+run(join(root, "apps", "local-cluster", "dist", "main.js"), process.argv.slice(2));
 
 /**
  * Hands the terminal to the program and exits with its exit code.

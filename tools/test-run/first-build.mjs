@@ -6,6 +6,6 @@ import { join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
 import { root, run } from "./commands.mjs";
 
-installPackages(root);
+await installPackages(root);
 if (!existsSync(join(root, "tools/distribution/dist")))
   process.exitCode = await run("build", ["turbo", "run", "build"], { quiet: true });

@@ -53,7 +53,7 @@ const options = {
   jsonReporter: { fileName: reportFile },
 };
 
-installPackages(join(root, TOOLS));
+await installPackages(join(root, TOOLS));
 mkdirSync(output, { recursive: true });
 writeFileSync(join(output, "options.json"), JSON.stringify(options));
 const command = [join(root, TOOLS, "node_modules/.bin/stryker"), "run", join(output, "options.json")];

@@ -10,7 +10,7 @@ import { listSuites, selectSuites } from "./suites.mjs";
 const drawsSeed = process.argv.includes("nightly") || process.argv.includes("release-check");
 const seed = process.env["TEST_SEED"] || (drawsSeed ? newSeed() : "1");
 const suites = suitesOrUsage();
-installPackages(root);
+await installPackages(root);
 if ((await run("build", ["turbo", "run", "build"], { quiet: true })) !== 0) process.exit(1);
 
 // What is missing is said at once, and not hours later.

@@ -47,7 +47,7 @@ const [stage, ...vitestArgs] = process.argv.slice(2);
 
 /** @type {Totals[]} */
 const runs = [];
-installPackages(root);
+await installPackages(root);
 if (await step("build", ["turbo", "run", "build"], { quiet: true })) {
   if (stage !== undefined) await STAGES[/** @type {keyof typeof STAGES} */ (stage)]({});
   else if (mustRunAll) await everything();
