@@ -19,7 +19,7 @@ const MESSAGES: readonly Line[] = [
   { title: "received", value: ({ receivedPerSecond }) => receivedPerSecond },
   { title: "retransmitted", value: ({ resentPerSecond }) => resentPerSecond },
 ];
-const ROTATION: readonly Line[] = [{ title: "rotation", value: ({ rotationMs }) => rotationMs }];
+const TOKENS: readonly Line[] = [{ title: "received", value: ({ tokensPerSecond }) => tokensPerSecond }];
 const CHART_HEIGHT = 150;
 
 /** Live charts of the ring's activity. */
@@ -38,7 +38,12 @@ export function Activity({ samples }: { readonly samples: readonly Sample[] }) {
       <h2 id="activity">Activity</h2>
       <div class="charts">
         <Chart title="Multicast packets" unit="per second" lines={MESSAGES} samples={samples} />
-        <Chart title="Token" unit="ms per rotation" lines={ROTATION} samples={samples} />
+        <Chart
+          title="Tokens"
+          unit="per second; few while the ring is idle"
+          lines={TOKENS}
+          samples={samples}
+        />
         {hasLatencies && (
           <Chart
             key={links}

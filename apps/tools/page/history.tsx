@@ -2,6 +2,7 @@ import type { LeftKind, Reason } from "@corosync/virtual-synchrony";
 import { describeCause, describeLeft } from "@corosync/virtual-synchrony/internal";
 import type { NodesChange, PageNode, PageRing } from "../src/exporter/page-state.ts";
 import { repeatsDepartures } from "./ring-cause.ts";
+import { timeText } from "./time-text.ts";
 
 interface Props {
   readonly rings: readonly PageRing[];
@@ -55,10 +56,4 @@ function ringText({ ringId, members, quorate, former }: PageRing): string {
   const count = members.length === 1 ? "1 node" : `${members.length} nodes`;
   const verdict = quorate === null ? "" : quorate ? ", quorate" : ", not quorate";
   return `${count}${verdict}, ring ${ringId}${former?.remark ?? ""}`;
-}
-
-function timeText(timeMs: number): string {
-  const time = new Date(timeMs);
-  const today = new Date().toDateString() === time.toDateString();
-  return today ? time.toLocaleTimeString() : time.toLocaleString();
 }

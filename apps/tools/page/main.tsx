@@ -7,6 +7,7 @@ import { EMPTY_VIEW, followExporter, isCurrent, type LiveView } from "./live-vie
 import { Nodes } from "./nodes.tsx";
 import { RingPicture } from "./ring-picture.tsx";
 import { Services } from "./services.tsx";
+import { timeText } from "./time-text.ts";
 import { verdictOf } from "./verdict.ts";
 import { Votes } from "./votes.tsx";
 import { criticalText, type Fates, nextFate } from "./what-if.ts";
@@ -75,7 +76,7 @@ function Header({ view }: { readonly view: LiveView }) {
           </p>
         )}
         {!isCurrent(view) && readMs !== null && (
-          <p class="warning">Showing the last known state, of {new Date(readMs).toLocaleString()}.</p>
+          <p class="warning">Showing the last known state, from {timeText(readMs)}.</p>
         )}
         {isCurrent(view) && cluster !== null && critical !== null && (
           <p class="warning">{criticalText(cluster.nodes, critical)}</p>

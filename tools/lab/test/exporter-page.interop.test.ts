@@ -98,7 +98,7 @@ describe("the page of an exporter on a C daemon", () => {
     const legend = async () => (await page.locator(".charts .legend li").allTextContents()).join(", ");
     await waitFor(async () =>
       expect(await legend()).toMatch(
-        /^sent [\d.]+, received [\d.]+, retransmitted [\d.]+, rotation (?!0,)[\d.]+, link 0 [\d.]+$/,
+        /^sent [\d.]+, received [\d.]+, retransmitted [\d.]+, received (?!0,)[\d.]+, link 0 [\d.]+$/,
       ),
     );
     expect(await page.locator(".chart").count()).toBe(3);
@@ -136,7 +136,7 @@ describe("the page of an exporter on a C daemon", () => {
   it("marks its view as old while the exporter hangs", async () => {
     process.kill(exporter.pid, "SIGSTOP");
     onTestFinished(() => void process.kill(exporter.pid, "SIGCONT"));
-    await shows(/^Showing the last known state, of .*\d/);
+    await shows(/^Showing the last known state, from .*\d/);
     expect(await page.locator("main.stale").count()).toBe(1);
     expect(await page.locator("h1 .verdict").textContent()).toBe("unknown");
   });

@@ -67,16 +67,16 @@ describe("what a page shows of a cluster", () => {
   it("has rates between two readings, except across a daemon restart", () => {
     const before = {
       timeMs: 1000,
-      state: state({ statistics: { "srp.mcast_tx": 100, "srp.mcast_rx": 500 } }),
+      state: state({ statistics: { "srp.mcast_tx": 100, "srp.mcast_rx": 500, "srp.orf_token_rx": 10 } }),
     };
-    const counters = { "srp.mcast_tx": 300, "srp.mcast_rx": 7, "srp.mtt_rx_token": 4 };
+    const counters = { "srp.mcast_tx": 300, "srp.mcast_rx": 7, "srp.orf_token_rx": 18 };
     const links = [link(2, { latencyMs: 0.3 }), link(3, { latencyMs: 9 })];
     expect(sampleBetween(before, { timeMs: 3000, state: state({ statistics: counters, links }) })).toEqual({
       timeMs: 3000,
       sentPerSecond: 100,
       receivedPerSecond: null,
       resentPerSecond: null,
-      rotationMs: 4,
+      tokensPerSecond: 4,
       latencyMs: [0.3, null],
     });
   });

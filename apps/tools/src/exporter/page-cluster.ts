@@ -67,9 +67,8 @@ export interface TimedState {
 /** Computes the ring's activity between two readings. A rate is null if its counter was reset. */
 export function sampleBetween(before: TimedState, after: TimedState): Sample {
   const seconds = (after.timeMs - before.timeMs) / 1000;
-  const value = (key: keyof NodeStatus["statistics"]) => after.state.statistics[key] ?? null;
   const rate = (key: keyof NodeStatus["statistics"]) => {
-    const now = value(key);
+    const now = after.state.statistics[key] ?? null;
     const then = before.state.statistics[key];
     return now === null || then === undefined || now < then || seconds <= 0 ? null : (now - then) / seconds;
   };
@@ -83,7 +82,9 @@ export function sampleBetween(before: TimedState, after: TimedState): Sample {
     sentPerSecond: rate("srp.mcast_tx"),
     receivedPerSecond: rate("srp.mcast_rx"),
     resentPerSecond: rate("srp.mcast_retx"),
-    rotationMs: value("srp.mtt_rx_token"),
+    // The daemon's mean rotation time covers the last 100 tokens. That mean climbs for up to a minute after the ring
+    // becomes idle, and keeps its last value when the token is lost, so it is misleading in a chart.
+    tokensPerSecond: rate("srp.orf_token_rx"),
     latencyMs: Array.from({ length: linkCount }, (_, link) => {
       const latencies = links.filter((one) => one.link === link).flatMap(({ latencyMs }) => latencyMs ?? []);
       return latencies.length === 0 ? null : Math.max(...latencies);

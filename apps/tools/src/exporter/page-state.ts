@@ -72,8 +72,8 @@ export interface Sample {
   readonly sentPerSecond: number | null;
   readonly receivedPerSecond: number | null;
   readonly resentPerSecond: number | null;
-  /** Mean time from one token to the next. */
-  readonly rotationMs: number | null;
+  /** How many tokens this node has received per second. A healthy ring delivers one token in each rotation. */
+  readonly tokensPerSecond: number | null;
   /** The highest latency to any member, for each link. */
   readonly latencyMs: readonly (number | null)[];
 }
