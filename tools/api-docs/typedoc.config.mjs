@@ -22,19 +22,26 @@ function nameModules(app) {
   });
 }
 
+/** The sidebar lists these packages first, in the order of introduction.md. */
+const MAIN_PACKAGES = "totem crypto config ipc cpg sam executive client service embedded replica lock".split(
+  " ",
+);
+
 /** @type {Partial<import("typedoc").TypeDocOptions>} */
 export default {
   name: "Corosync API reference",
   entryPoints: [
-    "../../packages/!(support)/src/index.ts",
+    ...MAIN_PACKAGES.map((name) => `../../packages/${name}/src/index.ts`),
+    "../../packages/adapters/src/{express-session,keyv,rate-limiter-flexible,socket-io/adapter}.ts",
+    `../../packages/!(${[...MAIN_PACKAGES, "support"].join("|")})/src/index.ts`,
     "../../packages/*/src/testing/index.ts",
     "../../packages/embedded/src/testing.ts",
-    "../../packages/adapters/src/{express-session,keyv,rate-limiter-flexible,socket-io/adapter}.ts",
   ],
+  sortEntryPoints: false,
   tsconfig: "tsconfig.docs.json",
-  out: "dist",
   // The result is published as the folder api of the site, in tools/site.
-  readme: "none",
+  out: "dist",
+  readme: "introduction.md",
   plugin: [nameModules],
   // Its page lacks some of the anchors that other pages link to.
   includeHierarchySummary: false,
