@@ -162,7 +162,9 @@ export const AREAS = {
     ],
   },
   quarantine: {
-    files: ["packages/totem/src/ring/policy/{quarantine,opposition,split,withdrawal,own-ring,situation}.ts"],
-    tests: ["packages/totem/src/ring/policy/{quarantine,opposition,split,withdrawal,own-ring}.test.ts"],
+    files: [
+      "packages/totem/src/ring/policy/{quarantine,opposition,split,self-quarantine,own-ring,situation}.ts",
+    ],
+    tests: ["packages/totem/src/ring/policy/{quarantine,opposition,split,self-quarantine,own-ring}.test.ts"],
   },
 };

@@ -106,7 +106,7 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
     network.add(2, [1, 2]).start();
     network.runUntil(() => network.isRing([1, 2]));
     network.add(3, [1, 2, 3]).start();
-    // Each merge detect of node 3, every 200 ms, costs a join interval of 50 ms, except while it has withdrawn.
+    // Each merge detect of node 3, every 200 ms, costs a join interval of 50 ms, except during its self-quarantine.
     expect(shareOfRing(network, [1, 2], 20_000)).toBeGreaterThan(0.85);
   });
 });

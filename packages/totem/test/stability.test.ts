@@ -352,7 +352,7 @@ describe("a node that a ring of C nodes excludes (spec totem 6.8)", () => {
   it.each([
     ["a node misses its pings", REACHING_2],
     ["the transport has no pings", WITHOUT_PINGS],
-  ])("tries again after three failovers if %s, and withdraws again", (_, environment) => {
+  ])("tries again after three failovers if %s, and quarantines itself again", (_, environment) => {
     const node = alone(environment).joins(2, EXCLUSION).joins(3, EXCLUSION);
     expect(node.deliver(3 * FAILOVER_MS - INTERVAL_MS, []).ring.audience).toEqual([]);
     expect(node.deliver(2 * INTERVAL_MS, []).ring.audience).toBeNull();
@@ -384,7 +384,7 @@ describe("a node that a ring of C nodes excludes (spec totem 6.8)", () => {
     expect(node.joins(3, { processors: [3], isFromC: true }).ring.state).toBe("gather");
   });
 
-  it("does not withdraw for the join of an unlisted node, or of one of ours", () => {
+  it("does not quarantine itself for the join of an unlisted node, or of one of ours", () => {
     expect(alone().joins(4, EXCLUSION).ring.separations.size).toBe(0);
     expect(alone().joins(2, { ...EXCLUSION, isFromC: false }).ring.separations.size).toBe(0);
   });

@@ -89,7 +89,7 @@ describe("L1: every component becomes one ring within a bound", () => {
 
   it.each([
     {
-      what: "three failovers and two probe intervals for a withdrawal",
+      what: "three failovers and two probe intervals for a self-quarantine",
       kind: "withdrawn",
       allowedMs: 12_400,
     },

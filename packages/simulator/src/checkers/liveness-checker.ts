@@ -7,7 +7,7 @@ import { Violation } from "./violation.ts";
 const IDLE_MS = 2000;
 /** Faults that are no longer than this in sum cannot justify a quarantine (spec totem 6.8). */
 const HARMLESS_MS = 8000;
-/** The length of a withdrawal, as spec totem 6.8 promises it: this many failovers, each of at least this time. */
+/** The length of a self-quarantine, as spec totem 6.8 promises it: this many failovers, each of at least this time. */
 const SILENT_FAILOVERS = 3;
 const FAILOVER_MIN_MS = 4000;
 
@@ -74,7 +74,7 @@ function keptOutMs(cluster: WatchedCluster): number {
   return Math.max(...ringConfigs.map((config) => config.quarantineMs));
 }
 
-/** Whether a state is reached by `endMs`. One quarantine, withdrawal or stay alone extends that time. */
+/** Whether a state is reached by `endMs`. One quarantine, self-quarantine or stay alone extends that time. */
 async function reaches(cluster: WatchedCluster, endMs: number, done: () => boolean): Promise<boolean> {
   const { scheduler, profile } = cluster.context;
   const keptOutBeforeMs = keptOutMs(cluster);

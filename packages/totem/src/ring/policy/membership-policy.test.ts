@@ -180,7 +180,7 @@ describe("a join as evidence (spec totem 6.7)", () => {
     { config: CONFIG, ignored: [2, 3] },
     { config: WITHOUT_QUARANTINE, ignored: [] },
   ])(
-    "begins a withdrawal only while quarantine_time is not 0: $config.quarantineMs",
+    "begins a self-quarantine only while quarantine_time is not 0: $config.quarantineMs",
     ({ config, ignored }) => {
       const policy = policyOf();
       const join = joinOf(2, { processors: [1, 2, 3], failed: [1], unlisted: null });

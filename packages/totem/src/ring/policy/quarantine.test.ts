@@ -274,9 +274,12 @@ describe("a node that is kept out (spec totem 6.8)", () => {
     expect(new Node({ peers: [2] }).observe(2, C).split([2]).ignored).toEqual([2]);
   });
 
-  it("ignores all nodes while it is withdrawn from a ring of C nodes", () => {
+  it("ignores all nodes during its self-quarantine from a ring of C nodes", () => {
     const node = new Node({ members: [1] });
-    node.quarantine.withdrawal.cJoinReceived(joinOf(2, { processors: [1, 2, 3], failed: [1] }), situation());
+    node.quarantine.selfQuarantine.cJoinReceived(
+      joinOf(2, { processors: [1, 2, 3], failed: [1] }),
+      situation(),
+    );
     node.decide();
     const withdrawn = { kind: "withdrawn", harm: "partition" };
     expect(node.separations).toEqual({ 2: withdrawn, 3: withdrawn });

@@ -23,9 +23,9 @@ import { chooseOpposed, type Finding, type Findings, isComplaint } from "./oppos
 import { OwnRing } from "./own-ring.ts";
 import type { Observation } from "./peer.ts";
 import { BAD_PATH_MISSES, PROBES_KEPT } from "./probe-history.ts";
+import { SelfQuarantine } from "./self-quarantine.ts";
 import { isMajority, type Situation } from "./situation.ts";
 import { Split } from "./split.ts";
-import { Withdrawal } from "./withdrawal.ts";
 
 /**
  * Why this node ignores another one:
@@ -57,7 +57,7 @@ const PARDONED = { isSuspect: false, accusation: null, isOpposed: false, quarant
 export class Quarantine {
   readonly blame = new Blame();
   readonly split: Split;
-  readonly withdrawal: Withdrawal;
+  readonly selfQuarantine: SelfQuarantine;
   readonly ownRing = new OwnRing();
   readonly #nodeId: number;
   readonly #observe: (nodeId: number) => Observation;
@@ -75,7 +75,7 @@ export class Quarantine {
     this.#nodeId = nodeId;
     this.#observe = observe;
     this.split = new Split(this.blame, observe);
-    this.withdrawal = new Withdrawal(nodeId);
+    this.selfQuarantine = new SelfQuarantine(nodeId);
   }
 
   /** The nodes that this one ignores, as of the last decision. */
@@ -202,7 +202,7 @@ export class Quarantine {
    *
    * Otherwise they are the ignored candidates. However, an ignored member may be cut off and still consider itself
    * quorate, so it is normally left to Totem's timeouts. It is excluded at once only if it has said that it ignores
-   * this node too, or if this node is splitting or withdrawing and does not take the quorum away from the ignored
+   * this node too, or if this node is splitting or in self-quarantine and does not take the quorum away from the ignored
    * nodes.
    */
   exclusions(now: Situation): readonly number[] {
@@ -294,7 +294,7 @@ export class Quarantine {
     // away when it is needed.
     if (separations.size > 0) this.split.end();
     for (const id of this.split.otherHalf) separations.set(id, { kind: "split", harm: "stalls" });
-    if (this.withdrawal.isSilent(now))
+    if (this.selfQuarantine.isSilent(now))
       for (const id of now.peers) separations.set(id, { kind: "withdrawn", harm: "partition" });
     if (this.ownRing.isStaying(now))
       for (const id of now.peers) separations.set(id, { kind: "alone", harm: "partition" });

@@ -161,7 +161,7 @@ describe("a timeout (spec totem 6.7)", () => {
     expect(node.timeOut(2, 3).verdicts).toEqual({ 3: "oneWay" });
   });
 
-  it("disregards an answer that a later report has withdrawn", () => {
+  it("disregards an answer that a later report has contradicted", () => {
     const answered = () => proposing3().join(3);
     expect(answered().hello(3).timeOut(3).verdicts).toEqual({});
     expect(answered().hello(3, { 1: "unlisted" }).timeOut(3).verdicts).toEqual({ 3: "oneWay" });
@@ -336,7 +336,7 @@ describe("a report (spec totem 6.7)", () => {
   it.each([
     { from: 2, about: 3 },
     { from: 3, about: 2 },
-  ])("of node $from keeps node 3 out until it is withdrawn or expires", ({ from, about }) => {
+  ])("of node $from keeps node 3 out until it is revoked or expires", ({ from, about }) => {
     const reported = () => new Node().hello(from, { [about]: "unheard" });
     expect(reported().whyKeptOut(3)).toBe("reported");
     expect(reported().needsHellos).toBe(true);

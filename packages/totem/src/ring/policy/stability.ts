@@ -87,7 +87,7 @@ function endInterval(policy: PolicyState, elapsedMs: number, ring: RingSnapshot,
   quarantine.split.review(stallMs, now);
   // Without pings, the answers of a C node are only assumed, and say nothing about its path.
   const answering = [...stall.measuredBy.keys()].filter((id) => quarantine.blame.probesOf(id).isUp);
-  quarantine.withdrawal.review(answering, now);
+  quarantine.selfQuarantine.review(answering, now);
   const deliversAlone = ring.state === "operational" && ring.members.length === 1 && ring.isSynchronized;
   quarantine.ownRing.review(answering, deliversAlone, now);
 }
@@ -217,15 +217,15 @@ export function noteProbe(
   }
 }
 
-/** Records a join if it is from a C node, even from one that is ignored. Such a join can begin or end a withdrawal. */
+/** Records a join if it is from a C node, even from one that is ignored. Such a join can begin or end a self-quarantine. */
 export function noteJoinIfFromC(policy: PolicyState, join: Join, ring: RingSnapshot): void {
   if (!isFromC(join) || !policy.environment.peers().includes(join.systemFrom)) return;
   policy.stall.measuredBy.delete(join.systemFrom);
   const now = policy.situation(ring);
-  const { withdrawal } = policy.quarantine;
-  if (isEnabled(ring)) withdrawal.cJoinReceived(join, now);
+  const { selfQuarantine } = policy.quarantine;
+  if (isEnabled(ring)) selfQuarantine.cJoinReceived(join, now);
   // The silence cannot wait for the next probe, or this node would end the ring that is forming without it.
-  if (!policy.ignores(join.systemFrom) && !withdrawal.isSilent(now)) return;
+  if (!policy.ignores(join.systemFrom) && !selfQuarantine.isSilent(now)) return;
   policy.reachability.foundToRunC(join.systemFrom, now);
   decideSeparations(policy, ring);
 }

@@ -3,7 +3,7 @@ import { proposedMembers } from "../node-set.ts";
 import type { Situation } from "./situation.ts";
 
 /**
- * The length of a withdrawal, in failovers (token + consensus). Each attempt to merge over a broken path stalls the
+ * The length of a self-quarantine, in failovers (token + consensus). Each attempt to merge over a broken path stalls the
  * other nodes for about one failover, so they have service for most of the time, whatever their timeouts are.
  */
 const SILENT_FAILOVERS = 3;
@@ -12,16 +12,16 @@ const SILENT_FAILOVERS = 3;
  * Keeps this node silent for a while after a quorate ring with C members has excluded it (spec totem 6.8). A C node ends
  * its ring for every outsider that it hears, and cannot be told to ignore one, so only silence protects such a ring.
  */
-export class Withdrawal {
+export class SelfQuarantine {
   readonly #nodeId: number;
-  /** When the withdrawal ends at the latest, or null if none has begun or it has ended early. */
+  /** When the self-quarantine ends at the latest, or null if none has begun or it has ended early. */
   #untilMs: number | null = null;
 
   constructor(nodeId: number) {
     this.#nodeId = nodeId;
   }
 
-  /** Begins the withdrawal if the join of a C node excludes this node, or ends it if the proposed ring lacks quorum. */
+  /** Begins the self-quarantine if the join of a C node excludes this node, or ends it if the proposed ring lacks quorum. */
   cJoinReceived(join: Join, now: Situation): void {
     if (!now.wouldBeQuorate(proposedMembers(join))) this.#untilMs = null;
     else if (join.failed.includes(this.#nodeId))
@@ -29,7 +29,7 @@ export class Withdrawal {
   }
 
   /**
-   * Ends the withdrawal early if this node is in a quorate ring, or all peers answer again. Call it after each probe
+   * Ends the self-quarantine early if this node is in a quorate ring, or all peers answer again. Call it after each probe
    * interval.
    * @param answering the nodes that answer pings or probes reliably
    */

@@ -1,45 +1,45 @@
 import { describe, expect, it } from "vitest";
 import { FAILOVER_MS, type Facts, joinOf, START_MS, situation } from "../../../test/situation.ts";
-import { Withdrawal } from "./withdrawal.ts";
+import { SelfQuarantine } from "./self-quarantine.ts";
 
 const alone = (facts: Facts = {}) => situation({ members: [1], ...facts });
 const joinOfC = (failed: readonly number[], processors = [1, 2, 3]) =>
   joinOf(2, { processors, failed, unlisted: null });
 
 /** Node 1 of three, after a join of node 2, which runs C. By default, the join excludes node 1. */
-function after(join = joinOfC([1]), now = alone()): Withdrawal {
-  const withdrawal = new Withdrawal(1);
-  withdrawal.cJoinReceived(join, now);
-  return withdrawal;
+function after(join = joinOfC([1]), now = alone()): SelfQuarantine {
+  const selfQuarantine = new SelfQuarantine(1);
+  selfQuarantine.cJoinReceived(join, now);
+  return selfQuarantine;
 }
 
 describe("a node that a quorate ring with C members has excluded (spec totem 6.8)", () => {
   it.each([FAILOVER_MS, 66_000])("stays silent for three failovers of %i ms", (failoverMs) => {
-    const withdrawal = after(joinOfC([1]), alone({ failoverMs }));
-    expect(withdrawal.isSilent(alone({ nowMs: START_MS + 3 * failoverMs - 1 }))).toBe(true);
-    expect(withdrawal.isSilent(alone({ nowMs: START_MS + 3 * failoverMs }))).toBe(false);
+    const selfQuarantine = after(joinOfC([1]), alone({ failoverMs }));
+    expect(selfQuarantine.isSilent(alone({ nowMs: START_MS + 3 * failoverMs - 1 }))).toBe(true);
+    expect(selfQuarantine.isSilent(alone({ nowMs: START_MS + 3 * failoverMs }))).toBe(false);
   });
 
   it("returns sooner when all nodes answer", () => {
-    const withdrawal = after();
-    withdrawal.review([2], alone());
-    expect(withdrawal.isSilent(alone())).toBe(true);
-    withdrawal.review([2, 3], alone());
-    expect(withdrawal.isSilent(alone())).toBe(false);
+    const selfQuarantine = after();
+    selfQuarantine.review([2], alone());
+    expect(selfQuarantine.isSilent(alone())).toBe(true);
+    selfQuarantine.review([2, 3], alone());
+    expect(selfQuarantine.isSilent(alone())).toBe(false);
   });
 
   it("returns sooner when a C node proposes a ring that lacks quorum", () => {
-    const withdrawal = after();
-    withdrawal.cJoinReceived(joinOfC([3], [2, 3]), alone());
-    expect(withdrawal.isSilent(alone())).toBe(false);
+    const selfQuarantine = after();
+    selfQuarantine.cJoinReceived(joinOfC([3], [2, 3]), alone());
+    expect(selfQuarantine.isSilent(alone())).toBe(false);
   });
 
   it("keeps its time when that ring forms again without mentioning it", () => {
-    const withdrawal = after();
+    const selfQuarantine = after();
     const later = alone({ nowMs: START_MS + FAILOVER_MS });
-    withdrawal.cJoinReceived(joinOfC([], [2, 3]), later);
-    expect(withdrawal.isSilent(later)).toBe(true);
-    expect(withdrawal.isSilent(alone({ nowMs: START_MS + 3 * FAILOVER_MS }))).toBe(false);
+    selfQuarantine.cJoinReceived(joinOfC([], [2, 3]), later);
+    expect(selfQuarantine.isSilent(later)).toBe(true);
+    expect(selfQuarantine.isSilent(alone({ nowMs: START_MS + 3 * FAILOVER_MS }))).toBe(false);
   });
 
   it("is not silent while its own candidates would be quorate", () => {
@@ -49,11 +49,11 @@ describe("a node that a quorate ring with C members has excluded (spec totem 6.8
   });
 
   it("forgets the exclusion once it runs in a quorate ring", () => {
-    const withdrawal = after();
-    withdrawal.review([], situation({ state: "gather" }));
-    expect(withdrawal.isSilent(alone())).toBe(true);
-    withdrawal.review([], situation());
-    expect(withdrawal.isSilent(alone())).toBe(false);
+    const selfQuarantine = after();
+    selfQuarantine.review([], situation({ state: "gather" }));
+    expect(selfQuarantine.isSilent(alone())).toBe(true);
+    selfQuarantine.review([], situation());
+    expect(selfQuarantine.isSilent(alone())).toBe(false);
   });
 });
 
@@ -61,6 +61,6 @@ it.each([
   ["proposes it", joinOfC([3])],
   ["has not heard of it", joinOfC([], [2, 3])],
   ["would lack quorum", joinOfC([1, 3])],
-])("a node does not withdraw from a C node that %s", (_, join) => {
+])("a node does not quarantine itself because of a C node that %s", (_, join) => {
   expect(after(join).isSilent(alone())).toBe(false);
 });
