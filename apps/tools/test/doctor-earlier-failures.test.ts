@@ -159,7 +159,7 @@ it("says who was stopped before a node lost quorum, unless that node was stopped
 it("says why a node gave up its quorum, although it was reset before it had a new ring", () => {
   const last = ring(4, [1, 2, 3], { joined: [3], seen: { kind: "quorumExpired", nodeIds: [3], ms: 3650 } });
   expect(report({ 1: SURVIVOR, 3: [last, start(12, 3)] })).toContain(
-    "gamma: the nodes within reach (gamma) lacked the votes for quorum, and no new ring was ready after 3.6 s",
+    "gamma: the reachable nodes (gamma) lacked the votes for quorum, and no new ring was ready after 3.6 s",
   );
 });
 

@@ -236,7 +236,9 @@ it("names the node that had a daemon killed", () => {
   expect(causes(histories)).toEqual([
     "kill-request: a program on beta had the daemon on gamma killed, as corosync-cfgtool -k does",
   ]);
-  expect(evidence(histories)).toContain("gamma: started; the previous daemon was killed on request of beta");
+  expect(evidence(histories)).toContain(
+    "gamma: started; the previous daemon was killed at the request of beta",
+  );
 });
 
 it("draws no conclusion from the silence that one side has recorded", () => {

@@ -8,7 +8,7 @@ import { memoryRing } from "./memory-ring.ts";
 const IDS = [1, 2, 3];
 /** The quarantine outlasts the test, unless it is ended as the warning advises. */
 const settings = { tokenTimeoutMs: 1000, quarantineMs: 3_600_000 };
-const OF_THIRD = expect.stringMatching(/^node 3 is quarantined .* set that time to 0/);
+const OF_THIRD = expect.stringMatching(/^node 3 is quarantined .* set totem\.quarantine_time to 0/);
 const OF_ITSELF = expect.stringMatching(/^this node is quarantined /);
 let warnings: string[];
 let third: Transport;

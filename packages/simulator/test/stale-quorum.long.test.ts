@@ -34,7 +34,7 @@ describe("two of five nodes are cut off, and lose 90 % between them (spec servic
   it("each of our nodes then has a ring of its own, in which its programs get their messages back", async () => {
     const scenario = { nodeCount: 5, profile: { links: 0 }, faults, seconds: 35, senders: minority };
     const { rings, log, stallMs } = await runScenario({ ...scenario, sendIntervalMs: 500 });
-    const stays = log.filter(({ text }) => text.includes("stays in a ring of its own"));
+    const stays = log.filter(({ text }) => text.includes("is staying in a ring of its own"));
     expect(stays.map(({ nodeId }) => nodeId).sort()).toEqual(minority);
     for (const { nodeId, atMs } of stays) {
       const duringStay = rings.filter((ring) => ring.nodeId === nodeId && ring.atMs >= atMs);

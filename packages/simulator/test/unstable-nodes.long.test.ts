@@ -93,7 +93,7 @@ describe("an unstable minority does not stop the majority (spec totem 6.8)", () 
         messageBytes: 3000,
       });
       expect(rings.slice(rings.indexOf("1 2"))).toEqual(["1 2"]);
-      expect(log.filter((line) => /Node 3 is (quarantined|back, but loses)/.test(line))).toHaveLength(1);
+      expect(log.filter((line) => /Node 3 is (quarantined|back, but is losing)/.test(line))).toHaveLength(1);
       expect(longestMs).toBeLessThan(25_000);
       const requests = log.filter((line) => line.startsWith("Retransmit List"));
       expect(requests[0]).toMatch(/\(node \d lacks messages\)/);

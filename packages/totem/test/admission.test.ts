@@ -337,7 +337,7 @@ describe("a suspect that returns (spec totem 6.8)", () => {
       answerProbes(node.forget().deliver(HELLO_MS, [2]), 500);
       logs.push(...node.logs);
     }
-    expect(logs).toEqual([expect.stringContaining("Node 3 is back, but loses packets")]);
+    expect(logs).toEqual([expect.stringContaining("Node 3 is back, but is losing packets")]);
     answerProbes(node.forget().deliver(HELLO_MS, [2]));
     expect(isProposed(node)).toBe(true);
   });

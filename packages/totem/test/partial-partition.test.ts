@@ -34,10 +34,10 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
       expect(network.isRing([knows, lacks])).toBe(true);
       expect(rings(first) - before).toBeLessThanOrEqual(2);
       expect(warnings(first)).toEqual([
-        `warning Node ${id} cannot join: it is not in the nodelist of node ${lacks}. Add it there and reload.`,
+        `warning Node ${id} cannot join: it is not in the nodelist of node ${lacks}. Add node ${id} to that nodelist and reload the configuration.`,
       ]);
       expect(warnings(second)).toEqual([
-        `warning Node ${id} cannot join: it is not in the nodelist of this node. Add it here and reload.`,
+        `warning Node ${id} cannot join: it is not in the nodelist of this node. Add node ${id} to this node's nodelist and reload the configuration.`,
       ]);
       second.memberIds = all;
       network.runUntil(() => network.isRing(all), 5_000, "a ring of three after the reload");
@@ -93,7 +93,7 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
     network.run(60_000);
     expect(rings(first)).toBe(before);
     expect(warnings(first)).toEqual([
-      "warning Node 3 reaches this node but not node 2. Check that it is in the nodelist there.",
+      "warning Node 3 reaches this node but not node 2. Check that node 3 is in the nodelist of node 2.",
     ]);
     second.memberIds = [1, 2, 3];
     network.runUntil(() => network.isRing([1, 2, 3]), 5000, "a ring of three");
@@ -245,7 +245,7 @@ describe("a node that the others exclude (spec totem 6.7)", () => {
     expect(shareOfRing(network, [2], 30_000)).toBeGreaterThan(0.999);
     expect(nodes.map((node, i) => rings(node) - before[i]!)).toEqual([0, 0, 0]);
     expect(warnings(network.nodes.get(2)!)).toEqual([
-      expect.stringContaining("Node 1 keeps this node out of its ring"),
+      expect.stringContaining("Node 1 is keeping this node out of its ring"),
     ]);
   });
 
@@ -311,5 +311,5 @@ it("does not say that a node loses packets because it was on probation at an ear
     network.filter = () => true;
     network.runUntil(() => network.isRing([1, 2, 3]), 20_000, "a ring of all");
   }
-  for (const { logs } of network.nodes.values()) expect(logs.join("\n")).not.toContain("loses packets");
+  for (const { logs } of network.nodes.values()) expect(logs.join("\n")).not.toContain("is losing packets");
 });

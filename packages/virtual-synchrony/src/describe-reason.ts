@@ -31,11 +31,11 @@ export function describeCause({ kind, by, ms, evidence = [], text }: Facts<Cause
     shutDown: `${nodes} shut down`,
     foreignNode: `${nodes} was detected outside the ring`,
     joinReceived: `${nodes} started a membership change ${seconds(ms)} after the last token`,
-    failedToReceive: "this node failed to receive a message that the others had",
+    failedToReceive: "this node failed to receive a message that the other members had received",
     restored: "this machine was restored from a snapshot",
     messageLost: "no member could retransmit a missing message",
     interfaceChanged: "the network interface went down or came up",
-    forced: nodes ? `the nodelist no longer has ${nodes}` : "a new ring was requested",
+    forced: nodes ? `the nodelist no longer contains ${nodes}` : "a new ring was requested",
     unstable: nodes ? `${nodes} was unstable` : "this node or its connection was unstable",
   };
   return texts[kind] ?? text;
@@ -48,17 +48,18 @@ export function describeLeft({ kind, by, ms, text }: Facts<LeftKind>, name = byI
     ...EVIDENCE,
     shutDown: "shut down",
     silent: `not heard for ${seconds(ms)}`,
-    oneWayLink: "one-way link: it does not receive from this node",
+    oneWayLink: "one-way link: does not receive packets from this node",
     partialPartition: nodes
       ? `partial partition: cut off from ${nodes}`
       : "reachable, but no consensus with this node",
     unlisted: "no longer in the nodelist of this node",
     otherRing: "was in another ring, or restarted",
-    failedToReceive: "failed to receive a message that the others had, or was restored from a snapshot",
-    leftBehind: "this node left the ring, because it lacks messages",
+    failedToReceive:
+      "failed to receive a message that the other members had received, or was restored from a snapshot",
+    leftBehind: "this node left the ring because it was missing messages",
     quarantined: `quarantined until it has been stable for ${seconds(ms)}`,
     thisNodeQuarantined: `this node is quarantined until it has been stable for ${seconds(ms)}`,
-    unreliablePath: "the ring stalled, and is split until the path is reliable",
+    unreliablePath: "the ring stalled, and has been split until the network path is reliable again",
   };
   return texts[kind] ?? text;
 }

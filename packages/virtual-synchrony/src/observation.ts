@@ -91,9 +91,9 @@ export function describeObservation(seen: MembershipObservation, name = byId): s
     case "undecryptable":
       return `the packets of ${seen.nodeIds.map(name).join(", ")} could not be decrypted`;
     case "diskStalled":
-      return "the disk of the state directory did not answer";
+      return "the disk that holds the state directory did not respond";
     case "quorumExpired":
-      return `the nodes within reach (${seen.nodeIds.map(name).join(", ")}) lacked the votes for quorum, and no new ring was ready after ${seconds(seen.ms)}`;
+      return `the reachable nodes (${seen.nodeIds.map(name).join(", ")}) lacked the votes for quorum, and no new ring was ready after ${seconds(seen.ms)}`;
     case "quorumLost":
       return `quorum was lost${seen.withoutDeviceVote ? "; the quorum device gave no vote" : ""}`;
     case "quorumRegained":
@@ -105,7 +105,7 @@ export function describeObservation(seen: MembershipObservation, name = byId): s
 
 /** Says how a daemon ended, as the rest of a sentence whose subject is that daemon. */
 export function describeExit({ code, boot, killedBy }: PreviousExit, name = byId): string {
-  if (killedBy !== undefined) return `was killed on request of ${name(killedBy)}`;
+  if (killedBy !== undefined) return `was killed at the request of ${name(killedBy)}`;
   if (code !== null) return code === 0 ? "was shut down" : `exited with status ${code}`;
   if (boot === undefined) return "was killed, or its host went down";
   const how = boot.hasEnded

@@ -26,13 +26,13 @@ export interface QuarantineEvent extends QuarantineReport {
 }
 
 const HARMS = new Map([
-  ["stalls", "the ring stalled while it did not answer reliably"],
+  ["stalls", "the ring stalled while the node was not answering reliably"],
   ["partition", "it is cut off from some of the other nodes"],
 ]);
 
 /** Needs neither quorum nor a file. The time has to be restored, or the node could stall the ring indefinitely. */
 const ADVICE =
-  "To admit it at once, although it may stall the ring again, set that time to 0 on all nodes and then restore it, with corosync-cmapctl, cmap.set or ring.reconfigure";
+  "To admit the node at once, at the risk of another stall, set totem.quarantine_time to 0 on all nodes and then restore its value, using corosync-cmapctl, cmap.set or ring.reconfigure";
 
 /** Makes a report for each quarantined peer, and one for each way in which this node is separated from its peers. */
 export function quarantineReports(
@@ -78,18 +78,18 @@ export function describeQuarantine(
   if (kind === "split")
     return hasEnded
       ? `${reporter} is no longer split from ${nodes}.`
-      : `${reporter} has split from ${nodes}, because the ring stalled and it reaches no majority reliably. They merge when the path works again.`;
+      : `${reporter} has split from ${nodes}, because the ring stalled and only half of the cluster can be reached reliably. The two halves will merge when the network path between them works again.`;
   if (kind === "alone")
     return hasEnded
-      ? `${reporter} has ended its stay in a ring of its own, and merges with the nodes that it can reach.`
-      : `${reporter} stays in a ring of its own, because it has lost quorum and had no working ring in which programs such as Pacemaker could act on the loss. The stay lasts for token plus consensus, or until all nodes answer again.`;
+      ? `${reporter} is no longer staying in a ring of its own, and will merge with the nodes that it can reach.`
+      : `${reporter} is staying in a ring of its own, because it has lost quorum and had no working ring. Programs such as Pacemaker need a working ring to act on the loss of quorum. The node will ignore all other nodes for the sum of the token and consensus timeouts, or until they all answer again.`;
   const who = kind === "quarantined" ? nodes : reporter;
   if (hasEnded) return `${who} is no longer quarantined.`;
   if (kind === "withdrawn")
-    return `${who} has quarantined itself from a ring with C nodes, because that ring has excluded it. It tries to rejoin after three times the sum of token and consensus, or on knet as soon as all nodes answer its pings.`;
+    return `${who} has quarantined itself from a ring with C Corosync nodes, because that ring has excluded it. The node will try to rejoin after three times the sum of the token and consensus timeouts or, with the knet transport, as soon as all nodes answer its pings.`;
   const end =
     quarantinedUntil(report) === "stable"
-      ? `after ${seconds(ms)} without faults (totem.quarantine_time), or when the others need it for quorum. ${ADVICE}`
-      : "when the path works again";
-  return `${who} is quarantined by the majority, because ${HARMS.get(harm) ?? `of ${harm}`}. It rejoins ${end}.`;
+      ? `after ${seconds(ms)} without faults (totem.quarantine_time), or when the other nodes need it for quorum. ${ADVICE}`
+      : "when the network path works again";
+  return `${who} is quarantined by the majority, because ${HARMS.get(harm) ?? `of ${harm}`}. The node will rejoin the ring ${end}.`;
 }

@@ -52,7 +52,7 @@ describe("a node whose firewall drops all incoming packets", () => {
       );
       await cluster.waitForRing([1, 2]);
       await first.waitForLog(
-        /The ring was formed because .*; left: node 3 \(one-way link: it does not receive from this node\)/,
+        /The ring was formed because .*; left: node 3 \(one-way link: does not receive packets from this node\)/,
       );
       await host.run(["iptables", "-w", "-D", ...RULE]);
       await cluster.waitForRing(cluster.numbers);

@@ -15,7 +15,7 @@ const CONFIG: ConfigOptions = {
 };
 
 const QUARANTINED =
-  "is quarantined by the majority, because the ring stalled while it did not answer reliably. It rejoins after 600.0 s without faults";
+  "is quarantined by the majority, because the ring stalled while the node was not answering reliably. The node will rejoin the ring after 600.0 s without faults";
 
 /**
  * Stops a daemon for a little less than a failover. Each time adds to its harm, whereas under random loss chance decides

@@ -59,7 +59,9 @@ describe("a new node that one member does not list", () => {
       await addAtOneNode(cluster);
       await cluster
         .node(1)
-        .waitForLog(/Node 3 reaches this node but not node 2\. Check that it is in the nodelist there/);
+        .waitForLog(
+          /Node 3 reaches this node but not node 2\. Check that node 3 is in the nodelist of node 2/,
+        );
       await expectAnswers(cluster, 1);
       cluster.lab.writeConfig({ ...CONFIG, hosts: ALL }, [2]);
       await tool(cluster, 1, "corosync-cfgtool", "-R");

@@ -46,7 +46,9 @@ export class AdmissionLog {
   }
 
   notListed(nodeId: number): void {
-    this.#warn(`Node ${nodeId} cannot join: it is not in the nodelist of this node. Add it here and reload.`);
+    this.#warn(
+      `Node ${nodeId} cannot join: it is not in the nodelist of this node. Add node ${nodeId} to this node's nodelist and reload the configuration.`,
+    );
   }
 
   /**
@@ -58,7 +60,7 @@ export class AdmissionLog {
     for (const id of unlisted ?? [])
       if (report.get(id) !== "unlisted" && now.isListed(id))
         this.#warn(
-          `Node ${id} cannot join: it is not in the nodelist of node ${systemFrom}. Add it there and reload.`,
+          `Node ${id} cannot join: it is not in the nodelist of node ${systemFrom}. Add node ${id} to that nodelist and reload the configuration.`,
         );
   }
 
@@ -131,23 +133,23 @@ export class AdmissionLog {
       const pathAdvice = this.#isUnheard(now) ? UNHEARD_ADVICE : `Check that ${port} is open there.`;
       const advice = now.isOverloaded ? OVERLOAD_ADVICE : pathAdvice;
       const text = oneWayText(id, advice);
-      const doubt = " It is a C node and gives no reason, so it may instead be cut off from another member.";
+      const doubt = `  Node ${id} runs C Corosync, which does not report why it excludes a node, so node ${id} may instead be cut off from another member.`;
       return { kind: "oneWay", text: peer.kind === "c" ? text + doubt : text, delayMs };
     }
     if (this.#reachability.whyKeptOut(id, now) === "leftToC") {
       const others = now.members.filter((member) => this.#reachability.observe(member).kind === "c");
-      const text = `Node ${id} reaches this node but not node ${others.join(" ")}. Check that it is in the nodelist there.`;
+      const text = `Node ${id} reaches this node but not node ${others.join(", node ")}. Check that node ${id} is in the nodelist of node ${others.join(", node ")}.`;
       return { kind: "leftToC", text, delayMs: now.lifetimeMs };
     }
     if (this.#reachability.isOnProbation(id, now)) {
-      const text = `Node ${id} is back, but loses packets. It is admitted when it answers reliably. Check its network connection.`;
+      const text = `Node ${id} is back, but is losing packets. The node will be admitted to the ring when it answers reliably. Check its network connection.`;
       return { kind: "probation", text, delayMs: now.lifetimeMs };
     }
     if (peer.report.get(this.#nodeId) !== "refused") return null;
     const advice = now.isOverloaded
       ? OVERLOAD_ADVICE
-      : "Check the paths to all members, and that all of them list this node.";
-    const text = `Node ${id} keeps this node out of its ring, because a member cannot reach this node reliably. ${advice}`;
+      : "Check the network paths to all members of that ring, and that each member has this node in its nodelist.";
+    const text = `Node ${id} is keeping this node out of its ring, because a member of that ring cannot reach this node reliably. ${advice}`;
     return { kind: "refused", text, delayMs: now.lifetimeMs };
   }
 

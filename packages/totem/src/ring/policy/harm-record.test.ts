@@ -47,7 +47,7 @@ describe("a penalty (spec totem 6.8)", () => {
   });
 
   it.each([{ excessMs: -1 }, { deliveredMs: -1 }])("asserts against %o", (interval) => {
-    expect(() => new Record().after(0, interval)).toThrow("an interval has");
+    expect(() => new Record().after(0, interval)).toThrow("a probe interval has an invalid duration");
   });
 });
 

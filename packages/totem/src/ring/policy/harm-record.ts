@@ -35,7 +35,9 @@ export class HarmRecord {
 
   record({ excessMs, deliveredMs, isSuspect, probes }: Interval, now: Limits): void {
     if (!(excessMs >= 0 && deliveredMs >= 0))
-      invariantViolated(`an interval has ${excessMs} ms of excess and ${deliveredMs} ms of delivery`);
+      invariantViolated(
+        `a probe interval has an invalid duration: ${excessMs} ms of stall beyond the allowed pause, and ${deliveredMs} ms of delivery`,
+      );
     this.#penaltyMs = Math.max(0, this.#penaltyMs + excessMs - deliveredMs);
     // A single stall that lasts for the pause limit reaches the penalty limit, because the allowed pause is not charged.
     if (this.#penaltyMs >= pauseLimitMs(now) - now.allowedPauseMs) {

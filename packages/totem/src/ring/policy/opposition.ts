@@ -54,7 +54,10 @@ export function chooseOpposed(
       continue;
     }
     const [harm] = [...kept].flatMap((other) => accusation(other, id) ?? accusation(id, other) ?? []);
-    opposed.set(id, harm ?? invariantViolated(`node ${id} has a rival, but no accusation`));
+    opposed.set(
+      id,
+      harm ?? invariantViolated(`node ${id} conflicts with another node, but neither accuses the other`),
+    );
   }
   return opposed;
 }

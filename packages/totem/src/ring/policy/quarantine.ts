@@ -172,7 +172,9 @@ export class Quarantine {
     const opposed = chooseOpposed(this.#nodeId, now.peers, findings, (id) => this.#isQuarantined(id));
     const quarantined = this.#quarantined(opposed, now);
     if (!isMajority(1 + now.peers.length - quarantined.size, now))
-      invariantViolated(`nodes ${[...quarantined.keys()].join(", ")} are quarantined, but are no minority`);
+      invariantViolated(
+        `nodes ${[...quarantined.keys()].join(", ")} are quarantined, but the remaining nodes are not a majority`,
+      );
     this.#separations = this.#separate(quarantined, now);
     if (this.#separations.has(this.#nodeId)) invariantViolated(`node ${this.#nodeId} ignores itself`);
 
