@@ -57,7 +57,7 @@ export class FrameReceiver {
     if (length === 0) return;
     if (!this.#table.hasAddress(from)) {
       this.#environment.unlisted?.(from);
-      this.#refuse(from, "Packet rejected: no host has this address");
+      this.#refuse(from, "Packet rejected: its source address belongs to no configured host");
       return;
     }
     const startMs = this.#environment.now();
@@ -70,13 +70,16 @@ export class FrameReceiver {
       return;
     }
     if (frame.length < FRAME_BYTES_MIN || frame.version !== VERSION) {
-      this.#refuse(from, "Packet is not a knet frame: check whether only the sender uses encryption");
+      this.#refuse(
+        from,
+        "Packet is not a knet frame: check whether the sender uses encryption while this node does not",
+      );
       return;
     }
     const host = this.#table.hosts.get(frame.hostId);
     if (host === undefined) {
       this.#environment.unknownHost?.(frame.hostId);
-      this.#refuse(from, `The sender, host ${frame.hostId}, is unknown`);
+      this.#refuse(from, `The packet's sender, host ${frame.hostId}, is not in the host list`);
     } else if (frame.type === FrameType.Data) {
       if (this.#envelope.overheadBytes > 0) {
         const { rxCrypt } = this.#counters;
@@ -87,7 +90,8 @@ export class FrameReceiver {
     } else {
       const link = frame.link < MAX_LINKS ? host.links[frame.link] : undefined;
       if (link?.address === from) this.#monitor.take(frame, host, link);
-      else this.#refuse(from, `Host ${host.id} has no link ${frame.link} at this address`);
+      else
+        this.#refuse(from, `The packet's source is not the address of host ${host.id} on link ${frame.link}`);
     }
   }
 
@@ -105,7 +109,12 @@ export class FrameReceiver {
     const frame = this.#received;
     const link = host.linkFrom(from);
     if (link === undefined || frame.length <= DATA_HEADER_BYTES) {
-      this.#refuse(from, link ? "Data packet has no payload" : "The sender's address belongs to no link");
+      this.#refuse(
+        from,
+        link
+          ? "Data packet has no payload"
+          : "The packet's source address belongs to no link of the sending host",
+      );
       return;
     }
     count(link.counters.rx.data, frame.length);
@@ -155,7 +164,7 @@ export class FrameReceiver {
     const startMs = this.#environment.now();
     const message = this.compression.decompress(kind, compressed);
     if (message === null) {
-      this.#refuse(from, `Unable to decompress packet of kind ${kind}`);
+      this.#refuse(from, `Unable to decompress a packet in compression format ${kind}`);
       return;
     }
     const durationMs = this.#environment.now() - startMs;

@@ -190,7 +190,7 @@ export class LinkMonitor {
       // Answers that arrived while the process was paused have not been read yet.
       if (pauseMs > TICK_MS) link.extendTimeouts(pauseMs, nowMs);
       if (link.isLost(nowMs)) this.#linkDown(link);
-      const was = link.queue.state === "slow" ? "slow" : "held down";
+      const was = link.queue.state === "slow" ? "slow" : "avoided because of its earlier interruption";
       if (link.queue.endHoldDown(nowMs))
         this.#environment.log("notice", `${nameOf(link)} is no longer ${was}`);
       this.#table.changeMtu(link, () => link.mtu.judgeProbe());

@@ -368,7 +368,9 @@ export class Link {
   /** Marks a link that `answers` as up. */
   up(): void {
     if (this.#state.name === "down")
-      invariantViolated(`link ${this.number} to host ${this.hostId} comes up without an answer`);
+      invariantViolated(
+        `link ${this.number} to host ${this.hostId} is being marked as up, but the host has not answered a ping`,
+      );
     const { answeredMs } = this.#state;
     this.#state = { name: "up", sinceMs: answeredMs, answeredMs };
     this.#probation = null;

@@ -287,7 +287,10 @@ export class Knet implements AsyncDisposable {
       intervalMs: ADDRESS_RETRY_MS,
       open: () => this.#openSocket(number, link),
       opened: () => {
-        this.#log("notice", `link: ${number} has ${address} now`);
+        this.#log(
+          "notice",
+          `link: ${number} is now open, because its address ${address} has become available`,
+        );
         this.#apply();
       },
       failed: (error) => this.#log("error", `link: ${number} cannot be opened: ${error.message}`),

@@ -102,7 +102,7 @@ class PartialMessage {
     // The buffer is reused, so a gap would deliver bytes of an earlier message.
     if (this.#receivedBytes !== this.length)
       invariantViolated(
-        `message ${this.sequence} has ${this.length} bytes, but ${this.#receivedBytes} arrived`,
+        `reassembled message ${this.sequence} should have ${this.length} bytes, but ${this.#receivedBytes} have arrived`,
       );
     return true;
   }

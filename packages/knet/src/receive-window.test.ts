@@ -45,7 +45,7 @@ describe("the receive window (spec knet 6)", () => {
       });
     onTestFinished(() => add.mockRestore());
     expect(() => window.takeFragment(7, 2, 1, Uint8Array.of(1))).toThrow(
-      "invariant violated: message 7 is delivered twice",
+      "invariant violated: message 7 is being delivered twice",
     );
   });
 });

@@ -82,7 +82,9 @@ export class ReceiveWindow {
 
   #pass(sequence: number): void {
     if (this.#passed[sequence % WINDOW] !== 0)
-      invariantViolated(`message ${sequence} is delivered twice; the newest is ${this.#newest}`);
+      invariantViolated(
+        `message ${sequence} is being delivered twice; the newest message is ${this.#newest}`,
+      );
     this.#passed[sequence % WINDOW] = 1;
   }
 

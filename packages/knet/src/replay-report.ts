@@ -6,9 +6,12 @@ const LOG_INTERVAL_MS = 60_000;
 const PROOF_GRACE_MS = 1000;
 
 const REASONS = {
-  unproven: "its sender has not answered a challenge. It is replayed, or our packets do not reach that node",
-  repeated: "it has arrived before, or is too old. It is replayed, or the network duplicates packets",
-  misdirected: "it was sent to another node. It is replayed, or the nodes disagree about their addresses",
+  unproven:
+    "the sender has not answered a replay protection challenge. Either the packet is being replayed, or this node's packets are not reaching the sender",
+  repeated:
+    "the packet has arrived before, or is too old. Either the packet is being replayed, or the network is duplicating packets",
+  misdirected:
+    "the packet was addressed to another node. Either the packet is being replayed, or the nodes disagree about their addresses",
 } as const;
 
 /** Counts and logs the packets that replay protection refuses, on any transport (spec replay 6). */
@@ -46,7 +49,7 @@ export class ReplayReport {
   restored(nodeId: number): void {
     this.#log(
       "warning",
-      `Node ${nodeId} has received later packets than this process has sent. This machine was probably restored from a snapshot; what it has received since then is lost.`,
+      `Node ${nodeId} has received packets from this node that this process has no record of sending. This machine was probably restored from a snapshot, and has lost everything that it received after the snapshot was taken.`,
     );
   }
 }

@@ -630,7 +630,9 @@ describe("incoming packets", () => {
     const { core, log, received } = network.host(1);
     core.receive(pattern(100), 0, 100, "10.9.9.9");
     expect(received).toEqual([]);
-    expect(log.at(-1)).toBe("rx: Packet rejected: no host has this address (from 10.9.9.9)");
+    expect(log.at(-1)).toBe(
+      "rx: Packet rejected: its source address belongs to no configured host (from 10.9.9.9)",
+    );
   });
 
   it("are logged ever more rarely while they keep coming", () => {

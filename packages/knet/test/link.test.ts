@@ -26,7 +26,7 @@ describe("a link comes up (spec knet 5)", () => {
       const link = newLink();
       expect(link.answered(sentMs, 0)).toBe(false);
       expect(link.answers).toBe(false);
-      expect(() => link.up()).toThrow("without an answer");
+      expect(() => link.up()).toThrow("the host has not answered a ping");
     },
   );
 

@@ -66,7 +66,9 @@ describe("recorded packets (spec replay 2)", () => {
     const { core, log } = network.host(2);
     expect(core.replays.packets).toBeGreaterThanOrEqual(20);
     expect(log.filter((line) => line.startsWith("Refused"))).toEqual([
-      expect.stringContaining(`Refused a packet of node 1 (from 10.0.${link}.1): it has arrived before`),
+      expect.stringContaining(
+        `Refused a packet of node 1 (from 10.0.${link}.1): the packet has arrived before`,
+      ),
     ]);
   });
 

@@ -61,7 +61,7 @@ it("logs the address of another node with this node's id, and ignores its packet
   expect(malformed.mock.calls).toEqual([
     [
       "192.0.2.9",
-      "the sender has the same node id as this node (1), or replays its packets; node ids must be unique",
+      "the sender has the same node id as this node (1), or is replaying this node's packets; node ids must be unique",
     ],
   ]);
 });

@@ -225,7 +225,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
       // Two nodes with the same id ignore each other. Without this warning each would silently run alone.
       this.refused(
         from,
-        `the sender has the same node id as this node (${nodeId}), or replays its packets; node ids must be unique`,
+        `the sender has the same node id as this node (${nodeId}), or is replaying this node's packets; node ids must be unique`,
       );
       return;
     }

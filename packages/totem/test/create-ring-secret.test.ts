@@ -84,7 +84,7 @@ describe("createRing with a secret", () => {
     const port = await freePort("127.0.0.1");
     const open = (secret: string | undefined, transport = udpu({ port })) =>
       createRing({ nodeId: 1, members, transport, secret });
-    const unused = "secret: the transport does not use it";
+    const unused = "secret: the transport does not use the secret";
     await expect(open(SECRET, udpu({ port, envelope: envelope(1) }))).rejects.toThrow(unused);
     const unaware: OpenTransport = ({ envelope: _, ...input }) => udpu({ port })(input);
     await expect(open(SECRET, unaware)).rejects.toThrow(unused);

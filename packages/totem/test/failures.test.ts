@@ -292,7 +292,7 @@ describe("timeouts that differ among the members (spec totem 13.6)", () => {
     network.run(60_000);
     expect(nodes[2]!.totem.ringId).toEqual(ringId);
     expect(warnings(nodes[0]!.logs)).toEqual([
-      expect.stringContaining("Node 3 gives up on the token after about"),
+      expect.stringContaining("Node 3 declares the token lost after about"),
     ]);
   });
 

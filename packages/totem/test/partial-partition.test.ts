@@ -188,7 +188,9 @@ describe("a node behind one-way links (spec totem 6.7)", () => {
   it("advises checking its own host if no node hears it", () => {
     const network = filteredNetwork(3, (to, from) => from !== 3 || to === 3);
     network.run(30_000);
-    const advice = expect.stringContaining("No node hears this one, so check this host first");
+    const advice = expect.stringContaining(
+      "No other node is receiving this node's packets, so check this host first",
+    );
     expect(warnings(network.nodes.get(3)!)).toEqual([advice, advice]);
   });
 

@@ -37,10 +37,10 @@ async function warningAfter(code: string): Promise<string | null> {
 
 it.each([
   ["EPERM", "firewall"],
-  ["EACCES", "prohibit route"],
+  ["EACCES", "route of type prohibit"],
   ["ENETUNREACH", "addresses and routes"],
-  ["EHOSTUNREACH", "unreachable route"],
-  ["EINVAL", "blackhole route"],
+  ["EHOSTUNREACH", "route of type unreachable"],
+  ["EINVAL", "route of type blackhole"],
   ["ENETDOWN", "interfaces"],
   ["ENODEV", "interfaces"],
   ["EADDRNOTAVAIL", "addresses"],

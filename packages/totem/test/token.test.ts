@@ -257,7 +257,9 @@ describe("a node that receives no messages for a long time", () => {
       () =>
         network.nodes
           .get(3)!
-          .logs.includes("error A message is still missing after fail_recv_const rotations"),
+          .logs.includes(
+            "error This node has failed to receive a message within fail_recv_const token rotations, and is leaving the ring",
+          ),
       10_000,
     );
     network.runUntil(() => network.nodes.get(1)!.messages.length === 50, 10_000);

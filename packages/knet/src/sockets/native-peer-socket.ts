@@ -74,8 +74,9 @@ export class NativePeerSocket implements PeerSocket {
       dontFragment,
       received,
       portUnreachable,
-      failed: (reason) => log("error", `UDP socket of ${address}: ${reason}`),
-      segmentationFailed: (reason) => log("info", `No UDP segmentation offload for ${address} (${reason})`),
+      failed: (reason) => log("error", `Error on the UDP socket of ${address}: ${reason}`),
+      segmentationFailed: (reason) =>
+        log("info", `UDP segmentation offload is not available for ${address} (${reason})`),
     });
   }
 

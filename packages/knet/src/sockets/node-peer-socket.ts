@@ -32,7 +32,9 @@ export class NodePeerSocket implements PeerSocket {
       return ConnectedSocket.open(socket, local.zoned(address), port, () => portUnreachable(address, port));
     });
     listening.on("message", (bytes, from) => received(bytes, 0, bytes.length, withoutZone(from.address)));
-    listening.on("error", (error) => log("error", `UDP socket of ${options.address}: ${error.message}`));
+    listening.on("error", (error) =>
+      log("error", `Error on the UDP socket of ${options.address}: ${error.message}`),
+    );
   }
 
   /** @throws the system's error when the address or port is unavailable */

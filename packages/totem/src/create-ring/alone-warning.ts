@@ -18,7 +18,7 @@ export function warnWhileAlone(driver: TotemDriver, warn: (text: string) => void
     aloneMs = isAlone ? aloneMs + CHECK_MS : 0;
     if (hasWarned || aloneMs < ALONE_MS) return;
     warn(
-      `members: node ${nodeId} has been alone for about ${ALONE_MS / 1000} s. Check that the other members run and can be reached, and that all have the same member list.`,
+      `members: node ${nodeId} has been alone for about ${ALONE_MS / 1000} s. Check that the other members are running and reachable, and that all members have the same member list.`,
     );
   }, CHECK_MS);
   timer.unref();

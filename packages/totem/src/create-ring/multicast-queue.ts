@@ -51,7 +51,10 @@ export class MulticastQueue {
     // A program that sends in a loop must let the event loop turn now and then, or the ring would not run.
     if (isQueued) return this.#slice.turnIfDue() ?? undefined;
     if (this.#waiting.size >= WAITING_MAX) {
-      throw new RingError("CS_ERR_TRY_AGAIN", `multicast: ${WAITING_MAX} calls are already waiting`);
+      throw new RingError(
+        "CS_ERR_TRY_AGAIN",
+        `multicast: the send queue is full, and ${WAITING_MAX} calls are already waiting for room`,
+      );
     }
     await this.#wait(bytes, signal);
   }

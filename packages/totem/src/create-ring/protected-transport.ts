@@ -46,7 +46,7 @@ export function protectedTransport(
     if (isTaken) return transport;
     await transport.close();
     throw new TypeError(
-      "secret: the transport does not use it. Remove the transport's own envelope; a transport of your own must call input.envelope.",
+      "secret: the transport does not use the secret. Remove the envelope option from the transport's settings. A custom transport must call input.envelope.",
     );
   };
 }
@@ -58,6 +58,6 @@ function checkUnprotected(addresses: readonly (string | null)[]): void {
   );
   if (exposed === undefined) return;
   throw new TypeError(
-    `secret: is missing, so anyone who can reach ${exposed} could read and forge messages. Make one with "openssl rand -hex 32", and give all members the same. To run without one, pass insecure: true.`,
+    `secret: is missing, so anyone who can reach ${exposed} could read and forge messages. Generate a secret with "openssl rand -hex 32", and give the same secret to all members. To run without a secret, pass insecure: true.`,
   );
 }

@@ -21,7 +21,7 @@ export function wrongSecretWarner(members: () => readonly Member[]): (address: s
   const limits = { lastsMs: WRONG_SECRET_MS, gapMs: GAP_MS, rememberedMs: GAP_MS, sendersMax: Infinity };
   const refused = onceItLasts(limits, now, (address: string) =>
     emitClusterWarning(
-      `secret: the member at ${address} has a different secret from this one, or none, so its packets are ignored. Give all members the same.`,
+      `secret: the member at ${address} has a different secret from this node, or no secret, so its packets are being ignored. Give the same secret to all members.`,
     ),
   );
   return (address) => {
@@ -46,7 +46,7 @@ export function warningOfUnlisted(open: OpenTransport, warn: (text: string) => v
     // The packets may be forged, so the text does not advise adding their sender.
     const unlistedSender = onceItLasts(limits, now, (sender: string) =>
       warn(
-        `members: node ${input.nodeId} keeps getting packets from ${sender}, which is not in its member list, so the two cannot be in one ring. If that is one of your members, give all members the same list. If you have removed it, stop it.`,
+        `members: node ${input.nodeId} keeps getting packets from ${sender}, which is not in its member list, so the two nodes cannot form a ring. If the sender should be a member, give all members the same list. If you have removed the sender from the list, stop its process.`,
       ),
     );
     return open({ ...input, unlistedSender });

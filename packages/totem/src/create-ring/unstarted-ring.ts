@@ -56,7 +56,7 @@ export function takeUnstartedRing(ring: JoinedRing): UnstartedRing {
   const unstarted = OFFERED.get(ring);
   if (unstarted === undefined) {
     throw new TypeError(
-      "ring: must come from createRing with forExecutive: true, and can serve only one executive",
+      "ring: must come from createRing with forExecutive: true, and must not have been passed to another executive",
     );
   }
   OFFERED.delete(ring);

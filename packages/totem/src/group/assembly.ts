@@ -11,10 +11,16 @@ const LOST = { counter: "assembly_dropped", level: "warning" } as const;
 
 /** Why data is discarded, and how that is counted and logged (spec totem 14.5). */
 export const DISCARDS = {
-  senderLeft: { ...ABANDONED, text: "it left the ring before its message was complete" },
-  restarted: { ...ABANDONED, text: "it sends its incomplete message again" },
-  mismatch: { ...LOST, text: "a fragment is missing, so this node loses the messages in the packet" },
-  tooLong: { ...LOST, text: `its message is longer than ${ASSEMBLY_BYTES_MAX} bytes` },
+  senderLeft: {
+    ...ABANDONED,
+    text: "the sender left the ring before it had sent all fragments of a message",
+  },
+  restarted: { ...ABANDONED, text: "the sender is sending a partly sent message again from its beginning" },
+  mismatch: {
+    ...LOST,
+    text: "an earlier fragment is missing, so this node has lost the messages in one packet",
+  },
+  tooLong: { ...LOST, text: `the message is longer than the limit of ${ASSEMBLY_BYTES_MAX} bytes` },
 } as const;
 
 /** One of `DISCARDS`. */

@@ -109,7 +109,9 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
 
   /** The ring needs its groups to be constructed, so it is set afterwards, by the constructor of `Totem`. */
   get ring(): RingPort {
-    return this.#ring ?? invariantViolated("the groups are used before their ring is set");
+    return (
+      this.#ring ?? invariantViolated("the process groups are being used before their ring has been set")
+    );
   }
 
   set ring(ring: RingPort) {
@@ -295,7 +297,8 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     const family = this.#assemblingTransitional ? this.#transitionalAssemblies : this.#normalAssemblies;
     let assembly = family.get(nodeId);
     if (!assembly) {
-      if (family.size >= PROCESSOR_COUNT_MAX) return `totempg: more than ${PROCESSOR_COUNT_MAX} senders`;
+      if (family.size >= PROCESSOR_COUNT_MAX)
+        return `totempg: cannot reassemble messages from more than ${PROCESSOR_COUNT_MAX} senders`;
       assembly = new Assembly();
       family.set(nodeId, assembly);
     }

@@ -84,7 +84,7 @@ function deliver(core: RingCore, { bytes, view, offset, length }: ByteSpan): voi
   // Every packet is stored under the sequence in its header, so a difference means that its slot was overwritten.
   const seq = view.getUint32(offset + Mcast.seqAt, true);
   if (seq !== core.messages.highDelivered)
-    invariantViolated(`packet ${seq} is delivered as packet ${core.messages.highDelivered}`);
+    invariantViolated(`packet ${seq} is being delivered in place of packet ${core.messages.highDelivered}`);
   const nodeId = view.getUint32(offset + NODE_ID_AT, true);
   core.messages.lastSender = nodeId;
   payload.pointAt(bytes, view, offset + Mcast.payloadAt, length - Mcast.payloadAt);

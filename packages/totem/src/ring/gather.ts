@@ -305,7 +305,7 @@ function formRingIfAgreed(core: RingCore): void {
   }
   const members = ascending(proposedMembers(gather));
   if (members[0] !== core.nodeId) return;
-  core.log("debug", "This node is the representative, and sends the commit token");
+  core.log("debug", "This node is the representative of the new ring, and is sending the commit token");
   const ringId = { representative: core.nodeId, sequence: core.tokenRingSequence + RING_SEQUENCE_STEP };
   core.transitions.commit(newCommitToken(ringId, members));
 }

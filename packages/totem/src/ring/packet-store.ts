@@ -98,7 +98,8 @@ export class PacketStore {
     const length = this.#lengthColumn[slot]!;
     if (length > this.strideBytes) {
       const large =
-        this.#oversize.get(seq) ?? invariantViolated(`packet ${seq} of ${length} bytes has no buffer`);
+        this.#oversize.get(seq) ??
+        invariantViolated(`oversized packet ${seq} of ${length} bytes has no buffer in the sort queue`);
       this.#located.pointAt(large.bytes, large.view, 0, length);
     } else this.#located.pointAt(this.#slabBytes, this.#slabView, slot * this.strideBytes, length);
     return this.#located;
@@ -128,7 +129,7 @@ export class PacketStore {
   /** Declares the slot of `seq` filled with a packet of `length` bytes written at `slotOffset`. */
   occupy(seq: number, length: number): void {
     if (length > this.strideBytes)
-      invariantViolated(`packet ${seq} of ${length} bytes overflows its slot of ${this.strideBytes}`);
+      invariantViolated(`packet ${seq} of ${length} bytes overflows its slot of ${this.strideBytes} bytes`);
     this.#record(seq, length);
   }
 

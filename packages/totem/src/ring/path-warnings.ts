@@ -11,10 +11,10 @@ const OTHER_CAUSES: ReadonlySet<string> = new Set([
 /** The advice for the usual errors whose cause is on this host. */
 const LOCAL_CAUSES: ReadonlyMap<string, string> = new Map([
   ["EPERM", "Operation not permitted. Check this host's firewall for outgoing packets."],
-  ["EACCES", "Permission denied. Check this host's security policy, and look for a prohibit route."],
+  ["EACCES", "Permission denied. Check this host's security policy, and look for a route of type prohibit."],
   ["ENETUNREACH", "Network is unreachable. Check this host's addresses and routes."],
-  ["EHOSTUNREACH", "No route to host. Look for an unreachable route on this host."],
-  ["EINVAL", "Invalid argument. Check this host's addresses, and look for a blackhole route."],
+  ["EHOSTUNREACH", "No route to host. Look for a route of type unreachable on this host."],
+  ["EINVAL", "Invalid argument. Check this host's addresses, and look for a route of type blackhole."],
 ]);
 
 /**
@@ -39,7 +39,7 @@ export function repairedText(nodeId: number, where = ""): string {
 
 /** The advice when several nodes reach this one and none hears it. One fault here is likelier than one on each of them. */
 export const UNHEARD_ADVICE =
-  "No node hears this one, so check this host first: its network card, its switch port and its firewall.";
+  "No other node is receiving this node's packets, so check this host first: its network card, its switch port and its firewall.";
 
 /** The advice that replaces any about the network while this node is overloaded, and so answers and reads late. */
 export const OVERLOAD_ADVICE = "This node is short of processor time, so check the load of this host first.";

@@ -27,7 +27,7 @@ export function discardIfPaused(core: RingCore): boolean {
   if (pausedMs === null) return false;
   core.log(
     "notice",
-    `This process was paused for ${Math.round(pausedMs)} ms, and drops the joins that arrived meanwhile.`,
+    `This process was paused for ${Math.round(pausedMs)} ms, and is discarding the join messages that arrived during the pause.`,
   );
   recordPause(core, pausedMs);
   core.environment.discardPending();

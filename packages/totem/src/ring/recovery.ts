@@ -65,10 +65,10 @@ function logPositions(core: RingCore, token: CommitToken): void {
   });
   token.members.forEach((id, i) => {
     const { aru, highDelivered, received } = token.entries[i]!;
-    core.log("debug", `Member ${i} is node ${id}:`);
+    core.log("debug", `Member ${i} of the new ring is node ${id}:`);
     core.log(
       "debug",
-      `aru ${aru.toString(16)}, highest delivered ${highDelivered.toString(16)}, has all messages ${received ? 1 : 0}`,
+      `State of node ${id} in its old ring: aru ${aru.toString(16)}, highest delivered ${highDelivered.toString(16)}, has all messages ${received ? 1 : 0}`,
     );
   });
 }
@@ -86,7 +86,7 @@ function queueOldMessages(core: RingCore, token: CommitToken): void {
   const range = sequenceDistance(low, oldRing.highSeqReceived);
   if (range >= SORT_QUEUE_SLOTS) {
     // A correct member is never that far behind, because its aru limits how far the ring can advance.
-    core.log("error", `Cannot recover ${range} messages: the sort queue is too small`);
+    core.log("error", `Cannot recover ${range} messages of the old ring: the sort queue is too small`);
     return;
   }
   for (let i = 1; i <= range; i++) {

@@ -114,11 +114,12 @@ export function trackUnansweredRequest(core: RingCore, token: DataView): string 
   // A rotation with new messages does not count: the window may have had no room for a retransmission.
   const isSilent = asked && rotation.seqUnchanged > 0 && !othersSend;
   rotation.silentRotations = isSilent ? rotation.silentRotations + 1 : 0;
-  if (rotation.silentRotations > SILENT_ROTATIONS) return `No member has message ${missing.toString(16)}`;
+  if (rotation.silentRotations > SILENT_ROTATIONS)
+    return `No member can retransmit the missing message ${missing.toString(16)}`;
   // The loss of some packets must not end a ring sooner than the loss of all would.
   const limitMs = Math.max(UNANSWERED_MIN_MS, config.tokenTimeoutMs + config.consensusMs);
   if (!core.behaviour.repairEarly || core.nowMs - rotation.unansweredSinceMs < limitMs) return null;
-  return `Message ${missing.toString(16)} was requested for ${limitMs} ms and has not arrived`;
+  return `Message ${missing.toString(16)} is still missing after ${limitMs} ms of retransmit requests`;
 }
 
 /**

@@ -36,12 +36,14 @@ describe("invariants of the ring's state", () => {
 
   it("rejects a ring that does not include this node", () => {
     expect(() => gathering().becomeCommit(ringId(4), [2, 3])).toThrow(
-      "node 1 commits to a ring of nodes 2, 3",
+      "node 1 is committing to a ring without itself, of nodes 2, 3",
     );
   });
 
   it("rejects access to the data of another state", () => {
-    expect(() => gathering().recovery).toThrow("recovery data is used in state gather");
+    expect(() => gathering().recovery).toThrow(
+      "recovery data is being used outside RECOVERY, in state gather",
+    );
     expect(() => gathering().oldRing).toThrow("no old ring is saved in state gather");
   });
 

@@ -43,12 +43,12 @@ export const GatherReason = {
   consensusTimeoutExpired: { number: 3, text: "no consensus in time" },
   tokenLostInCommit: { number: 4, text: "token timeout in COMMIT" },
   tokenLostInRecovery: { number: 5, text: "token timeout in RECOVERY" },
-  failedToReceive: { number: 6, text: "a message stayed missing" },
-  foreignMessageInOperational: { number: 7, text: "another ring heard in OPERATIONAL" },
-  foreignMessageInGather: { number: 8, text: "another ring heard in GATHER" },
+  failedToReceive: { number: 6, text: "a missing message was never received" },
+  foreignMessageInOperational: { number: 7, text: "message from another ring received in OPERATIONAL" },
+  foreignMessageInGather: { number: 8, text: "message from another ring received in GATHER" },
   mergeInOperational: { number: 9, text: "merge detected in OPERATIONAL" },
   mergeInGather: { number: 10, text: "merge detected in GATHER" },
-  mergeDuringJoin: { number: 11, text: "a join changed the candidates" },
+  mergeDuringJoin: { number: 11, text: "a join message changed the candidates for the next ring" },
   joinInOperational: { number: 12, text: "join received in OPERATIONAL" },
   joinInCommit: { number: 13, text: "join received in COMMIT" },
   joinInRecovery: { number: 14, text: "join received in RECOVERY" },
@@ -171,7 +171,7 @@ export class RingCore {
   /** Available only in RECOVERY. */
   get recovery(): RecoveryState {
     if (this.#state !== "recovery" || this.#recovery === null)
-      invariantViolated(`recovery data is used in state ${this.#state}`);
+      invariantViolated(`recovery data is being used outside RECOVERY, in state ${this.#state}`);
     return this.#recovery;
   }
 
@@ -187,7 +187,9 @@ export class RingCore {
     if (ringId.sequence <= this.ringId.sequence)
       invariantViolated(`ring ${formatRingId(ringId)} cannot follow ring ${formatRingId(this.ringId)}`);
     if (!members.includes(this.nodeId))
-      invariantViolated(`node ${this.nodeId} commits to a ring of nodes ${members.join(", ")}`);
+      invariantViolated(
+        `node ${this.nodeId} is committing to a ring without itself, of nodes ${members.join(", ")}`,
+      );
     this.#become("commit");
     if (this.#oldRing === null) this.#saveOldRing();
     this.ringId = ringId;

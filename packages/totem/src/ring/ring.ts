@@ -406,7 +406,7 @@ export class Ring {
   }
 
   #warnOfDelay(delayMs: number): void {
-    const text = `This node is short of processor time, or is paused again and again: its timers keep running late, now by ${Math.round(delayMs)} ms. Check the load of this host and of its hypervisor.`;
+    const text = `This node is short of processor time, or is being paused repeatedly: its timers keep running late, now by ${Math.round(delayMs)} ms. Check the load of this host and of its hypervisor.`;
     const line = this.#delayLimiter.admit("timers", text, this.core.nowMs);
     if (line !== null) this.core.log("warning", line);
   }

@@ -28,9 +28,9 @@ export function logFailureTimeout(core: RingCore): void {
     .map((id) => `node ${id}`);
   let text: string | null = null;
   if (detector.timeoutMs === NO_FAILURE_TIMEOUT)
-    text = `failure_timeout has no effect, because it is not set on ${deciding.join(", ")}. A silent node is excluded after token and consensus, in ${config.tokenTimeoutMs + config.consensusMs} ms.`;
+    text = `failure_timeout has no effect, because it is not set on ${deciding.join(", ")}. A silent node is excluded only after the token and consensus timeouts, which add up to ${config.tokenTimeoutMs + config.consensusMs} ms.`;
   else if (detector.timeoutMs !== config.failureTimeoutMs)
-    text = `failure_timeout is ${config.failureTimeoutMs} ms on this node and ${detector.timeoutMs} ms on ${deciding.join(", ")}. The longer one applies.`;
+    text = `failure_timeout is ${config.failureTimeoutMs} ms on this node and ${detector.timeoutMs} ms on ${deciding.join(", ")}. The longer timeout applies.`;
   if (!core.timeoutWarnings.takeFailureChange(text, core.nowMs)) return;
   if (text !== null) core.log("warning", text);
   else core.log("notice", `failure_timeout of ${detector.timeoutMs} ms is in effect.`);

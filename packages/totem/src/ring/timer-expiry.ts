@@ -86,7 +86,7 @@ export function tokenLost(core: RingCore): void {
       counters.operational_token_lost++;
       break;
     case "gather":
-      core.log("debug", `No consensus within ${config.consensusMs} ms`);
+      core.log("debug", `The nodes reached no consensus on the membership within ${config.consensusMs} ms`);
       consensusExpired(core);
       transitions.gather(GatherReason.consensusTimeoutExpired);
       counters.gather_token_lost++;

@@ -144,6 +144,6 @@ export function noteJoinDuringHold(core: RingCore, join: Join): void {
   if (heldMs === null) return;
   core.log(
     "warning",
-    `Node ${systemFrom} gives up on the token after about ${Math.round(heldMs)} ms, but the token timeout of this node is ${core.config.tokenTimeoutMs} ms. Set the same totem.token on all nodes.`,
+    `Node ${systemFrom} declares the token lost after about ${Math.round(heldMs)} ms, but the token timeout of this node is ${core.config.tokenTimeoutMs} ms. Set the same totem.token on all nodes.`,
   );
 }

@@ -139,7 +139,9 @@ function visit(core: RingCore, token: DataView): void {
   requestMissing(core, token, store, token.getUint32(OrfToken.seqAt, true));
   const fresh = sendFresh(core, token, store, allowed - retransmitted);
   if (retransmitted + fresh > allowed)
-    invariantViolated(`${retransmitted} old and ${fresh} new packets sent, but ${allowed} allowed`);
+    invariantViolated(
+      `a token visit sent ${retransmitted} retransmissions and ${fresh} new packets, but flow control allowed only ${allowed}`,
+    );
   // The successor of a lossy member is the first to see all its requests, and might otherwise never send anything else.
   const wasCrowdedOut = retransmitted > 0 && fresh === 0 && core.flow.currentBacklog > 0;
   repair.nextVisit = wasCrowdedOut && mayDeferRequests(core) ? "sendsOwnPackets" : "answersRequests";
@@ -149,7 +151,10 @@ function visit(core: RingCore, token: DataView): void {
   updateAru(core, token, lastAru);
   const lacking = token.getUint32(OrfToken.aruAddrAt, true);
   if (rotation.aruCount > core.config.failRecvConst && lacking === core.nodeId) {
-    core.log("error", "A message is still missing after fail_recv_const rotations");
+    core.log(
+      "error",
+      "This node has failed to receive a message within fail_recv_const token rotations, and is leaving the ring",
+    );
     excludeThisNode(core);
     return;
   }
@@ -284,7 +289,9 @@ function passToken(core: RingCore, token: DataView, forward: boolean): void {
   // The others free packets up to the token's aru, after which nobody could retransmit them to this node.
   const aru = token.getUint32(OrfToken.aruAt, true);
   if (sequenceLessThan(core.messages.aru, aru))
-    invariantViolated(`the token is passed on with aru ${aru}, but this node's is ${core.messages.aru}`);
+    invariantViolated(
+      `the token is being forwarded with aru ${aru}, but this node's aru is ${core.messages.aru}`,
+    );
   // Rewrite the whole header, so that other nodes' uninitialized bytes are not forwarded (spec totem Q2).
   writeHeader(token, 0, PacketType.orfToken, NOT_MCAST, core.nodeId);
   core.savedToken.length = orfTokenLength(token, 0);

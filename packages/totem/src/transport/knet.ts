@@ -220,7 +220,7 @@ export class KnetTransport implements Transport {
 
   #oneWayAdvice(link: number): string {
     if (this.#envelope instanceof ChangingEnvelope && this.#envelope.isChanging)
-      return "A change of key is under way, and that node may have only the other key. Install the same key on all nodes, and reload.";
+      return "A change of key is in progress, and that node may not have the key that this node is sending with. Install the same key on all nodes, and reload.";
     if (this.#receiver?.isOverloaded?.()) return OVERLOAD_ADVICE;
     if (this.knet.core.isUnheard(link)) return UNHEARD_ADVICE;
     return `Check that UDP port ${this.#links.links[link]?.port} is open there.`;

@@ -196,7 +196,7 @@ describe("replay protection on udpu and udp (spec replay 5)", () => {
       network.run();
     }
     expect(network.events.filter((line) => line.startsWith("Node 1"))).toEqual([
-      expect.stringContaining("or it now runs C Corosync"),
+      expect.stringContaining("or that node now runs C Corosync"),
     ]);
   });
 
@@ -215,7 +215,7 @@ describe("replay protection on udpu and udp (spec replay 5)", () => {
     }
     expect([network.filters.get(2)!.isOneWay(1), ...network.events]).toEqual([
       false,
-      expect.stringContaining("it has arrived before"),
+      expect.stringContaining("the packet has arrived before"),
     ]);
   });
 

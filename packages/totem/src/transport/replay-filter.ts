@@ -201,15 +201,15 @@ export class ReplayFilter {
     this.#unanswered.set(nodeId, { count, lastMs: nowMs });
     if (count !== ONE_WAY_CHALLENGES) return;
     const others = this.#host.peers().filter((peer) => peer.nodeId !== this.#host.nodeId);
-    let advice = `Check that UDP port ${port} is open there, and that it lists this node.`;
+    let advice = `Check that UDP port ${port} is open there, and that node ${nodeId} has this node in its nodelist.`;
     if (this.#host.isOverloaded?.()) advice = OVERLOAD_ADVICE;
     else if (others.length > 1 && others.every((peer) => this.#unanswered.has(peer.nodeId)))
-      advice = `${UNHEARD_ADVICE} Then check that the others list this node.`;
+      advice = `${UNHEARD_ADVICE} Then check that the other nodes have this node in their nodelists.`;
     this.#host.log(
       "warning",
       label.kind === "labelled"
         ? (sendRefusalText(nodeId, this.#host.sendError?.(nodeId)) ?? oneWayText(nodeId, advice))
-        : `Node ${nodeId} is kept out: its packets no longer have replay protection, and it answers no challenge. Either its old packets are being replayed, or it now runs C Corosync, which this daemon accepts only after its own restart.`,
+        : `Node ${nodeId} is kept out of the ring: its packets no longer have replay protection, and it is not answering challenges. Either old packets of node ${nodeId} are being replayed, or that node now runs C Corosync. This daemon accepts a change to C Corosync only after this daemon has been restarted.`,
     );
   }
 

@@ -119,9 +119,9 @@ class UdpTransport extends DatagramTransport<GroupSockets> implements Transport 
     // `multicastControl` notices an outage. Other lost packets are left to the timers of the ring.
     sender.on("error", () => {});
     group.on("message", (bytes, from) => this.#groupDatagram(bytes, from));
-    group.on("error", (error) => log("error", `UDP multicast socket: ${error.message}`));
+    group.on("error", (error) => log("error", `Error on the UDP multicast socket: ${error.message}`));
     token.on("message", (bytes, from) => this.#multicastFirst.hold(bytes, from));
-    token.on("error", (error) => log("error", `UDP token socket: ${error.message}`));
+    token.on("error", (error) => log("error", `Error on the UDP token socket: ${error.message}`));
     return sockets;
   }
 

@@ -103,11 +103,11 @@ export function describeHeaderFault(fault: HeaderFault, packet: ByteSpan): strin
     case HeaderFault.tooShort:
       return `message is too short (${packet.length} bytes)`;
     case HeaderFault.otherByteOrder:
-      return "message in the other byte order: mixed-endian clusters are not supported";
+      return "message is in the other byte order: mixed-endian clusters are not supported";
     case HeaderFault.badVersion:
-      return `message is of the unknown version ${packet.view.getInt8(packet.offset + VERSION_AT)}`;
+      return `message has the unknown version ${packet.view.getInt8(packet.offset + VERSION_AT)}`;
     case HeaderFault.badType:
-      return `message is of the unknown type ${packet.view.getInt8(packet.offset + TYPE_AT)}`;
+      return `message has the unknown type ${packet.view.getInt8(packet.offset + TYPE_AT)}`;
     case HeaderFault.badMagic:
       if (isCorosync2Message(packet.bytes.subarray(packet.offset, packet.offset + packet.length)))
         return "the sender runs Corosync 2, which cannot share a ring with this node. Such a cluster cannot be migrated one node at a time";

@@ -23,7 +23,7 @@ export function readEntryCount({ view, offset, length }: ByteSpan, list: EntryLi
     throw new CodecError(
       list.struct,
       "entries",
-      `${count} entries is not valid for a packet of ${length} bytes`,
+      `a count of ${count} entries is not valid for a packet of ${length} bytes`,
     );
   return count;
 }

@@ -344,7 +344,7 @@ it("counts every discard of the assembly, and logs one a second for each node an
   expect(ring.counters).toMatchObject({ assembly_abandoned: 1, assembly_dropped: 3 });
   expect(logs.filter((line) => line.includes("Discarded data from node 3"))).toEqual([
     expect.stringMatching(/^info .* left the ring/),
-    expect.stringMatching(/^warning .* loses the messages/),
+    expect.stringMatching(/^warning .* has lost the messages/),
   ]);
 });
 

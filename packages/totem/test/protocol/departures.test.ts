@@ -78,7 +78,9 @@ describe("failed to receive (spec totem 13.2)", () => {
     expect(stuck(10).gatherReasons).toEqual([]);
     const ring = stuck(11);
     expect(ring.gatherReasons).toEqual(["failedToReceive"]);
-    expect(ring.logs).toContain("error A message is still missing after fail_recv_const rotations");
+    expect(ring.logs).toContain(
+      "error This node has failed to receive a message within fail_recv_const token rotations, and is leaving the ring",
+    );
     expect(joinsOf(ring)).toEqual([
       encoded({ from: 3, processors: [1, 2, 3], failed: [3], ringSequence: 5 }),
     ]);
@@ -129,7 +131,7 @@ describe("a pause of the process (spec totem 13.3)", () => {
     const ring = joinAfterPause(TOLERATED_PAUSE_MS + 1);
     expect(ring.discarded).toBe(1);
     expect(ring.logs[0]).toBe(
-      "notice This process was paused for 1826 ms, and drops the joins that arrived meanwhile.",
+      "notice This process was paused for 1826 ms, and is discarding the join messages that arrived during the pause.",
     );
     expect(ring.ring.processors).toEqual([1, 2, 3, 4]);
   });

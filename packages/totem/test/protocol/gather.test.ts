@@ -80,7 +80,7 @@ describe("every reason for GATHER, with its number (spec totem 4.3)", () => {
     },
     {
       number: 6,
-      text: "a message stayed missing",
+      text: "a missing message was never received",
       enter: () => {
         const ring = ringIn("operational", { settings: { failRecvConst: 1 } });
         return ring.token({ seq: 1, aru: 0, aruAddr: 1 }).token({ seq: 1, aru: 0, aruAddr: 1 });
@@ -88,12 +88,12 @@ describe("every reason for GATHER, with its number (spec totem 4.3)", () => {
     },
     {
       number: 7,
-      text: "another ring heard in OPERATIONAL",
+      text: "message from another ring received in OPERATIONAL",
       enter: () => ringIn("operational").receive(mcast(9, FOREIGN, 1, "x")),
     },
     {
       number: 8,
-      text: "another ring heard in GATHER",
+      text: "message from another ring received in GATHER",
       enter: () => ringIn("gather").receive(mcast(9, FOREIGN, 1, "x")),
     },
     {
@@ -108,7 +108,7 @@ describe("every reason for GATHER, with its number (spec totem 4.3)", () => {
     },
     {
       number: 11,
-      text: "a join changed the candidates",
+      text: "a join message changed the candidates for the next ring",
       enter: () => ringIn("gather").receive(join({ from: 2, processors: [2], ringSequence: 1 })),
     },
     {

@@ -363,7 +363,9 @@ describe("a message that no node retransmits", () => {
   it("ends the ring after a few rotations without traffic", () => {
     const ring = visits({ fcc: 0, seconds: 1 });
     expect(ring.ring.state).toBe("gather");
-    expect(ring.logs).toContain("error No member has message 1, forming new configuration.");
+    expect(ring.logs).toContain(
+      "error No member can retransmit the missing message 1, forming new configuration.",
+    );
   });
 
   it("is awaited while others send, because a lossy path rarely passes long packets", () => {
@@ -379,7 +381,7 @@ describe("a message that no node retransmits", () => {
     expect(ring.ring.state).toBe("operational");
     visits({ fcc: 1, seconds: 2 }, ring);
     expect(ring.logs).toContain(
-      "error Message 1 was requested for 66000 ms and has not arrived, forming new configuration.",
+      "error Message 1 is still missing after 66000 ms of retransmit requests, forming new configuration.",
     );
   });
 });

@@ -199,7 +199,7 @@ export const PAST_FAULTS: readonly PastFault[] = [
       await resetAlone(cluster, [3], () => queue("delete"));
     },
     failures: [/^the packets from \S+3 did not arrive/],
-    logged: /^(?!.*is open there).*No node hears this one, so check this host first/s,
+    logged: /^(?!.*is open there).*No other node is receiving this node's packets, so check this host first/s,
   },
   { title: "A host freezes", run: resetMember, failures: [HOST_DOWN] },
   {
