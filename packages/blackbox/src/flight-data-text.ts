@@ -36,8 +36,8 @@ export function levelName(level: number): string {
 
 function entryLine(entry: FlightEntry): string {
   const level = levelName(entry.level).padEnd(7);
-  const origin = `${printable(entry.function)}(${entry.line}):${entry.tag}`;
-  return `${level} ${localTime(entry.timeMs)} ${origin}: ${printable(entry.text)}`;
+  const source = `${printable(entry.function)}(${entry.line}):${entry.tag}`;
+  return `${level} ${localTime(entry.timeMs)} ${source}: ${printable(entry.text)}`;
 }
 
 function localTime(timeMs: number): string {

@@ -19,7 +19,7 @@ export interface FlightEntry {
   readonly level: number;
   /** Number of the subsystem. */
   readonly tag: number;
-  /** The function that logged the message, or another name for its origin. */
+  /** The function that logged the message, or another name for its source. */
   readonly function: string;
   readonly line: number;
   readonly text: string;
