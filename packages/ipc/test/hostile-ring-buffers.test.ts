@@ -9,7 +9,7 @@ import { listenStream, serviceAddress, type TransportServer } from "../src/index
 import { Errno } from "../src/protocol/errno.ts";
 import {
   decodeAnswer,
-  encodeHello,
+  encodeConnectionRequest,
   LIBQB_REPLY_BYTES,
   type LibqbReply,
   NO_FEATURES,
@@ -61,7 +61,7 @@ function ringFolders(): number {
 async function intruder(): Promise<{ socket: Socket; paths: LibqbReply["paths"] }> {
   const socket = connect(serviceAddress("test", directory));
   socket.on("error", () => undefined);
-  socket.write(withoutMagic(encodeHello(1_048_576, NO_FEATURES)));
+  socket.write(withoutMagic(encodeConnectionRequest(1_048_576, NO_FEATURES)));
   let reply = Buffer.alloc(0);
   while (reply.length < LIBQB_REPLY_BYTES) {
     const [bytes] = (await once(socket, "data")) as [Buffer];

@@ -14,9 +14,9 @@ import {
 import {
   AnswerAt,
   AUTHENTICATE,
-  encodeHello,
+  CONNECTION_REQUEST_BYTES,
+  encodeConnectionRequest,
   FEATURE_PROVE_IDENTITY,
-  HELLO_BYTES,
   HeadAt,
   LIBQB_REPLY_BYTES,
   NO_FEATURES,
@@ -31,8 +31,8 @@ import { Echo, EXTRA_RESPONSE_BYTES, SHORT_REQUEST_BYTES, shortRequest } from ".
 import { ManualLoop } from "./manual-loop.ts";
 import { request } from "./messages.ts";
 
-const HELLO = encodeHello(1_048_576, NO_FEATURES);
-const LIBQB_HELLO = Buffer.from("ffffffff0000000018000000000000000000100000000000", "hex");
+const CONNECTION_REQUEST = encodeConnectionRequest(1_048_576, NO_FEATURES);
+const LIBQB_CONNECTION_REQUEST = Buffer.from("ffffffff0000000018000000000000000000100000000000", "hex");
 const ANSWER_BYTES = 40;
 const ANY_ID = 1;
 const RESERVED_ID = -1;
@@ -107,7 +107,7 @@ describe("a hostile peer", () => {
     lines = [];
     server = newServer();
     bystander = new RawPeer(loop, server);
-    send(bystander, HELLO);
+    send(bystander, CONNECTION_REQUEST);
   });
 
   // Whatever the hostile peer did, another client must still be served.
@@ -121,51 +121,79 @@ describe("a hostile peer", () => {
 
   it.each<[what: string, attack: (peer: RawPeer) => void, reason: RegExp]>([
     [
-      "no hello",
+      "no connection request",
       (peer) => send(peer, Buffer.from("GET / HTTP/1.1\r\nHost: \r\n")),
       /invalid hello \(id 542393671\)/,
     ],
-    ["bytes after the hello", (peer) => send(peer, Buffer.concat([HELLO, HELLO])), /longer than 24 bytes/],
+    [
+      "bytes after the connectionRequest",
+      (peer) => send(peer, Buffer.concat([CONNECTION_REQUEST, CONNECTION_REQUEST])),
+      /longer than 24 bytes/,
+    ],
     [
       "a frame longer than allowed",
-      (peer) => send(peer, HELLO, requestFrameHeader(2_130_706_432)),
+      (peer) => send(peer, CONNECTION_REQUEST, requestFrameHeader(2_130_706_432)),
       /frame of 2130706432 bytes exceeds the limit of 1048576/,
     ],
     [
       "an unknown frame",
       (peer) =>
-        send(peer, HELLO, encodeFrame(UNKNOWN_FRAME_TYPE as FrameType, request(ANY_ID, SHORT_REQUEST_BYTES))),
+        send(
+          peer,
+          CONNECTION_REQUEST,
+          encodeFrame(UNKNOWN_FRAME_TYPE as FrameType, request(ANY_ID, SHORT_REQUEST_BYTES)),
+        ),
       /type or flags 0x63/,
     ],
     [
       "a response",
-      (peer) => send(peer, HELLO, encodeFrame(FrameType.response, request(ANY_ID, SHORT_REQUEST_BYTES))),
+      (peer) =>
+        send(peer, CONNECTION_REQUEST, encodeFrame(FrameType.response, request(ANY_ID, SHORT_REQUEST_BYTES))),
       /response frame from a client/,
     ],
     [
       "an unrequested proof",
-      (peer) => send(peer, HELLO, encodeFrame(FrameType.identityProof, new Uint8Array(0))),
+      (peer) => send(peer, CONNECTION_REQUEST, encodeFrame(FrameType.identityProof, new Uint8Array(0))),
       /identityProof frame/,
     ],
     [
       "a request without a header",
-      (peer) => send(peer, HELLO, encodeFrame(FrameType.request, new Uint8Array(REQUEST_HEADER_BYTES - 1))),
+      (peer) =>
+        send(
+          peer,
+          CONNECTION_REQUEST,
+          encodeFrame(FrameType.request, new Uint8Array(REQUEST_HEADER_BYTES - 1)),
+        ),
       /15 bytes is shorter than its header/,
     ],
     [
       "a request of another size",
-      (peer) => send(peer, HELLO, encodeFrame(FrameType.request, requestDeclaring(SHORT_REQUEST_BYTES + 1))),
+      (peer) =>
+        send(
+          peer,
+          CONNECTION_REQUEST,
+          encodeFrame(FrameType.request, requestDeclaring(SHORT_REQUEST_BYTES + 1)),
+        ),
       /request 1 declares 25 bytes but has 24/,
     ],
     [
       "a negative id",
-      (peer) => send(peer, HELLO, encodeFrame(FrameType.request, request(RESERVED_ID, SHORT_REQUEST_BYTES))),
+      (peer) =>
+        send(
+          peer,
+          CONNECTION_REQUEST,
+          encodeFrame(FrameType.request, request(RESERVED_ID, SHORT_REQUEST_BYTES)),
+        ),
       /reserved id -1/,
     ],
     [
       "libqb's disconnect",
       (peer) =>
-        send(peer, HELLO, encodeFrame(FrameType.request, request(DISCONNECT_ID, SHORT_REQUEST_BYTES))),
+        send(
+          peer,
+          CONNECTION_REQUEST,
+          encodeFrame(FrameType.request, request(DISCONNECT_ID, SHORT_REQUEST_BYTES)),
+        ),
       /requested the disconnect/,
     ],
   ])("that sends %s is disconnected", (_, attack, reason) => {
@@ -178,9 +206,9 @@ describe("a hostile peer", () => {
     expect(echo.closed.length).toBe(echo.opened.length - 1);
   });
 
-  it("that sends an incomplete hello is disconnected after the timeout", () => {
+  it("that sends an incomplete connection request is disconnected after the timeout", () => {
     const silent = new RawPeer(loop, server);
-    send(silent, HELLO.subarray(0, HELLO_BYTES - 1));
+    send(silent, CONNECTION_REQUEST.subarray(0, CONNECTION_REQUEST_BYTES - 1));
     loop.advance(9_999);
     expect(silent.over).toBe(false);
     loop.advance(1);
@@ -188,9 +216,9 @@ describe("a hostile peer", () => {
     expect(lines).toEqual([expect.stringMatching(/client 2 disconnected: handshake timed out/)]);
   });
 
-  it("that sends its hello byte by byte is accepted", () => {
+  it("that sends its connection request byte by byte is accepted", () => {
     const slow = new RawPeer(loop, server);
-    for (const byte of HELLO) send(slow, Uint8Array.of(byte));
+    for (const byte of CONNECTION_REQUEST) send(slow, Uint8Array.of(byte));
     expect(slow.got.length).toBe(ANSWER_BYTES);
     send(slow, encodeFrame(FrameType.request, shortRequest(5)));
     expect(echo.taken).toEqual([5]);
@@ -200,23 +228,27 @@ describe("a hostile peer", () => {
 
   it("that uses an unsupported version is refused", () => {
     const peer = new RawPeer(loop, server);
-    const helloOfVersionZero = HELLO.slice().fill(0, HeadAt.version, HeadAt.version + u32.size);
-    send(peer, helloOfVersionZero);
+    const requestOfVersionZero = CONNECTION_REQUEST.slice().fill(
+      0,
+      HeadAt.version,
+      HeadAt.version + u32.size,
+    );
+    send(peer, requestOfVersionZero);
     expect(peer.got.readInt32LE(AnswerAt.error)).toBe(-Errno.EINVAL);
     expect(peer.over).toBe(true);
   });
 
   it("that floods is logged ten times a second, and the rest is counted", () => {
-    for (let n = 0; n < 100; n++) send(new RawPeer(loop, server), new Uint8Array(HELLO_BYTES));
+    for (let n = 0; n < 100; n++) send(new RawPeer(loop, server), new Uint8Array(CONNECTION_REQUEST_BYTES));
     expect(lines.length).toBe(10);
     loop.advance(1000);
-    send(new RawPeer(loop, server), new Uint8Array(HELLO_BYTES));
+    send(new RawPeer(loop, server), new Uint8Array(CONNECTION_REQUEST_BYTES));
     expect(lines.slice(10)).toEqual([expect.stringMatching(/\(90 more suppressed\)$/)]);
   });
 
   it("that keeps flooding is logged ever more rarely", () => {
     for (let n = 0; n < 3600; n++) {
-      send(new RawPeer(loop, server), new Uint8Array(HELLO_BYTES));
+      send(new RawPeer(loop, server), new Uint8Array(CONNECTION_REQUEST_BYTES));
       loop.advance(1000);
     }
     expect(lines.length).toBeLessThan(150);
@@ -235,7 +267,7 @@ describe("a hostile peer", () => {
     expect(peers.map((peer) => peer.over)).toEqual([true, true, true, false, false, false, false, false]);
     expect(lines.at(-1)).toMatch(/handshake not finished and the connection limit is reached/);
     const client = new RawPeer(loop, server);
-    send(client, HELLO);
+    send(client, CONNECTION_REQUEST);
     expect(peers[3]!.over).toBe(true);
     expect(peers[4]!.over).toBe(false);
     loop.advance(10_000);
@@ -251,7 +283,7 @@ describe("a hostile peer", () => {
       sizes.push(bytes.length);
       peer.got = Buffer.from(bytes);
     };
-    send(peer, LIBQB_HELLO);
+    send(peer, LIBQB_CONNECTION_REQUEST);
     expect(sizes).toEqual([LIBQB_REPLY_BYTES]);
     expect(peer.got.readInt32LE(HeadAt.id)).toEqual(AUTHENTICATE);
     expect(peer.got.readInt32LE(HeadAt.size)).toBe(LIBQB_REPLY_BYTES);
@@ -259,11 +291,11 @@ describe("a hostile peer", () => {
     expect(peer.over).toBe(true);
   });
 
-  it("cannot break anything with random bytes after the hello", () => {
+  it("cannot break anything with random bytes after the connection request", () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 10 }), (chunks) => {
         const peer = new RawPeer(loop, server);
-        send(peer, HELLO, ...chunks);
+        send(peer, CONNECTION_REQUEST, ...chunks);
         peer.channel.destroy();
         loop.run();
         expect(echo.closed.length).toBe(echo.opened.length - 1);
@@ -276,7 +308,7 @@ describe("a hostile peer", () => {
     const ADMISSION_FRAME_HEX = "040000001200000000000000";
     const ADMISSION_AT = ANSWER_BYTES + FRAME_HEADER_BYTES + CHALLENGE_BYTES;
     const PROOF = encodeFrame(FrameType.identityProof, new Uint8Array(0));
-    const hello = encodeHello(1_048_576, FEATURE_PROVE_IDENTITY);
+    const connectionRequest = encodeConnectionRequest(1_048_576, FEATURE_PROVE_IDENTITY);
     let found: Promise<{ pid: number; uid: number; gid: number } | null> = Promise.resolve(null);
 
     beforeEach(() => {
@@ -300,7 +332,7 @@ describe("a hostile peer", () => {
         return ACCEPTED;
       };
       const peer = new RawPeer(loop, server);
-      send(peer, hello);
+      send(peer, connectionRequest);
       expect(peer.got.subarray(ANSWER_BYTES).toString("hex")).toBe(CHALLENGE_FRAME_HEX);
       send(peer, PROOF);
       await checked();
@@ -314,7 +346,7 @@ describe("a hostile peer", () => {
     it("is notified when it is refused", async () => {
       echo.verdict = -Errno.EACCES;
       const peer = new RawPeer(loop, server);
-      send(peer, hello, PROOF);
+      send(peer, connectionRequest, PROOF);
       await checked();
       expect(peer.got.readInt32LE(ADMISSION_AT + FRAME_HEADER_BYTES)).toBe(-Errno.EACCES);
       expect(peer.over).toBe(true);
@@ -326,9 +358,9 @@ describe("a hostile peer", () => {
       const one = new RawPeer(loop, server);
       const two = new RawPeer(loop, server);
       const three = new RawPeer(loop, server);
-      send(one, hello, early);
-      send(two, hello, Buffer.concat([PROOF, early]));
-      send(three, hello, PROOF, early);
+      send(one, connectionRequest, early);
+      send(two, connectionRequest, Buffer.concat([PROOF, early]));
+      send(three, connectionRequest, PROOF, early);
       await checked();
       expect(one.over).toBe(true);
       expect(two.over).toBe(true);
@@ -340,7 +372,7 @@ describe("a hostile peer", () => {
     it("is disconnected when the identity check fails", async () => {
       found = Promise.reject(new Error("no such place"));
       const unlucky = new RawPeer(loop, server);
-      send(unlucky, hello, PROOF);
+      send(unlucky, connectionRequest, PROOF);
       await checked();
       expect(unlucky.over).toBe(true);
       expect(lines).toEqual([expect.stringMatching(/cannot check its identity/)]);
@@ -349,7 +381,7 @@ describe("a hostile peer", () => {
     it("is not admitted if it leaves during the check", async () => {
       found = Promise.resolve(null);
       const leaving = new RawPeer(loop, server);
-      send(leaving, hello, PROOF);
+      send(leaving, connectionRequest, PROOF);
       leaving.channel.destroy();
       loop.run();
       await checked();
@@ -359,7 +391,7 @@ describe("a hostile peer", () => {
 
   it("leaves no timer behind", () => {
     const peer = new RawPeer(loop, server);
-    send(peer, HELLO);
+    send(peer, CONNECTION_REQUEST);
     peer.channel.destroy();
     loop.run();
     expect(loop.timers).toBe(0);

@@ -10,7 +10,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { listenStream, serviceAddress } from "../src/index.ts";
 import { FlowControl } from "../src/protocol/connection.ts";
 import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
-import { decodeAnswer, encodeHello, NO_FEATURES } from "../src/protocol/handshake.ts";
+import { decodeAnswer, encodeConnectionRequest, NO_FEATURES } from "../src/protocol/handshake.ts";
 import { RESPONSE_HEADER_BYTES } from "../src/protocol/message.ts";
 import { FileRingBuffer } from "../src/transports/libqb/file-ring-buffer.ts";
 import {
@@ -41,7 +41,7 @@ async function connectSender(id = POST) {
     sharedMemory: () => memoryOfFiles,
   });
   const socket = connect(address);
-  socket.write(withoutMagic(encodeHello(1_048_576, NO_FEATURES)));
+  socket.write(withoutMagic(encodeConnectionRequest(1_048_576, NO_FEATURES)));
   const answer = decodeAnswer(new Uint8Array((await once(socket, "data"))[0]));
   if (answer.kind !== "libqb") throw new Error("not let in");
   const header = openSync(`${answer.paths.request}-header`, "r+");

@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { loadNative } from "@corosync/native";
 import type { ClientConnection, ClientLimits } from "../src/index.ts";
 import { CsError } from "../src/protocol/cs-error.ts";
-import { HeadAt, HelloAt } from "../src/protocol/handshake.ts";
+import { ConnectionRequestAt, HeadAt } from "../src/protocol/handshake.ts";
 import { WORD_BYTES } from "../src/transports/libqb/ring-buffer.ts";
 import type { SharedMemory } from "../src/transports/libqb/shared-memory.ts";
 import { performHandshake } from "../src/transports/stream/connect.ts";
@@ -45,10 +45,10 @@ export const ownCredentials: GetPeerCredentials = () => {
   return { pid: process.pid, uid: process.geteuid(), gid: process.getegid() };
 };
 
-/** Turns our client's hello into that of a libqb client by zeroing the fields in libqb's padding. */
-export function withoutMagic(hello: Uint8Array): Uint8Array {
-  const plain = hello.slice();
-  for (const padding of [HeadAt.magic, HeadAt.version, HelloAt.features])
+/** Turns our client's connection request into that of a libqb client by zeroing the fields in libqb's padding. */
+export function withoutMagic(connectionRequest: Uint8Array): Uint8Array {
+  const plain = connectionRequest.slice();
+  for (const padding of [HeadAt.magic, HeadAt.version, ConnectionRequestAt.features])
     plain.fill(0, padding, padding + WORD_BYTES);
   return plain;
 }
@@ -62,11 +62,11 @@ export async function connectLibqb(
   await once(socket, "connect").catch((cause: unknown) => {
     throw new CsError("CS_ERR_LIBRARY", "connect", { cause });
   });
-  // Only the first write is the hello, so the replacement of `write` removes itself.
+  // Only the first write is the connection request, so the replacement of `write` removes itself.
   const write = socket.write.bind(socket) as (bytes: Uint8Array) => boolean;
-  socket.write = (hello: Uint8Array) => {
+  socket.write = (connectionRequest: Uint8Array) => {
     Reflect.deleteProperty(socket, "write");
-    return write(withoutMagic(hello));
+    return write(withoutMagic(connectionRequest));
   };
   return new Promise((resolve, reject) => {
     performHandshake(socket, "connect to test", { address, limits }, (outcome) =>

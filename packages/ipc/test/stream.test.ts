@@ -24,7 +24,7 @@ import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
 import {
   AnswerAt,
   AUTHENTICATE,
-  encodeHello,
+  encodeConnectionRequest,
   HeadAt,
   LIBQB_REPLY_BYTES,
   NO_FEATURES,
@@ -302,7 +302,7 @@ describe("stream transport", () => {
   it("tells a peer why it is refused, and reads nothing more from it", async () => {
     await listen(path, Object.assign(new Echo(), { verdict: -Errno.EACCES }));
     const socket = (await connectSocket(path)).on("error", () => undefined);
-    socket.write(encodeHello(65_536, NO_FEATURES));
+    socket.write(encodeConnectionRequest(65_536, NO_FEATURES));
     const [answer] = await once(socket, "data");
     expect(answer.readInt32LE(AnswerAt.error)).toBe(-Errno.EACCES);
     expect(await new Promise((resolve) => socket.write("more", resolve))).toMatchObject({ code: "EPIPE" });
@@ -347,7 +347,7 @@ describe("stream transport", () => {
       return peer;
     });
     const socket = await connectSocket(abstract);
-    socket.write(encodeHello(1_048_576, NO_FEATURES));
+    socket.write(encodeConnectionRequest(1_048_576, NO_FEATURES));
     await once(socket, "data");
     socket.destroy();
     const client = await connectStream({ address: abstract });
@@ -377,7 +377,7 @@ describe("stream transport", () => {
       return open ? "done" : "later";
     };
     const socket = await connectSocket(abstract);
-    socket.write(encodeHello(1_048_576, NO_FEATURES));
+    socket.write(encodeConnectionRequest(1_048_576, NO_FEATURES));
     await once(socket, "data");
     const count = 2000;
     const frames = Array.from({ length: count }, (_, n) =>

@@ -106,13 +106,13 @@ async function start(of: NodeSettings): Promise<ClusterNode> {
 }
 
 /** The handshake of a client that cannot prove its identity (spec ipc 10.5). */
-const HELLO_WITHOUT_PROOF = Buffer.from(new Int32Array([-1, 0x50495354, 24, 1, 1_048_576, 0]).buffer);
+const REQUEST_WITHOUT_PROOF = Buffer.from(new Int32Array([-1, 0x50495354, 24, 1, 1_048_576, 0]).buffer);
 
-/** The error in the answer to a hello: 0, or a negative errno. */
-async function answerTo(hello: Buffer, path: string): Promise<number> {
+/** The error in the answer to a connection request: 0, or a negative errno. */
+async function answerTo(request: Buffer, path: string): Promise<number> {
   const socket = connect({ path });
   try {
-    socket.write(hello);
+    socket.write(request);
     const [answer] = (await once(socket, "data")) as [Buffer];
     return answer.readInt32LE(16);
   } finally {
@@ -154,7 +154,7 @@ describe("startNode", () => {
     chmodSync(of.file.system.stateDirectory, mode);
     const { executive } = await start(of);
     await executive.ready;
-    expect(await answerTo(HELLO_WITHOUT_PROOF, join(of.file.system.stateDirectory, "cpg"))).toBe(error);
+    expect(await answerTo(REQUEST_WITHOUT_PROOF, join(of.file.system.stateDirectory, "cpg"))).toBe(error);
   });
 
   it("wipes the key once the ring's encryption is set up", async () => {

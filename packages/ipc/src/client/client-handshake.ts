@@ -14,7 +14,7 @@ import {
   ANSWER_HEAD_BYTES,
   answerLength,
   decodeAnswer,
-  encodeHello,
+  encodeConnectionRequest,
   FEATURE_PROVE_IDENTITY,
   LIBQB_REPLY_BYTES,
   NO_FEATURES,
@@ -45,8 +45,8 @@ export interface ClientHandshakeOptions {
 }
 
 /**
- * What the handshake waits for: the server's `answer` to the hello, its `challenge`, or its `admission` after the proof
- * of identity. When it is `over`, the outcome has been reported.
+ * What the handshake is waiting for: the server's `answer` to the connection request, the server's `challenge`, or its
+ * `admission` after the proof of identity. In the state `over`, the outcome has been reported.
  */
 type State = { readonly name: "answer" | "over" } | Identifying;
 
@@ -56,7 +56,7 @@ interface Identifying {
   readonly result: HandshakeResult;
 }
 
-/** The client's part of the handshake (spec ipc 10.5): hello, answer, and proof of identity when asked. */
+/** The client's part of the handshake (spec ipc 10.5): connection request, answer, and proof of identity when asked. */
 export class ClientHandshake implements ByteSink {
   readonly #channel: ByteChannel;
   readonly #options: ClientHandshakeOptions;
@@ -70,10 +70,10 @@ export class ClientHandshake implements ByteSink {
     this.#options = options;
   }
 
-  /** Sends the hello. */
+  /** Sends the connection request. */
   start(): void {
     const features = this.#options.proof === null ? NO_FEATURES : FEATURE_PROVE_IDENTITY;
-    this.#channel.write(encodeHello(this.#options.maxMessageBytes, features));
+    this.#channel.write(encodeConnectionRequest(this.#options.maxMessageBytes, features));
   }
 
   received(bytes: Uint8Array): void {

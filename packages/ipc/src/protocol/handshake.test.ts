@@ -7,15 +7,15 @@ import { Errno } from "./errno.ts";
 import {
   ANSWER_HEAD_BYTES,
   answerLength,
+  ConnectionRequestAt,
   decodeAnswer,
-  decodeHello,
-  encodeHello,
+  decodeConnectionRequest,
+  encodeConnectionRequest,
   encodeLibqbRefusal,
   encodeLibqbReply,
   encodeStreamAnswer,
   FEATURE_PROVE_IDENTITY,
   HeadAt,
-  HelloAt,
   LIBQB_REPLY_BYTES,
   type LibqbReply,
   MIN_MESSAGE_LIMIT_BYTES,
@@ -56,7 +56,7 @@ function fromHex(hex: string, length = hex.length / 2): Uint8Array {
 describe("recorded handshakes of libqb", () => {
   it.each(vectors.handshakes)("$label", (recorded) => {
     if (recorded.requestHex !== undefined)
-      expect(decodeHello(fromHex(recorded.requestHex))).toEqual({
+      expect(decodeConnectionRequest(fromHex(recorded.requestHex))).toEqual({
         kind: "libqb",
         maxMessageBytes: 1_048_576,
       });
@@ -82,7 +82,7 @@ describe("recorded handshakes of libqb", () => {
       expect(encodeLibqbReply(decodeAnswer(reply) as LibqbReply)).toEqual(reply);
   });
 
-  it("include hellos", () => {
+  it("include connection requests", () => {
     expect(vectors.handshakes.some(({ requestHex }) => requestHex !== undefined)).toBe(true);
   });
 
@@ -96,19 +96,20 @@ describe("recorded handshakes of libqb", () => {
 });
 
 describe("handshake of the stream transport", () => {
-  it("uses a hello that libqb accepts", () => {
-    const hello = encodeHello(1_048_576, FEATURE_PROVE_IDENTITY);
-    const plain = hello.slice();
-    for (const at of [HeadAt.magic, HeadAt.version, HelloAt.features]) plain.fill(0, at, at + u32.size);
+  it("uses a connection request that libqb accepts", () => {
+    const connectionRequest = encodeConnectionRequest(1_048_576, FEATURE_PROVE_IDENTITY);
+    const plain = connectionRequest.slice();
+    for (const at of [HeadAt.magic, HeadAt.version, ConnectionRequestAt.features])
+      plain.fill(0, at, at + u32.size);
     expect(Buffer.from(plain).toString("hex")).toBe(vectors.handshakes[0]?.requestHex);
-    const magic = hello.subarray(HeadAt.magic, HeadAt.magic + u32.size);
+    const magic = connectionRequest.subarray(HeadAt.magic, HeadAt.magic + u32.size);
     expect(Buffer.from(magic).toString()).toBe("TSIP");
   });
 
   it("decodes what it encodes", () => {
     fc.assert(
       fc.property(fc.nat(), fc.nat(), fc.integer({ max: 0 }), fc.maxSafeNat(), (max, features, error, id) => {
-        expect(decodeHello(encodeHello(max, features))).toEqual({
+        expect(decodeConnectionRequest(encodeConnectionRequest(max, features))).toEqual({
           kind: "stream",
           version: STREAM_VERSION,
           features,
@@ -123,7 +124,9 @@ describe("handshake of the stream transport", () => {
   });
 
   it("recognizes unknown protocols", () => {
-    expect(decodeHello(Buffer.from("GET / HTTP/1.1\r\nHost: x\r\n"))).toMatchObject({ kind: "unknown" });
+    expect(decodeConnectionRequest(Buffer.from("GET / HTTP/1.1\r\nHost: x\r\n"))).toMatchObject({
+      kind: "unknown",
+    });
     expect(answerLength(Buffer.from("HTTP/1.1 400 Bad Request"))).toBeNull();
   });
 

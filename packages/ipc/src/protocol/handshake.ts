@@ -4,31 +4,37 @@
  */
 import { ACCEPTED } from "./connection.ts";
 
-export const HELLO_BYTES = 24;
+export const CONNECTION_REQUEST_BYTES = 24;
 export const STREAM_ANSWER_BYTES = 40;
 export const LIBQB_REPLY_BYTES = 12328;
 /** The part of an answer that gives its kind and length. */
 export const ANSWER_HEAD_BYTES = 16;
 
 export const STREAM_VERSION = 1;
-/** In a hello, the client offers to prove its identity with a directory. In an answer, the server demands that. */
+/**
+ * In a connection request, the client offers to prove its identity with a directory. In an answer, the server demands
+ * that proof.
+ */
 export const FEATURE_PROVE_IDENTITY = 1;
 export const NO_FEATURES = 0;
 
 /** libqb raises the message limit that a client requests to at least this value. */
 export const MIN_MESSAGE_LIMIT_BYTES = 12328;
 
-/** The message id with which libqb begins every hello and answer. */
+/** The message id with which libqb begins every connection request and answer. */
 export const AUTHENTICATE = -1;
-/** Distinguishes this project's hellos and answers from libqb's. */
+/** Distinguishes this project's connection requests and answers from libqb's. */
 const MAGIC = 0x50495354; // "TSIP"
 const STREAM_CONNECTION_TYPE = 0x5453;
 /** The type of a connection whose messages go through shared memory. */
 export const SHARED_MEMORY_CONNECTION_TYPE = 1;
 
-/** The offsets of the fields with which every hello and answer begins. In libqb, magic and version are padding. */
+/**
+ * The offsets of the fields with which every connection request and every answer begins. In libqb, magic and version
+ * are padding.
+ */
 export const HeadAt = { id: 0, magic: 4, size: 8, version: 12 } as const;
-export const HelloAt = { maxMessageBytes: 16, features: 20 } as const;
+export const ConnectionRequestAt = { maxMessageBytes: 16, features: 20 } as const;
 export const AnswerAt = {
   error: 16,
   features: 20,
@@ -41,7 +47,7 @@ export const PathAt = { request: 40, response: 4136, event: 8232 } as const;
 const LIBQB_PATH_BYTES = 4096;
 
 /** The first bytes from a peer, which is one of our clients, a libqb client, or neither. */
-export type Hello =
+export type ConnectionRequest =
   | {
       readonly kind: "stream";
       readonly version: number;
@@ -58,26 +64,29 @@ function writeStreamHead(view: DataView): void {
   view.setUint32(HeadAt.version, STREAM_VERSION, true);
 }
 
-export function encodeHello(maxMessageBytes: number, features: number): Uint8Array {
-  const bytes = new Uint8Array(HELLO_BYTES);
+export function encodeConnectionRequest(maxMessageBytes: number, features: number): Uint8Array {
+  const bytes = new Uint8Array(CONNECTION_REQUEST_BYTES);
   const view = new DataView(bytes.buffer);
   writeStreamHead(view);
-  view.setUint32(HelloAt.maxMessageBytes, maxMessageBytes, true);
-  view.setUint32(HelloAt.features, features, true);
+  view.setUint32(ConnectionRequestAt.maxMessageBytes, maxMessageBytes, true);
+  view.setUint32(ConnectionRequestAt.features, features, true);
   return bytes;
 }
 
-/** Reads the 24 bytes of a hello. libqb checks nothing but the id, and never looks at padding. */
-export function decodeHello(bytes: Uint8Array): Hello {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, HELLO_BYTES);
+/** Reads the 24 bytes of a connection request. libqb checks nothing but the id, and never looks at padding. */
+export function decodeConnectionRequest(bytes: Uint8Array): ConnectionRequest {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, CONNECTION_REQUEST_BYTES);
   const id = view.getInt32(HeadAt.id, true);
   if (id !== AUTHENTICATE) return { kind: "unknown", id };
-  const maxMessageBytes = Math.max(view.getUint32(HelloAt.maxMessageBytes, true), MIN_MESSAGE_LIMIT_BYTES);
+  const maxMessageBytes = Math.max(
+    view.getUint32(ConnectionRequestAt.maxMessageBytes, true),
+    MIN_MESSAGE_LIMIT_BYTES,
+  );
   if (view.getUint32(HeadAt.magic, true) !== MAGIC) return { kind: "libqb", maxMessageBytes };
   return {
     kind: "stream",
     version: view.getUint32(HeadAt.version, true),
-    features: view.getUint32(HelloAt.features, true),
+    features: view.getUint32(ConnectionRequestAt.features, true),
     maxMessageBytes,
   };
 }
@@ -150,7 +159,7 @@ function libqbAnswer(error: number): { bytes: Uint8Array; view: DataView } {
   return { bytes, view };
 }
 
-/** The answer to a hello, either from one of our daemons or from one that only speaks libqb. */
+/** The answer to a connection request, either from one of our daemons or from one that only speaks libqb. */
 export type Answer =
   | ({ readonly kind: "stream" } & StreamAnswer)
   | ({ readonly kind: "libqb"; readonly error: number; readonly connectionType: number } & LibqbReply);

@@ -17,7 +17,7 @@ export interface ServerLimits {
   /** Bytes of requests after which a client's turn is over. Default 256 KiB. */
   readonly bytesPerTurn: number;
   /** How long a peer may take to complete the handshake, in ms. Default 10 s. */
-  readonly helloTimeoutMs: number;
+  readonly handshakeTimeoutMs: number;
   /** How long a closed connection may take to send the rest of its data, in ms. Default 1 s. */
   readonly lingerMs: number;
 }
@@ -28,6 +28,6 @@ export const DEFAULT_SERVER_LIMITS: ServerLimits = {
   queuedBytes: 512 * 1024 * 1024,
   requestsPerTurn: 512,
   bytesPerTurn: 256 * 1024,
-  helloTimeoutMs: 10_000,
+  handshakeTimeoutMs: 10_000,
   lingerMs: 1000,
 };

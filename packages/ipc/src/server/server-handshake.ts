@@ -4,12 +4,12 @@ import { describeErrno, Errno, errnoOf } from "../protocol/errno.ts";
 import { ADMISSION_BYTES, encodeFrame, FrameType, frameTypeName } from "../protocol/frame.ts";
 import { FrameReader } from "../protocol/frame-reader.ts";
 import {
-  decodeHello,
+  CONNECTION_REQUEST_BYTES,
+  type ConnectionRequest,
+  decodeConnectionRequest,
   encodeLibqbRefusal,
   encodeStreamAnswer,
   FEATURE_PROVE_IDENTITY,
-  HELLO_BYTES,
-  type Hello,
   NO_FEATURES,
   STREAM_VERSION,
 } from "../protocol/handshake.ts";
@@ -25,10 +25,10 @@ const LIBQB_FILES = 6;
 const MAX_PROOF_BYTES = 64;
 
 /**
- * `hello`: waiting for the client's first bytes; `proof`: waiting for its proof of identity; `checking`: checking the
+ * `request`: waiting for the client's first bytes; `proof`: waiting for its proof of identity; `checking`: checking the
  * proof or creating the ring buffers; `over`: the client was admitted or refused.
  */
-type State = { readonly name: "hello" | "checking" | "over" } | AwaitingProof;
+type State = { readonly name: "request" | "checking" | "over" } | AwaitingProof;
 
 interface AwaitingProof {
   readonly name: "proof";
@@ -37,12 +37,12 @@ interface AwaitingProof {
   readonly maxMessageBytes: number;
 }
 
-type StreamHello = Extract<Hello, { kind: "stream" }>;
+type StreamConnectionRequest = Extract<ConnectionRequest, { kind: "stream" }>;
 
 /** The parts of the server that the handshake uses. */
 interface Server {
   readonly loop: TaskScheduler;
-  readonly limits: { readonly maxMessageBytes: number; readonly helloTimeoutMs: number };
+  readonly limits: { readonly maxMessageBytes: number; readonly handshakeTimeoutMs: number };
   readonly identity: IdentityCheck | null;
   readonly libqb: LibqbAcceptor | null;
   logHandshakeError(text: string): void;
@@ -62,9 +62,9 @@ export class ServerHandshake implements ByteSink, PendingConnection {
   readonly #id: number;
   /** Null when the client has to prove its identity. */
   readonly #credentials: PeerCredentials | null;
-  readonly #hello = new Uint8Array(HELLO_BYTES);
-  #helloLength = 0;
-  #state: State = { name: "hello" };
+  readonly #request = new Uint8Array(CONNECTION_REQUEST_BYTES);
+  #requestLength = 0;
+  #state: State = { name: "request" };
   readonly #reader = new FrameReader(MAX_PROOF_BYTES);
   readonly #cancelTimeout: () => void;
 
@@ -73,13 +73,13 @@ export class ServerHandshake implements ByteSink, PendingConnection {
     this.#channel = channel;
     this.#id = id;
     this.#credentials = credentials;
-    this.#cancelTimeout = server.loop.setTimer(server.limits.helloTimeoutMs, () =>
+    this.#cancelTimeout = server.loop.setTimer(server.limits.handshakeTimeoutMs, () =>
       this.#drop("handshake timed out"),
     );
   }
 
   received(bytes: Uint8Array): void {
-    if (this.#state.name === "hello") this.#receiveHello(bytes);
+    if (this.#state.name === "request") this.#receiveConnectionRequest(bytes);
     else if (this.#state.name === "proof") this.#receiveProof(bytes, this.#state);
     else if (this.#state.name === "checking") this.#drop("it sent more data before it was identified");
   }
@@ -110,18 +110,18 @@ export class ServerHandshake implements ByteSink, PendingConnection {
     this.#channel.destroy();
   }
 
-  #receiveHello(bytes: Uint8Array): void {
-    if (this.#helloLength + bytes.length > HELLO_BYTES) {
-      this.#drop(`its hello is longer than ${HELLO_BYTES} bytes`);
+  #receiveConnectionRequest(bytes: Uint8Array): void {
+    if (this.#requestLength + bytes.length > CONNECTION_REQUEST_BYTES) {
+      this.#drop(`its hello is longer than ${CONNECTION_REQUEST_BYTES} bytes`);
       return;
     }
-    this.#hello.set(bytes, this.#helloLength);
-    this.#helloLength += bytes.length;
-    if (this.#helloLength < HELLO_BYTES) return;
-    const hello = decodeHello(this.#hello);
-    if (hello.kind === "stream") this.#acceptStream(hello);
-    else if (hello.kind === "libqb") this.#acceptLibqb(hello.maxMessageBytes);
-    else this.#drop(`invalid hello (id ${hello.id})`);
+    this.#request.set(bytes, this.#requestLength);
+    this.#requestLength += bytes.length;
+    if (this.#requestLength < CONNECTION_REQUEST_BYTES) return;
+    const connectionRequest = decodeConnectionRequest(this.#request);
+    if (connectionRequest.kind === "stream") this.#acceptStream(connectionRequest);
+    else if (connectionRequest.kind === "libqb") this.#acceptLibqb(connectionRequest.maxMessageBytes);
+    else this.#drop(`invalid hello (id ${connectionRequest.id})`);
   }
 
   /** Gives a libqb client its ring buffers, or refuses it if shared memory is not available. */
@@ -163,12 +163,12 @@ export class ServerHandshake implements ByteSink, PendingConnection {
     this.#refuse(encodeLibqbRefusal(error));
   }
 
-  #acceptStream(hello: StreamHello): void {
-    const maxMessageBytes = Math.min(hello.maxMessageBytes, this.#server.limits.maxMessageBytes);
+  #acceptStream(connectionRequest: StreamConnectionRequest): void {
+    const maxMessageBytes = Math.min(connectionRequest.maxMessageBytes, this.#server.limits.maxMessageBytes);
     const credentials = this.#credentials;
     const identity = credentials === null ? this.#server.identity : null;
-    const offersProof = (hello.features & FEATURE_PROVE_IDENTITY) !== 0;
-    if (hello.version < STREAM_VERSION) this.#refuse(encodeStreamRefusal(-Errno.EINVAL));
+    const offersProof = (connectionRequest.features & FEATURE_PROVE_IDENTITY) !== 0;
+    if (connectionRequest.version < STREAM_VERSION) this.#refuse(encodeStreamRefusal(-Errno.EINVAL));
     else if (identity !== null && offersProof) {
       const challenge = identity.challenge();
       this.#state = { name: "proof", identity, challenge, maxMessageBytes };
