@@ -142,7 +142,7 @@ describe("corosync -t --explain and --json", () => {
 ${path}:18:11: error: fileline must be on or off, but is "onn".
    18 | fileline: onn
       |           ^^^
-  Meaning: log the source file and line. Default: off.
+  Meaning: whether to log the source file and line number. Default: off.
   Did you mean: on
 
 ${path}:3:12: error: transport must be knet, udpu or udp, but is "updu"
@@ -170,7 +170,7 @@ ${path}:3:12: error: transport must be knet, udpu or udp, but is "updu"
       source: "fileline: onn",
       key: "logging.fileline",
       text: 'fileline must be on or off, but is "onn".',
-      reason: "Meaning: log the source file and line. Default: off.",
+      reason: "Meaning: whether to log the source file and line number. Default: off.",
       suggestion: "on",
     });
   });

@@ -240,7 +240,7 @@ describe("join", () => {
         { name: "alpha" },
         'at 127.0.0.1. If this host replaces it, first run "corosync-cluster remove alpha"',
       ],
-      [{ addresses: ["127.0.0.1"] }, "127.0.0.1 belongs to alpha"],
+      [{ addresses: ["127.0.0.1"] }, "127.0.0.1 already belongs to node alpha"],
       [{ addresses: ["127.0.0.2", "127.0.1.2"] }, "one address for each link"],
       [{ addresses: ["fd00::2"] }, "Link 0 uses IPv4"],
       [{ name: "x\n}" }, "The request is not valid"],

@@ -372,7 +372,7 @@ describe("a file that differs from what a C daemon runs with", () => {
     ["totem.cluster_uuid", "0f", "healthy", /one node at a time/],
     ["nodelist.node.0.nodeid", "2", "problem", /^$/],
     ["totem.transport", "udpu", "problem", /restore totem.transport/],
-    ["nodelist.node.1.ring0_addr", "127.0.0.33", "problem", /address of node 3, stop it, remove it/],
+    ["nodelist.node.1.ring0_addr", "127.0.0.33", "problem", /address of node 3, stop that node, remove it/],
   ])("in %s: %s gets the verdict %s and the command %s", async (key, value, wanted, command) => {
     const { configuration } = await loadConfig("c", { content: setValue(FILE, key, value), anyHost: true });
     const { verdict, causes } = diagnose(evidence({ file: await compareFile(configuration!, keys, true) }));

@@ -38,14 +38,16 @@ describe("keys and values without effect", () => {
     {
       what: "a section of 1.x",
       text: `${totem("transport: udpu")}aisexec {\nuser: root\n}\n`,
-      wanted: ["aisexec.user (corosync.conf:6) has no effect: user and group of the daemon of 1.x"],
+      wanted: [
+        "aisexec.user (corosync.conf:6) has no effect: obsolete setting for the user and group of the Corosync 1.x daemon",
+      ],
       lines: [6],
     },
     {
       what: "section pload",
       text: `${totem("transport: udpu")}pload {\ncount: 1\n}\n`,
       wanted: [
-        "pload.count (corosync.conf:6) has no effect: the load test takes these keys from the map while it runs, not from this file",
+        "pload.count (corosync.conf:6) has no effect: setting of the load test, which reads it from cmap at run time and not from this file",
       ],
       lines: [6],
     },
@@ -53,7 +55,7 @@ describe("keys and values without effect", () => {
       what: "tags and an unknown subsystem",
       text: `${totem("transport: udpu")}logging {\nlogger_subsys {\nsubsys: NOSUCH\ntags: enter\n}\n}\n`,
       wanted: [
-        "logging.logger_subsys.NOSUCH.tags (corosync.conf:8) has no effect: kinds of messages of 1.x",
+        "logging.logger_subsys.NOSUCH.tags (corosync.conf:8) has no effect: obsolete setting that selected kinds of log messages in Corosync 1.x",
         "logging.logger_subsys.NOSUCH.subsys (corosync.conf:7) is not a known subsystem, so the section has no effect",
       ],
       lines: [8, 7],

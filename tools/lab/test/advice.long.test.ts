@@ -64,8 +64,8 @@ const RENUMBERED = [restart(addresses(0, "198.18.4")), edit(addresses(0, "198.18
 
 const timerConflict = (shorter: string, longerMs: number, more: Settings = {}): Advice => ({
   state: [change({ [shorter]: longerMs, ...more })],
-  doctor: /Lower the first to at most half of the second. .* on all nodes, then: corosync-cfgtool -R$/m,
-  finding: new RegExp(`${longerMs} ms\\): .* Lower the first to at most half`),
+  doctor: /Lower totem\.\S+ to at most half of totem\.\S+\. .* on all nodes, then: corosync-cfgtool -R$/m,
+  finding: new RegExp(`${longerMs} ms\\): .* Lower totem\\.\\S+ to at most half`),
   follow: [change({ [shorter]: longerMs / 2 })],
 });
 
@@ -94,7 +94,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
   "too few expected votes": {
     state: [isolate, restart({ "quorum.expected_votes": 1 }), quorate("1", "2,3")],
     doctor: /remove quorum.expected_votes on all nodes; when all are members: corosync-cfgtool -R/,
-    finding: /Remove expected_votes on all nodes, and reload when all are members/,
+    finding: /Remove expected_votes on all nodes, and reload when all nodes are members/,
     follow: [heal, change({ "quorum.expected_votes": null })],
   },
   "expected votes that were lowered at run time": {
@@ -183,7 +183,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
     suspect: 3,
     state: [restart({ "nodelist.node.2.ring0_addr": "198.18.4.3" }), edit(addresses(0, "198.18.0")), reload],
     finding:
-      /node 3, stop it, remove it from the nodelist of the others and reload; then add it .* reload again and start it/,
+      /node 3, stop that node, remove it from the nodelist of the other nodes and reload; then add the node .* reload again and start the node/,
     follow: [stopThird, unlistThird(1, 2), change(), copyThirdFile, change(), restart({}, [3])],
   },
   "new addresses of one of two links": {

@@ -21,11 +21,14 @@ const FILE_NAMES: readonly { readonly pattern: RegExp; readonly replacement: str
 
 /** Meanings of the sections, and of keys outside of sections, in 1.x and 2.x. */
 const LEGACY_NAMES: ReadonlyMap<string, string> = new Map([
-  ["compatibility", "compatibility with 1.x"],
-  ["aisexec", "user and group of the daemon of 1.x"],
-  ["amf", "availability management of 1.x"],
-  ["pload", "the load test takes these keys from the map while it runs, not from this file"],
-  ["service", "loading of the services of 1.x, which are always loaded"],
+  ["compatibility", "obsolete setting for compatibility with Corosync 1.x"],
+  ["aisexec", "obsolete setting for the user and group of the Corosync 1.x daemon"],
+  ["amf", "obsolete setting for the availability management of Corosync 1.x"],
+  ["pload", "setting of the load test, which reads it from cmap at run time and not from this file"],
+  [
+    "service",
+    "obsolete setting that loaded a service in Corosync 1.x; the built-in services are always loaded",
+  ],
 ]);
 
 /** Returns the path that a cmap key has in the file: `totem.interface.ttl` for `totem.interface.0.ttl`. */

@@ -49,7 +49,7 @@ const CLUSTER = section("totem", [
     type: "str",
     notCompared: "perNode",
     fallback: `${TOTEM_DEFAULTS.ip_version}; ipv4 for udp`,
-    meaning: "families that names are resolved to, and which comes first",
+    meaning: "the IP versions to which host names are resolved, in order of preference",
     choices: ["ipv4", "ipv6", "ipv4-6", "ipv6-4"],
   },
   {
@@ -66,7 +66,7 @@ const CLUSTER = section("totem", [
     type: "str",
     notCompared: "indirectly",
     fallback: "no",
-    meaning: "clears the highest bit of automatic node ids",
+    meaning: "whether to clear the highest bit of automatically generated node ids",
     choices: YES_NO,
   },
   {
@@ -79,14 +79,14 @@ const CLUSTER = section("totem", [
     name: "block_unlisted_ips",
     type: "str",
     fallback: TOTEM_DEFAULTS.block_unlisted_ips,
-    meaning: "ignore packets of addresses that are not listed",
+    meaning: "whether to ignore packets from addresses that are not in the nodelist",
     choices: YES_NO,
   },
   {
     name: "cancel_token_hold_on_retransmit",
     type: "str",
     fallback: "no",
-    meaning: "a retransmission cancels the token hold",
+    meaning: "whether a retransmission cancels the token hold",
     choices: YES_NO,
   },
 ]);
@@ -97,7 +97,8 @@ const CRYPTO = section("totem", [
     type: "str",
     notCompared: "indirectly",
     fallback: "off; on in a file without nodelist",
-    meaning: "on: aes256 and sha256, in a file without nodelist aes256 and sha1",
+    meaning:
+      "whether to encrypt by default, with aes256 and sha256 (aes256 and sha1 if the file has no nodelist)",
     choices: ["on", "off"],
   },
   {
@@ -105,7 +106,7 @@ const CRYPTO = section("totem", [
     type: "str",
     notCompared: "perNode",
     fallback: TOTEM_DEFAULTS.crypto_model,
-    meaning: "encryption library of C nodes; see system.crypto_library",
+    meaning: "encryption library that C Corosync uses; this implementation uses system.crypto_library",
     choices: ["nss", "openssl"],
   },
   {
@@ -113,7 +114,7 @@ const CRYPTO = section("totem", [
     type: "str",
     notCompared: "indirectly",
     fallback: "none",
-    meaning: "encryption; 3des with udp and udpu only",
+    meaning: "cipher that encrypts the packets; 3des works only with udp and udpu",
     choices: ["none", "aes256", "aes192", "aes128", "3des"],
   },
   {
@@ -121,7 +122,7 @@ const CRYPTO = section("totem", [
     type: "str",
     notCompared: "indirectly",
     fallback: "none",
-    meaning: "authentication",
+    meaning: "hash that authenticates the packets",
     choices: ["none", "md5", "sha1", "sha256", "sha384", "sha512"],
   },
   {
@@ -129,13 +130,13 @@ const CRYPTO = section("totem", [
     type: "str",
     notCompared: "perNode",
     fallback: DEFAULT_PATHS.keyFile,
-    meaning: "file of the key, at least 128 bytes",
+    meaning: "path of the file with the cluster's key, which must have at least 128 bytes",
   },
   {
     name: "key",
     type: "str",
     notCompared: "secret",
-    meaning: "the key itself, at least 127 characters; used without keyfile",
+    meaning: "the cluster's key as text, at least 127 characters; used only if keyfile is not set",
   },
 ]);
 
@@ -144,20 +145,21 @@ const TIMERS = section("totem", [
     name: "token",
     type: "u32",
     fallback: TOTEM_DEFAULTS.token,
-    meaning: "milliseconds without a token until it counts as lost, at least 30",
+    meaning: "milliseconds that a node waits for the token before declaring it lost, at least 30",
   },
   {
     name: "failure_timeout",
     type: "u32",
     fallback: "0",
-    meaning: "milliseconds that a node may be silent, at least 200; 0 leaves it to token and consensus",
+    meaning:
+      "milliseconds that a node may be silent before it is excluded, at least 200; with 0, token and consensus decide",
     use: "own",
   },
   {
     name: "quarantine_time",
     type: "u32",
     fallback: TOTEM_DEFAULTS.quarantine_time,
-    meaning: "milliseconds that an unstable node must be stable before it rejoins; 0 never keeps a node out",
+    meaning: "milliseconds that an unstable node must be stable before it rejoins; 0 disables the quarantine",
     use: "own",
   },
   {
@@ -165,7 +167,7 @@ const TIMERS = section("totem", [
     type: "str",
     fallback: "no",
     meaning:
-      "exclude a node at once when its host reports that the port is closed; unsafe with fencing by watchdog alone",
+      "whether to exclude a node at once when its host reports that the port is closed; unsafe with fencing by watchdog alone",
     choices: YES_NO,
     use: "own",
   },
@@ -180,43 +182,44 @@ const TIMERS = section("totem", [
     name: "token_warning",
     type: "u32",
     fallback: TOTEM_DEFAULTS.token_warning,
-    meaning: "percent of token after which a missing one is logged, to 100; 0 is never",
+    meaning:
+      "percentage of the token timeout after which a late token is logged, at most 100; 0 disables the warning",
   },
   {
     name: "token_retransmit",
     type: "u32",
     fallback: "token / (token_retransmits_before_loss_const + 0.2)",
-    meaning: "milliseconds until a token is sent again, at least 30",
+    meaning: "milliseconds until the token is retransmitted, at least 30",
   },
   {
     name: "token_retransmits_before_loss_const",
     type: "u32",
     fallback: TOTEM_DEFAULTS.token_retransmits_before_loss_const,
-    meaning: "how often a token is sent again before it is lost",
+    meaning: "number of times that the token is retransmitted before it counts as lost",
   },
   {
     name: "hold",
     type: "u32",
     fallback: "0.8 * token_retransmit - 10",
-    meaning: "milliseconds that an idle token is held, at least 14",
+    meaning: "milliseconds that the token is held while the ring is idle, at least 14",
   },
   {
     name: "join",
     type: "u32",
     fallback: TOTEM_DEFAULTS.join,
-    meaning: "milliseconds between joins while a ring forms, at least 30",
+    meaning: "milliseconds between join messages while a ring is forming, at least 30",
   },
   {
     name: "send_join",
     type: "u32",
     fallback: "0",
-    meaning: "longest random wait before a join, in milliseconds",
+    meaning: "longest random wait before sending a join message, in milliseconds",
   },
   {
     name: "consensus",
     type: "u32",
     fallback: "1.2 * token",
-    meaning: "milliseconds to agree on members, at least 30 and at least join",
+    meaning: "milliseconds that nodes wait to agree on a new membership, at least 30 and not less than join",
   },
   {
     name: "merge",
@@ -234,43 +237,44 @@ const TIMERS = section("totem", [
     name: "fail_recv_const",
     type: "u32",
     fallback: TOTEM_DEFAULTS.fail_recv_const,
-    meaning: "rotations without the missing message until a node counts as failed",
+    meaning:
+      "number of token rotations without receiving a missing message after which a node counts as failed",
   },
   {
     name: "seqno_unchanged_const",
     type: "u32",
     fallback: TOTEM_DEFAULTS.seqno_unchanged_const,
-    meaning: "idle rotations until the token is held",
+    meaning: "number of idle token rotations after which the token is held",
   },
   {
     name: "heartbeat_failures_allowed",
     type: "u32",
     fallback: "0",
-    meaning: "heartbeats that may be missed; 0 turns them off",
+    meaning: "number of heartbeats that may be missed; 0 disables heartbeats",
   },
   {
     name: "max_network_delay",
     type: "u32",
     fallback: TOTEM_DEFAULTS.max_network_delay,
-    meaning: "milliseconds that a packet may take, at least 30",
+    meaning: "milliseconds that a packet may take to reach another node, at least 30",
   },
   {
     name: "window_size",
     type: "u32",
     fallback: TOTEM_DEFAULTS.window_size,
-    meaning: "maximum number of packets on a ring in one rotation",
+    meaning: "maximum number of packets that all nodes together send in one token rotation",
   },
   {
     name: "max_messages",
     type: "u32",
     fallback: TOTEM_DEFAULTS.max_messages,
-    meaning: "maximum number of packets of a node in one rotation",
+    meaning: "maximum number of packets that one node sends in one token rotation",
   },
   {
     name: "miss_count_const",
     type: "u32",
     fallback: TOTEM_DEFAULTS.miss_count_const,
-    meaning: "rotations until a missing packet is asked for",
+    meaning: "number of token rotations after which a node requests the retransmission of a missing packet",
   },
 ]);
 
@@ -279,7 +283,7 @@ const KNET = section("totem", [
     name: "link_mode",
     type: "str",
     fallback: TOTEM_DEFAULTS.link_mode,
-    meaning: "how several links are used",
+    meaning: "how traffic is distributed over several links",
     choices: ["passive", "active", "rr"],
   },
   {
@@ -288,7 +292,7 @@ const KNET = section("totem", [
     fallback: TOTEM_DEFAULTS.knet_pmtud_interval,
     meaning: "seconds between path MTU discoveries",
   },
-  { name: "knet_mtu", type: "u32", fallback: "0", meaning: "MTU in bytes; 0 discovers it" },
+  { name: "knet_mtu", type: "u32", fallback: "0", meaning: "MTU in bytes; 0 enables path MTU discovery" },
   {
     name: "knet_compression_model",
     type: "str",
@@ -300,7 +304,7 @@ const KNET = section("totem", [
     name: "knet_compression_threshold",
     type: "u32",
     fallback: "0",
-    meaning: `minimum size to compress, in bytes; 0 means the default of ${DEFAULT_COMPRESSION_THRESHOLD_BYTES}`,
+    meaning: `minimum size of a packet that is compressed, in bytes; 0 means the default of ${DEFAULT_COMPRESSION_THRESHOLD_BYTES}`,
   },
   { name: "knet_compression_level", type: "i32", fallback: "0", meaning: "compression level" },
 ]);
@@ -309,29 +313,60 @@ const KNET = section("totem", [
 const OLD_KEYS = section(
   "totem",
   [
-    { name: "threads", type: "u32", fallback: "0", meaning: "threads for encryption", use: "stored" },
+    {
+      name: "threads",
+      type: "u32",
+      fallback: "0",
+      meaning: "obsolete setting for the number of encryption threads",
+      use: "stored",
+    },
     {
       name: "nodeid",
       type: "u32",
       notCompared: "perNode",
-      meaning: "node id; in a file without nodelist only",
+      meaning: "id of this node; used only if the file has no nodelist",
       use: "used",
     },
     {
       name: "rrp_mode",
       type: "str",
       fallback: "none",
-      meaning: "redundant rings of 2.x; dlm_controld 4.2 chooses TCP or SCTP by it",
+      meaning:
+        "redundant ring mode of Corosync 2.x; dlm_controld 4.2 reads this key to choose between TCP and SCTP",
       choices: ["none", "active", "passive"],
       use: "used",
     },
-    { name: "rrp_token_expired_timeout", type: "u32", meaning: "redundant rings of 2.x" },
-    { name: "rrp_problem_count_timeout", type: "u32", meaning: "redundant rings of 2.x" },
-    { name: "rrp_problem_count_threshold", type: "u32", meaning: "redundant rings of 2.x" },
-    { name: "rrp_problem_count_mcast_threshold", type: "u32", meaning: "redundant rings of 2.x" },
-    { name: "rrp_autorecovery_check_timeout", type: "u32", meaning: "redundant rings of 2.x" },
-    { name: "vsftype", type: "str", meaning: "virtual synchrony filter of 1.x: see quorum.provider" },
-    { name: "crypto_type", type: "str", meaning: "replaced by crypto_model" },
+    {
+      name: "rrp_token_expired_timeout",
+      type: "u32",
+      meaning: "obsolete setting for the redundant rings of Corosync 2.x",
+    },
+    {
+      name: "rrp_problem_count_timeout",
+      type: "u32",
+      meaning: "obsolete setting for the redundant rings of Corosync 2.x",
+    },
+    {
+      name: "rrp_problem_count_threshold",
+      type: "u32",
+      meaning: "obsolete setting for the redundant rings of Corosync 2.x",
+    },
+    {
+      name: "rrp_problem_count_mcast_threshold",
+      type: "u32",
+      meaning: "obsolete setting for the redundant rings of Corosync 2.x",
+    },
+    {
+      name: "rrp_autorecovery_check_timeout",
+      type: "u32",
+      meaning: "obsolete setting for the redundant rings of Corosync 2.x",
+    },
+    {
+      name: "vsftype",
+      type: "str",
+      meaning: "obsolete setting for the virtual synchrony filter of Corosync 1.x; see quorum.provider",
+    },
+    { name: "crypto_type", type: "str", meaning: "obsolete setting, replaced by crypto_model" },
   ],
   "legacy",
 );
@@ -342,20 +377,25 @@ const INTERFACE = section("totem.interface", [
     type: "u8",
     notCompared: "indirectly",
     fallback: "0",
-    meaning: `the link that the section is about, 0 to ${MAX_LINKS - 1}`,
+    meaning: `number of the link that this section configures, 0 to ${MAX_LINKS - 1}`,
   },
   {
     name: "bindnetaddr",
     type: "str",
     notCompared: "perNode",
-    meaning: "network or address to bind; a nodelist wins",
+    meaning: "network or address to bind to; this node's address in the nodelist takes precedence",
   },
-  { name: "mcastaddr", type: "str", fallback: "from cluster_name", meaning: "multicast address (udp)" },
+  {
+    name: "mcastaddr",
+    type: "str",
+    fallback: "from cluster_name",
+    meaning: "multicast address, for transport udp",
+  },
   {
     name: "broadcast",
     type: "str",
     fallback: "no",
-    meaning: "broadcast instead of multicast (udp)",
+    meaning: "whether transport udp uses broadcast instead of multicast",
     choices: YES_NO,
   },
   {
@@ -363,32 +403,32 @@ const INTERFACE = section("totem.interface", [
     type: "u16",
     notCompared: "indirectly",
     fallback: `${LINK_DEFAULTS.mcastport} + link`,
-    meaning: "UDP port, with udp also the one before it",
+    meaning: "UDP port of the link; transport udp also uses the next lower port",
   },
   {
     name: "ttl",
     type: "u8",
     fallback: LINK_DEFAULTS.ttl,
-    meaning: "time to live of multicast packets (udp)",
+    meaning: "time to live of multicast packets, for transport udp",
   },
   {
     name: "knet_link_priority",
     type: "u8",
     fallback: LINK_DEFAULTS.knet_link_priority,
-    meaning: "links of the highest priority are used first",
+    meaning: "priority of the link; the link with the highest priority is used first",
   },
   {
     name: "knet_ping_interval",
     type: "u32",
     fallback: "token / (2 * knet_pong_count)",
-    meaning: "milliseconds",
+    meaning: "milliseconds between pings on the link",
     maximum: MAX_I32,
   },
   {
     name: "knet_ping_timeout",
     type: "u32",
     fallback: "token / knet_pong_count",
-    meaning: "milliseconds",
+    meaning: "milliseconds without an answer to a ping after which the link counts as down",
     maximum: MAX_I32,
   },
   {
@@ -402,7 +442,7 @@ const INTERFACE = section("totem.interface", [
     name: "knet_pong_count",
     type: "u32",
     fallback: LINK_DEFAULTS.knet_pong_count,
-    meaning: "pongs required before a link is up",
+    meaning: "number of answered pings that are required before the link counts as up",
     maximum: MAX_I32,
   },
   {
@@ -417,13 +457,13 @@ const INTERFACE = section("totem.interface", [
     type: "str",
     notCompared: "indirectly",
     fallback: "0",
-    meaning: "ring of 2.x, replaced by linknumber; in a file without nodelist only",
+    meaning: "ring number of Corosync 2.x, replaced by linknumber; used only if the file has no nodelist",
   },
   {
     name: "member.memberaddr",
     type: "str",
     notCompared: "perNode",
-    meaning: "address of a member (udpu); in a file without nodelist only",
+    meaning: "address of a member, for transport udpu; used only if the file has no nodelist",
   },
 ]);
 

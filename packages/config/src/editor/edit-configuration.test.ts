@@ -98,8 +98,8 @@ describe("edits of corosync.conf", () => {
 
   it.each([
     [node("alpha", 2), "already has a node named alpha"],
-    [node("beta", 1), "The address 192.0.2.1 belongs to alpha"],
-    [{ name: "beta", addresses: ["192.0.2.2"] }, "the cluster has 2, beta has 1"],
+    [node("beta", 1), "The address 192.0.2.1 already belongs to node alpha"],
+    [{ name: "beta", addresses: ["192.0.2.2"] }, "expected 2, but beta has 1"],
     [node("beta\nnodeid: 9", 2), "is not a valid name or address"],
   ])("refuse to add %j", (added, reason) => {
     expect(() => addNode(ONE, added)).toThrow(reason);
@@ -154,10 +154,10 @@ describe("setValue", () => {
   it.each([
     ["nodelist.node.name", "b", "as in nodelist.node.0.name"],
     ["totem.interface.mcastport", null, "as parseConfig does"],
-    ["totem.interface.0.colour", "red", "would not be read as asked"],
-    ["totem.cluster_name", " padded", "would not be read as asked"],
-    ["nodelist.node.0", null, "would not be read as asked"],
-    ["logging.logger_subsys.CPG.subsys", "CFG", "would not be read as asked"],
+    ["totem.interface.0.colour", "red", "would not give the requested result"],
+    ["totem.cluster_name", " padded", "would not give the requested result"],
+    ["nodelist.node.0", null, "would not give the requested result"],
+    ["logging.logger_subsys.CPG.subsys", "CFG", "would not give the requested result"],
     ["nodelist.node.2.name", "b", "no section nodelist.node.2"],
     ["totem.cluster_name", "a\ntoken: 1", "must not contain a line break"],
     ["totem.token", "soon", "parser error"],

@@ -102,7 +102,7 @@ function checkNewNode(node: NewNode, nodes: readonly ListedNode[], linkCount: nu
   if (node.addresses.length !== linkCount) {
     const given = node.addresses.length;
     throw refuse(
-      `A node needs one address for each link: the cluster has ${linkCount}, ${node.name} has ${given}.`,
+      `A node needs one address for each link: expected ${linkCount}, but ${node.name} has ${given}.`,
     );
   }
   for (const other of nodes) {
@@ -113,7 +113,7 @@ function checkNewNode(node: NewNode, nodes: readonly ListedNode[], linkCount: nu
         "name-taken",
         `The cluster already has a node named ${node.name}, at ${other.addresses.join(", ")}.`,
       );
-    if (address !== undefined) throw refuse(`The address ${address} belongs to ${owner}.`);
+    if (address !== undefined) throw refuse(`The address ${address} already belongs to node ${owner}.`);
   }
 }
 

@@ -48,7 +48,7 @@ export function setValue(text: string, key: string, value: string | number | big
   if (NOT_IN_MAP.some((pattern) => pattern.test(key)) && !keys.keys().some(isAsked))
     throw refusal("name the key as parseConfig does, as in nodelist.node.0.name or totem.interface.1.ttl");
   if (key.startsWith("service.") && sections.filter(({ path }) => path === "service").length > 1)
-    throw refusal("there are several service sections");
+    throw refusal("the file has several service sections, so the key is ambiguous");
   if (value !== null && valueText(keys, key) === `${value}`) return text;
 
   const edited = value === null ? without(text, key) : withValue(text, key, `${value}`);
@@ -58,11 +58,11 @@ export function setValue(text: string, key: string, value: string | number | big
   const isNumber = result.number(key) !== undefined && !key.startsWith("uidgid.");
   const isDone =
     value === null ? !result.keys().some(isAsked) : isNumber || valueText(result, key) === `${value}`;
-  if (!isDone) throw refusal("the edited file would not be read as asked");
+  if (!isDone) throw refusal("parsing the edited file would not give the requested result");
   // A section that had to be added brings the key that names it.
   const namesNewSection = (other: string) => other === namingKeyBeside(key) && keys.get(other) === undefined;
   const other = differingKeys(keys, result).find((one) => !isAsked(one) && !namesNewSection(one));
-  if (other !== undefined) throw refusal(`that would also change ${other}`);
+  if (other !== undefined) throw refusal(`the edit would also change ${other}`);
   return edited;
 }
 
@@ -115,7 +115,7 @@ function inserted(text: string, prefix: string, lines: readonly string[]): strin
   }
   const naming = NAMING_KEYS.get(sectionOf(prefix));
   const path = naming === undefined ? prefix : sectionOf(prefix);
-  if (/\.\d+$/.test(path)) throw new ConfigEditError("invalid", `There is no section ${path}.`);
+  if (/\.\d+$/.test(path)) throw new ConfigEditError("invalid", `The configuration has no section ${path}.`);
   const content = naming === undefined ? lines : [`${naming}: ${keyName(prefix)}`, ...lines];
   const indented = content.map((line) => indentStep(text) + line);
   return inserted(text, sectionOf(path), [`${keyName(path)} {`, ...indented, "}"]);

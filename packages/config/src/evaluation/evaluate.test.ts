@@ -215,13 +215,15 @@ describe("evaluate", () => {
   const ring = (nodes: readonly string[]) => `totem {\nversion: 2\n}\nnodelist {\n${nodes.join("")}}\n`;
 
   it("refuses more nodes than a ring can have", () => {
-    expect(evaluated(ring(many), local).error?.message).toBe("more than 384 nodes on link 0");
+    expect(evaluated(ring(many), local).error?.message).toBe("Link 0 has more than 384 nodes");
     expect(evaluated(ring(many.slice(1)), { hostName: "10.0.0.1" }).error).toBeNull();
   });
 
   it("refuses a duplicate node id that C overlooks", () => {
     // C misses this duplicate because cmap sorts position 10 before position 2.
     const twelve = many.slice(0, 12).map((node) => node.replace("nodeid: 11", "nodeid: 5"));
-    expect(evaluated(ring(twelve), local).error?.message).toBe("Two nodes have nodeid 5. Give each its own");
+    expect(evaluated(ring(twelve), local).error?.message).toBe(
+      "Two nodes have nodeid 5. Give each node a unique nodeid",
+    );
   });
 });

@@ -207,7 +207,7 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
       const condition = version === undefined ? "" : ` with ip_version ${version}`;
       const reason = `${name} must be an IP address or a name that this host can resolve${condition}, but is "${value}".`;
       if (!name.startsWith("ring") || !isHostName(value ?? "")) return reason;
-      return `${reason} With knet and udpu, this daemon starts all the same if it is the name of another node that has a nodeid.`;
+      return `${reason} With knet and udpu, this daemon still starts if the unresolved name belongs to another node that has a nodeid.`;
     },
     recover: removeKey,
   },
@@ -254,7 +254,8 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
   },
   "link-number-too-large": {
     mark: "line",
-    reason: "The number is that of ringN_addr in a node, or linknumber in an interface section.",
+    reason:
+      "The link number is the N of ringN_addr in a node section, or the value of linknumber in an interface section.",
     recover: (map, { relatedKeys = [] }) => {
       for (const key of relatedKeys) map.delete(key);
     },
@@ -288,7 +289,9 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
 
   "timeout-too-short": {
     reason: (context) =>
-      context.shownKey === context.key ? meaning(context) : `It is derived from ${context.shownKey}.`,
+      context.shownKey === context.key
+        ? meaning(context)
+        : `${context.name} is derived from ${context.shownKey}.`,
     recover: removeKey,
   },
   "consensus-below-join": {

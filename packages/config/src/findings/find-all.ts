@@ -76,7 +76,7 @@ function skippedFileFinding({ path, reason }: SkippedFile): Finding {
     ...NO_LINE,
     key: null,
     text: `skipped: ${reason}`,
-    reason: "It grants no access. The daemon reads only the regular, readable files in uidgid.d.",
+    reason: "A skipped file grants no access. The daemon reads only the regular, readable files in uidgid.d.",
     suggestion: null,
   };
 }

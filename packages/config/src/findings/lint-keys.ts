@@ -106,7 +106,7 @@ function unknownKey(key: string, path: string): KeyLint | null {
   const meant = known ? nearest(keyName(path), sectionKeys(section)) : nearest(section, CATALOGUE_SECTIONS);
   // An unknown key may belong to another program, but one that resembles ours is more likely a typo.
   const severity = meant === null ? "note" : "warning";
-  const stored = "Corosync stores it for other programs, but does not use it.";
+  const stored = "Corosync stores this key for other programs, but does not use it.";
   if (known)
     return { severity, key, mark: "key", text: `unknown key ${key}`, reason: stored, suggestion: meant };
   const reason = meant === null ? stored : `${stored} Did you mean the section ${meant}?`;
@@ -143,7 +143,7 @@ function replacedZero(map: ReadonlyConfigMap, key: string, { fallback, path }: C
     mark: "value",
     text: `${key} is 0, which has the same effect as ${fallback}`,
     reason: isTied
-      ? "Another link has priority 1, and of equal links the one with the lowest number is used. Give the preferred link a priority of 2 or more."
+      ? "Another link has priority 1, and among links of equal priority, the link with the lowest number is used. Give the preferred link a priority of 2 or more."
       : "0 selects the default.",
     suggestion: null,
   };

@@ -35,7 +35,7 @@ describe("trust_port_unreachable beside sbd", () => {
   it.each([
     { name: "etc/default/sbd", sign: "/etc/default/sbd exists" },
     { name: "etc/sysconfig/sbd", sign: "/etc/sysconfig/sbd exists" },
-    { name: "proc/77/comm", sign: "it is running" },
+    { name: "proc/77/comm", sign: "sbd is running" },
   ])("is a warning on a host with $name", async ({ name, sign }) => {
     expect(await findings("trust_port_unreachable: yes", { [name]: "sbd\n" })).toEqual([
       expect.stringContaining(`warning 2: trust_port_unreachable is enabled on a host with sbd (${sign})`),

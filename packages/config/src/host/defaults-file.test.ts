@@ -80,7 +80,7 @@ describe("checkDefaultsFiles", () => {
         source: null,
         key: null,
         text: "cannot be read: Is a directory",
-        reason: "A service manager cannot read it either.",
+        reason: "A service manager cannot read this file either.",
         suggestion: null,
       },
     ]);

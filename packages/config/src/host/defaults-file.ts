@@ -35,7 +35,7 @@ export async function checkDefaultsFiles(
       content = await readFile(path, "utf8");
     } catch (error) {
       if (error instanceof Error && "code" in error && error.code === "ENOENT") continue;
-      const reason = "A service manager cannot read it either.";
+      const reason = "A service manager cannot read this file either.";
       findings.push(fileFinding(path, { text: `cannot be read: ${strerror(error)}`, reason }));
       continue;
     }
@@ -72,7 +72,9 @@ function variableFault(
 ): Fault | null {
   if (name === "COROSYNC_OPTIONS") {
     const text = optionFault(value.split(/\s+/).filter((word) => word !== ""));
-    return text === null ? null : { text, reason: "A service manager passes it as the command line." };
+    return text === null
+      ? null
+      : { text, reason: "A service manager passes COROSYNC_OPTIONS to the daemon as its command line." };
   }
   if (name === "COROSYNC_INIT_TIMEOUT") {
     if (/^0*[1-9][0-9]*$/.test(value)) return null;
@@ -84,7 +86,7 @@ function variableFault(
   if (VARIABLES.includes(name) || RUNTIME_VARIABLE.test(name)) return null;
   return {
     text: `unknown variable ${name}`,
-    reason: "The daemon ignores it.",
+    reason: "The daemon ignores this variable.",
     suggestion: nearest(name, VARIABLES),
   };
 }

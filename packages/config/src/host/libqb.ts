@@ -19,7 +19,7 @@ export async function libqbWarnings(map: ReadonlyConfigMap, root = "/"): Promise
       key: KEY,
       position: undefined,
       text: `this version does not use ${SETTING}, so C programs such as Pacemaker cannot connect`,
-      reason: `Set ${KEY} to libqb's socket directory, which is /tmp on Debian 12 and usually /var/run elsewhere, and COROSYNC_SOCKET_DIR for the tools. Or remove the file while the node's cluster software is stopped.`,
+      reason: `Set ${KEY} to libqb's socket directory, which is /tmp on Debian 12 and usually /var/run elsewhere, and COROSYNC_SOCKET_DIR for the tools. Alternatively, remove ${SETTING} while the node's cluster software is stopped.`,
       suggestion: null,
     },
   ];

@@ -75,8 +75,8 @@ async function earlyExclusionWarnings(map: ReadonlyConfigMap, root: string): Pro
       position: map.position(TRUST_KEY),
       text: `trust_port_unreachable is enabled on a host with sbd (${sign}): a resource can run on two nodes at once`,
       reason:
-        "A node that is excluded early can stay quorate for token plus consensus, and fencing by watchdog does not " +
-        "wait for that.",
+        "A node that is excluded early can stay quorate for the token timeout plus the consensus timeout, and fencing by watchdog does not " +
+        "wait that long.",
       suggestion: null,
     },
   ];
@@ -100,7 +100,7 @@ async function isSbdRunning(root: string): Promise<boolean> {
 
 /** Returns the evidence that this host has sbd, as a clause for a warning, or null. */
 async function signOfSbd(root: string): Promise<string | null> {
-  if (await isSbdRunning(root)) return "it is running";
+  if (await isSbdRunning(root)) return "sbd is running";
   for (const path of SBD_FILES) {
     const found = await stat(join(root, path)).catch(() => null);
     if (found !== null) return `${path} exists`;

@@ -65,7 +65,7 @@ describe("readSections", () => {
     { text: "a {\n", line: 1, reason: "The file ends inside a section. Add its closing brace" },
     { text: "a {\n}\n}\n", line: 3, reason: "This brace closes no section" },
     { text: "a { # c\n}\n", line: 1, reason: "Text follows an opening brace on the same line" },
-    { text: "a {\n} b\n", line: 2, reason: "Other text shares a line with a closing brace" },
+    { text: "a {\n} b\n", line: 2, reason: "A closing brace has other text on its line" },
     { text: " {\n}\n", line: 1, reason: "The section needs a name" },
     { text: "\n\nword\n", line: 3, reason: "The line needs a colon or a brace" },
     { text: "a: \0\n", line: 1, reason: "Line contains a NUL byte" },

@@ -136,7 +136,7 @@ class OpenSections<S> {
   #leave(section: OpenSection<S>, line: string, end: number): void {
     const closed = this.#open.pop();
     if (line !== "}")
-      throw new LineError("text-around-closing-brace", "Other text shares a line with a closing brace");
+      throw new LineError("text-around-closing-brace", "A closing brace has other text on its line");
     if (closed === undefined) throw new LineError("unexpected-closing-brace", "This brace closes no section");
     if (!section.skipped) this.#reader.leave(section.path, section.state, { start: section.line, end });
   }

@@ -3,7 +3,7 @@ import { changedKeys } from "../evaluation/effective-values.ts";
 
 /** A rolling restart would leave the nodes with different arbiters meanwhile, and each could make its side quorate. */
 export const DEVICE_RESTART =
-  "restart corosync-qdevice on all nodes, while all are members: stop it everywhere before you start it anywhere";
+  "restart corosync-qdevice on all nodes, while all nodes are members: stop it everywhere before you start it anywhere";
 
 /** Whether corosync-qdevice reads a key only when it starts. It follows `heuristics`, and the daemon counts `votes`. */
 export function isDeviceStartKey(key: string): boolean {

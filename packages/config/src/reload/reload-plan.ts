@@ -114,8 +114,8 @@ function outcomeOf({ running, members }: ReloadInput, evaluation: ReloadEvaluati
     const reason = "The addresses and the transport of a link cannot change while it is in use";
     const remedy =
       nodeIds.size === 1 && members.length > 1
-        ? `To change the address of node ${[...nodeIds]}, stop it, remove it from the nodelist of the others and reload; then add it with the new address, reload again and start it`
-        : "If another link works, remove this link and reload, then add it and reload again. Otherwise stop all nodes before you start any";
+        ? `To change the address of node ${[...nodeIds]}, stop that node, remove it from the nodelist of the other nodes and reload; then add the node with its new address, reload again and start the node`
+        : "If another link works, remove this link and reload, then add it and reload again. Otherwise stop all nodes before you start any of them with the new file";
     return { configuration: null, stage: "interfaces", reason, addressChanges: changes, remedy };
   }
   const reason = identityChange(running, configuration);
@@ -126,12 +126,12 @@ function outcomeOf({ running, members }: ReloadInput, evaluation: ReloadEvaluati
 /** Detects a change of the node's identity or sockets, which a running ring cannot handle. */
 function identityChange(running: Configuration, next: Configuration): string | null {
   if (next.membersListed !== running.membersListed) {
-    return "A nodelist can not be added or removed at run-time";
+    return "A nodelist cannot be added or removed while the daemon is running";
   }
   if (running.transport !== "knet" && next.links[0]?.linkNumber !== running.links[0]?.linkNumber)
-    return `The link of ${running.transport} can not be renumbered at run-time`;
+    return `The link number of transport ${running.transport} cannot change while the daemon is running`;
   if (next.nodeId === running.nodeId) return null;
-  return `The nodeid of this node can not change from ${running.nodeId} to ${next.nodeId} at run-time`;
+  return `The nodeid of this node cannot change from ${running.nodeId} to ${next.nodeId} while the daemon is running`;
 }
 
 function deletions(live: Icmap, kept: (key: string) => boolean): string[] {

@@ -55,7 +55,9 @@ export function addressChanges(
     if (before === undefined) continue;
     const { linkNumber } = link;
     if (before.knet.transport !== link.knet.transport) {
-      changes.push(`Link ${linkNumber} keeps its knet_transport, although the file has another.`);
+      changes.push(
+        `Link ${linkNumber} keeps its knet_transport, although the file sets a different transport.`,
+      );
     }
     for (const { nodeId, hostName, address } of link.members) {
       const listed = before.members.find((member) => member.nodeId === nodeId);

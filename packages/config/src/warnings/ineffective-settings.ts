@@ -63,7 +63,7 @@ function replacedValues(map: ReadonlyConfigMap): readonly IneffectiveSetting[] {
     const last = map.position(key);
     if (last === undefined) return [];
     const reason = key.startsWith("totem.interface.")
-      ? "Each interface section needs its own linknumber. A section without one is about link 0."
+      ? "Each interface section needs its own linknumber. A section without linknumber configures link 0."
       : "Only the last value of a key is used. Remove one of the two lines.";
     return {
       key,
@@ -117,10 +117,10 @@ function valueProblem(map: ReadonlyConfigMap, key: string): Problem | null {
     return { at: "value", message: "socket has no effect: shared memory is used", reason };
   }
   if (key === "totem.rrp_mode") {
-    const message = "has no effect on the ring, but dlm_controld 4.2 chooses TCP or SCTP by it";
+    const message = "has no effect on the ring, but dlm_controld 4.2 reads it to choose between TCP and SCTP";
     const reason =
       "Unless dlm.conf sets protocol, DLM uses TCP for none and SCTP for any other value, and all nodes must use the " +
-      "same. Without DLM, remove the key. For redundant links, use transport knet.";
+      "same protocol. Without DLM, remove the key. For redundant links, use transport knet.";
     return { at: "key", message, reason };
   }
   const subsystem = subsystemOfKey(key);
@@ -154,12 +154,12 @@ function quorumProblem(map: ReadonlyConfigMap, key: string): Problem | null {
   if (key === "quorum.last_man_standing_window" && !map.number("quorum.last_man_standing")) {
     return without(
       "quorum.last_man_standing",
-      "It sets how long last_man_standing waits before it lowers the expected votes.",
+      "This key sets how long last_man_standing waits before it lowers the expected votes.",
     );
   }
   const hasNodelist = map.keysUnder("nodelist.node.").some((name) => name.endsWith(".ring0_addr"));
   if (key === "quorum.votes" && hasNodelist) {
-    const reason = "Each node has the quorum_votes of its section, or one vote.";
+    const reason = "A node's votes come from quorum_votes in its node section, and default to 1.";
     return { at: "key", message: "has no effect with a nodelist", reason };
   }
   return null;

@@ -24,7 +24,7 @@ const withoutEncryption: Rule = (map) =>
   because(
     !isEncrypted(map),
     "has no effect without encryption",
-    "Packets are neither encrypted nor authenticated unless crypto_cipher and crypto_hash say so.",
+    "Packets are neither encrypted nor authenticated unless crypto_cipher and crypto_hash enable that.",
   );
 
 const withoutCompression: Rule = (map) =>
@@ -47,7 +47,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     because(
       map.string(key) !== "0",
       "has no effect: use linknumber",
-      "Since Corosync 3, an interface section without linknumber is about link 0, whatever its ringnumber.",
+      "Since Corosync 3, an interface section without linknumber configures link 0, whatever its ringnumber.",
     ),
   "totem.interface.knet_link_priority": (map) => {
     const mode = map.string("totem.link_mode") ?? TOTEM_DEFAULTS.link_mode;
@@ -61,7 +61,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     because(
       (map.number("totem.knet_mtu", "u32") ?? 0) !== 0,
       "has no effect with knet_mtu",
-      "A configured MTU is not discovered.",
+      "Path MTU discovery is off when knet_mtu is set.",
     ),
   "totem.knet_compression_level": withoutCompression,
   "totem.knet_compression_threshold": withoutCompression,
@@ -71,13 +71,13 @@ const RULES: Readonly<Record<string, Rule>> = {
     because(
       map.get("totem.keyfile") !== undefined,
       "has no effect with keyfile",
-      "The key of the file is used.",
+      "The daemon uses the key in the file that keyfile names.",
     ),
   "totem.secauth": (map, key) =>
     because(
       map.string(key) === "on" && !isEncrypted(map),
       "has no effect with crypto_cipher and crypto_hash none",
-      "secauth only sets their defaults, so packets are neither encrypted nor authenticated.",
+      "secauth only sets the defaults of crypto_cipher and crypto_hash, so packets are neither encrypted nor authenticated.",
     ),
   "logging.logfile": (map) =>
     because(
@@ -85,7 +85,7 @@ const RULES: Readonly<Record<string, Rule>> = {
         .keysUnder("logging.")
         .some((key) => /\.to_(log)?file$/.test(key) && /^(yes|on)$/.test(map.string(key) ?? "")),
       "has no effect without to_logfile: yes",
-      "Nothing is written to the file.",
+      "Nothing is written to the log file.",
     ),
   "quorum.last_man_standing": (map, key) => {
     const listed = nodeNumbers(map, "quorum_votes");
@@ -94,7 +94,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     return because(
       isOn(map, key) && votes.some((one) => one > 1),
       "has no effect, because a node has more than one vote",
-      "Every daemon switches it off when it meets that node.",
+      "Every daemon disables last_man_standing when it sees a node with more than one vote.",
     );
   },
   "quorum.expected_votes": (map) => {
@@ -102,7 +102,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     return because(
       other !== undefined,
       `has no effect with ${other}`,
-      "The daemon starts with the highest expected votes that it has recorded, or with those of the nodelist if they are more.",
+      "The daemon starts with the highest expected votes that it has recorded, or with the sum of the votes in the nodelist if that is higher.",
     );
   },
   "quorum.auto_tie_breaker_node": (map, key) => {
@@ -112,7 +112,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     return because(
       named.length > 0 && listed.length > 0 && !named.some((nodeId) => listed.includes(nodeId)),
       "names no node of the nodelist, so auto_tie_breaker has no effect",
-      "Neither half of the cluster would be quorate.",
+      "After an even split, neither half of the cluster would be quorate.",
     );
   },
 };

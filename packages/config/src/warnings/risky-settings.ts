@@ -40,7 +40,7 @@ function missingClusterUuid(map: ReadonlyConfigMap): readonly RiskySetting[] {
       key: "service.name",
       text: "a service is loaded, but totem.cluster_uuid is not set",
       reason:
-        'Without a uuid, the files of a service are tied only to cluster_name. A host from a cluster with the same name can then replace the data, and a renamed cluster does not find its files. Create one value with "openssl rand -hex 16", set it on all nodes, and restart them one at a time. Do not change cluster_name in the same step.',
+        'Without a uuid, the files of a service are tied only to cluster_name. A host from a cluster with the same name can then replace the data, and a renamed cluster does not find its files. Create one value with "openssl rand -hex 16", set it on all nodes, and restart the nodes one at a time. Do not change cluster_name in the same step.',
     },
   ];
 }
@@ -67,8 +67,9 @@ function shortConsensus(map: ReadonlyConfigMap): readonly RiskySetting[] {
   return [
     {
       key,
-      text: `${key} (${consensusMs} ms) is less than 1.2 times the token timeout (${tokenMs} ms): a membership change can exclude a node whose pause the token timeout allows`,
-      reason: "Remove consensus on all nodes, and reload. It then follows the token timeout.",
+      text: `${key} (${consensusMs} ms) is less than 1.2 times the token timeout (${tokenMs} ms): a membership change can exclude a node that pauses for less than the token timeout`,
+      reason:
+        "Remove consensus on all nodes, and reload. The consensus timeout is then derived from the token timeout.",
     },
   ];
 }
@@ -98,7 +99,7 @@ function lowExpectedVotes(map: ReadonlyConfigMap): readonly RiskySetting[] {
     {
       key,
       text: `${key} is ${expected}, but there are ${total} votes: two parts of the cluster can be quorate at once`,
-      reason: `Nodes that start apart from the others have a quorum of ${quorum}. Remove expected_votes on all nodes, and reload when all are members.`,
+      reason: `Nodes that start without contact to the rest of the cluster reach quorum with a vote count of only ${quorum}. Remove expected_votes on all nodes, and reload when all nodes are members.`,
     },
   ];
 }
@@ -161,7 +162,7 @@ function longStall(map: ReadonlyConfigMap): readonly RiskySetting[] {
     {
       key: keyInFile ?? mainKey,
       text: `a host that goes silent stops the ring for ${Math.round(stallMs / 1000)} s, which comes close to or exceeds the 60 s after which common watchdogs reset the other hosts`,
-      reason: `That is ${cause}. It matters where a watchdog depends on the ring, as with sbd or the HA of Proxmox VE.`,
+      reason: `The length of the outage is ${cause}. This matters where a watchdog depends on the ring, as with sbd or the HA of Proxmox VE.`,
     },
   ];
 }
@@ -181,7 +182,7 @@ function missingCoefficient(map: ReadonlyConfigMap): readonly RiskySetting[] {
     {
       key: firstAddress.key,
       text: `token_coefficient is not applied, because no node has a ring0_addr: the token timeout is ${timerMs(map, "token")} ms for ${nodeCount} nodes`,
-      reason: "Only the nodes on link 0 are counted.",
+      reason: "token_coefficient counts only the nodes that have an address on link 0.",
     },
   ];
 }

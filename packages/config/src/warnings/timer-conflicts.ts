@@ -16,12 +16,16 @@ export interface TimerConflict {
 }
 
 const RING_RULES = [
-  { shorter: "totem.token_retransmit", longer: "totem.token", effect: "one lost packet can end the ring" },
+  {
+    shorter: "totem.token_retransmit",
+    longer: "totem.token",
+    effect: "one lost packet can force the ring to form again",
+  },
   { shorter: "totem.hold", longer: "totem.token", effect: "an idle ring can lose its token" },
   {
     shorter: "totem.send_join",
     longer: "totem.consensus",
-    effect: "a node can be excluded while it waits to send its join",
+    effect: "a node can be excluded while it waits to send its join message",
   },
 ];
 
@@ -48,7 +52,7 @@ export function timerConflicts(
       shorter,
       longer,
       text: `${shorter} (${shorterMs} ms) is not less than ${longer} (${longerMs} ms): ${effect}`,
-      reason: "Lower the first to at most half of the second.",
+      reason: `Lower ${shorter} to at most half of ${longer}.`,
     };
   });
 }

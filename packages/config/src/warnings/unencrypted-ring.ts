@@ -19,12 +19,12 @@ export function unencryptedRing({
   const rollout =
     transport === "knet"
       ? ", and reload"
-      : `; with ${transport} that takes a restart of all nodes, and excludes C nodes`;
+      : `; with ${transport} this change requires a restart of all nodes, and excludes nodes that run C Corosync`;
   const advice = `Set crypto_cipher: aes256 and crypto_hash: sha256 on all nodes, with one key from corosync-keygen${rollout}.`;
   const upstream =
     key === undefined
       ? "The next release of C Corosync will read this file as encrypted, and will not form a ring with this node."
-      : "The next release of C Corosync will refuse this file, unless it is built to allow that.";
+      : "The next release of C Corosync will refuse this file, unless it is built to allow unencrypted traffic.";
   return {
     key: key ?? "totem.crypto_cipher",
     text: `the cluster is not encrypted, so it trusts its whole network: any host that reaches its ports can ${risk} its packets`,

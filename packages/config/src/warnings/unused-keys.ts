@@ -62,7 +62,7 @@ export function unusedKeyWarnings(unused: readonly UnusedKey[]): readonly string
     const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : "";
     texts.push(`${heading}: ${names.slice(0, NAMED_MAX).join(", ")}${more}`);
   };
-  listTogether("notYet", "This version does not use");
+  listTogether("notYet", "This version does not use these keys");
   listTogether("unknown", "Unknown keys, which have no effect");
   return texts;
 }

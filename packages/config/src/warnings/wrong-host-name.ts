@@ -16,6 +16,6 @@ export function wrongHostName(
   if (environment.isFirstNode || named === null || addressed === null || named === addressed) return [];
   const label = (at: number) => map.string(nodeKey(at, "name")) ?? map.string(nodeKey(at, "ring0_addr"));
   const text = `The host name ${environment.hostName} selects node ${label(named)}, but this machine has the address of node ${label(addressed)}`;
-  const reason = `If this machine is ${label(addressed)}, its host name is wrong. Otherwise the nodelist is.`;
+  const reason = `If this machine is ${label(addressed)}, its host name is wrong. Otherwise the nodelist is wrong.`;
   return [{ key: nodeKey(named, map.get(nodeKey(named, "name")) ? "name" : "ring0_addr"), text, reason }];
 }

@@ -85,12 +85,13 @@ describe("an invalid file", () => {
       what: "another id for this node",
       text: file({ nodes: nodeSection(5, "10.66.0.1") + nodeSection(2) }),
       reason:
-        "The new configuration was refused: The nodeid of this node can not change from 1 to 5 at run-time",
+        "The new configuration was refused: The nodeid of this node cannot change from 1 to 5 while the daemon is running",
     },
     {
       what: "another number for the link of udpu",
       text: file().replaceAll("ring0_", "ring1_"),
-      reason: "The new configuration was refused: The link of udpu can not be renumbered at run-time",
+      reason:
+        "The new configuration was refused: The link number of transport udpu cannot change while the daemon is running",
     },
     {
       what: "a cipher without hash",
@@ -282,7 +283,9 @@ describe("an applied file", () => {
     );
     expect(harness.reload(file({ nodes: nodeSection(1) + nodeSection(3) })).ok).toBe(true);
     expect(harness.reload(file({ nodes: nodeSection(1) + nodeSection(3, "10.66.0.9") })).ok).toBe(false);
-    expect(harness.map.string(ERROR_KEY)).toContain("To change the address of node 3, stop it, remove it");
+    expect(harness.map.string(ERROR_KEY)).toContain(
+      "To change the address of node 3, stop that node, remove it",
+    );
     expect(harness.logLines).toContain(
       "error   [TOTEM ] Link 0 keeps the address 10.66.0.3, although the file has 10.66.0.9.",
     );

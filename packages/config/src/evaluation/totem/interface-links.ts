@@ -109,7 +109,7 @@ function readMembers(draft: TotemDraft, link: Link, prefix: string): void {
   }
   draft.warnings.add("membersDeprecated");
   if (keys.length > MAX_MEMBERS)
-    throw totemError("too-many-nodes", `more than ${MAX_MEMBERS} members of link ${link.linkNumber}`, {
+    throw totemError("too-many-nodes", `Link ${link.linkNumber} has more than ${MAX_MEMBERS} members`, {
       max: MAX_MEMBERS,
     });
   link.members = keys.map((key, position) => {

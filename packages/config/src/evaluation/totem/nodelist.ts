@@ -106,7 +106,7 @@ function missingNodeId(position: number, message: string): ConfigError {
 
 function addMember(link: Link, member: LinkMember): void {
   if (link.members.length === MAX_MEMBERS) {
-    throw totemError("too-many-nodes", `more than ${MAX_MEMBERS} nodes on link ${link.linkNumber}`, {
+    throw totemError("too-many-nodes", `Link ${link.linkNumber} has more than ${MAX_MEMBERS} nodes`, {
       max: MAX_MEMBERS,
     });
   }

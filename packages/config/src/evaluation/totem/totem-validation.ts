@@ -187,7 +187,7 @@ function validateNodeIds(map: ReadonlyConfigMap): void {
   throw new ConfigError(
     "validation",
     "duplicate-node-id",
-    `Two nodes have nodeid ${duplicate.value}. Give each its own`,
+    `Two nodes have nodeid ${duplicate.value}. Give each node a unique nodeid`,
     duplicate,
   );
 }

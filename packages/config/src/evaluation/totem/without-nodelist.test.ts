@@ -176,9 +176,9 @@ describe("a file of 2.x without nodelist", () => {
       "compatibility: none\nservice {\nname: pacemaker\n}\nquorum {\nprovider: corosync_votequorum\n}\nown {\nkey: 1\n}\n";
     const found = read(`secauth: off\nrrp_mode: none\n${ring("10.66.0.0", MULTICAST)}`, old).configuration;
     expect(found?.unusedKeyWarnings).toEqual([
-      "compatibility (corosync.conf:12) has no effect: compatibility with 1.x",
-      "service.name (corosync.conf:14) has no effect: loading of the services of 1.x, which are always loaded",
-      "totem.rrp_mode (corosync.conf:4) has no effect on the ring, but dlm_controld 4.2 chooses TCP or SCTP by it",
+      "compatibility (corosync.conf:12) has no effect: obsolete setting for compatibility with Corosync 1.x",
+      "service.name (corosync.conf:14) has no effect: obsolete setting that loaded a service in Corosync 1.x; the built-in services are always loaded",
+      "totem.rrp_mode (corosync.conf:4) has no effect on the ring, but dlm_controld 4.2 reads it to choose between TCP and SCTP",
     ]);
   });
 });
