@@ -47,7 +47,7 @@ async function writesFlightData(): Promise<void> {
 describe(`a daemon that may open ${OPEN_FILES} files`, () => {
   it("serves a client that completes the handshake while idle connections fill the limit", async () => {
     for (let i = 0; i < OPEN_FILES; i++) await Promise.all(SERVICES.map(connectInSilence));
-    await daemon.logged("handshake not finished and the connection limit is reached");
+    await daemon.logged("the connection limit was reached, and this client had not finished its handshake");
     const cluster = await client();
     expect((await cluster.cmap.get("totem.version")).value).toBe(2);
     expect(await cluster.cpg.localNodeId()).toBe(1);

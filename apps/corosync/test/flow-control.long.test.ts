@@ -168,7 +168,7 @@ describe("a client that claims to read and does not", () => {
     connection.pause();
     for (let sent = 0; sent < 200; sent++) await bystander.multicast(new Uint8Array(MEBIBYTE / 2));
     expect(await gone).toBe("procDown");
-    await daemons[0]!.logged("it does not read");
+    await daemons[0]!.logged("the client is not reading");
     await bystander.close();
   });
 });

@@ -94,7 +94,9 @@ describe("clients that never read", () => {
     const fromSender = reader.seen.filter(({ kind, pid }) => pid === 2 && kind !== "join");
     expect(fromSender).toEqual(batchEvents(2, MESSAGES));
     for (let i = 0; i < 10; i++) await cluster.until(() => reader.deadPids.includes(100 + i));
-    expect(cluster.node(1).log.filter((line) => /does not read/.test(line)).length).toBeGreaterThan(0);
+    expect(
+      cluster.node(1).log.filter((line) => /is not reading its events/.test(line)).length,
+    ).toBeGreaterThan(0);
     expect(cluster.node(1).cpg.sizes).toMatchObject({
       connections: 1,
       processes: 2,

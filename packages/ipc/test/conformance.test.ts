@@ -269,7 +269,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       fillReply(connection.event(100), EVENT_ID, 0);
       await echo.until(() => echo.closed.length === 1);
       expect(lines).toEqual([
-        expect.stringMatching(/does not read its events in time: \d+ bytes .* is 8388608$/),
+        expect.stringMatching(/is not reading its events fast enough: \d+ bytes .* is 8388608 bytes$/),
       ]);
       const answer = await other.request(shortRequest(7));
       expect(isReply(answer, 7)).toBe(true);

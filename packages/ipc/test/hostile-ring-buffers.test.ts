@@ -93,7 +93,7 @@ const ATTEMPTS: readonly [
       truncateSync(`${request}-data`, SEED % 4096);
       return ONE_NOTIFICATION;
     },
-    /it truncated its ring buffer files|not in the ring buffer/,
+    /the client truncated its ring buffer files|not in the ring buffer/,
   ],
   [
     "truncates the header of its requests",
@@ -110,7 +110,7 @@ const ATTEMPTS: readonly [
         for (const part of ["header", "data"]) truncateSync(`${ring}-${part}`, SEED % WORD_BYTES);
       return ONE_NOTIFICATION;
     },
-    /it truncated its ring buffer files/,
+    /the client truncated its ring buffer files/,
   ],
 ];
 
@@ -159,5 +159,7 @@ it("refuses a client with the system error when there is no space for its ring b
     code: "CS_ERR_NO_SPACE",
   });
   expect(ringFolders()).toBe(before);
-  expect(lines).toEqual([expect.stringMatching(/cannot create its shared memory: no room: -28 \(ENOSPC\)/)]);
+  expect(lines).toEqual([
+    expect.stringMatching(/cannot create the client's shared memory: no room: -28 \(ENOSPC\)/),
+  ]);
 });

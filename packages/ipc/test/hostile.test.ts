@@ -123,7 +123,7 @@ describe("a hostile peer", () => {
     [
       "no connection request",
       (peer) => send(peer, Buffer.from("GET / HTTP/1.1\r\nHost: \r\n")),
-      /invalid hello \(id 542393671\)/,
+      /invalid connection request \(id 542393671\)/,
     ],
     [
       "bytes after the connectionRequest",
@@ -194,7 +194,7 @@ describe("a hostile peer", () => {
           CONNECTION_REQUEST,
           encodeFrame(FrameType.request, request(DISCONNECT_ID, SHORT_REQUEST_BYTES)),
         ),
-      /requested the disconnect/,
+      /asked to be disconnected/,
     ],
   ])("that sends %s is disconnected", (_, attack, reason) => {
     const peer = new RawPeer(loop, server);
@@ -265,7 +265,9 @@ describe("a hostile peer", () => {
     server = newServer({ connections: 5 });
     const peers = Array.from({ length: 8 }, () => new RawPeer(loop, server));
     expect(peers.map((peer) => peer.over)).toEqual([true, true, true, false, false, false, false, false]);
-    expect(lines.at(-1)).toMatch(/handshake not finished and the connection limit is reached/);
+    expect(lines.at(-1)).toMatch(
+      /the connection limit was reached, and this client had not finished its handshake/,
+    );
     const client = new RawPeer(loop, server);
     send(client, CONNECTION_REQUEST);
     expect(peers[3]!.over).toBe(true);
@@ -375,7 +377,7 @@ describe("a hostile peer", () => {
       send(unlucky, connectionRequest, PROOF);
       await checked();
       expect(unlucky.over).toBe(true);
-      expect(lines).toEqual([expect.stringMatching(/cannot check its identity/)]);
+      expect(lines).toEqual([expect.stringMatching(/cannot check the client's identity/)]);
     });
 
     it("is not admitted if it leaves during the check", async () => {

@@ -160,7 +160,8 @@ describe("memory transport on an injected loop", () => {
     await expect(ask({ readsEvents: false })).rejects.toMatchObject({
       code: "CS_ERR_LIBRARY",
       cause: {
-        message: "timed out waiting for a response: it is queued after events that the program does not read",
+        message:
+          "timed out waiting for a response: the response is queued behind events that the program is not reading",
       },
     });
   });

@@ -68,7 +68,7 @@ it("slow readers cannot queue more than the limit together", async () => {
   for (const { client } of disconnected)
     expect(await client.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });
   const disconnectLine = expect.stringMatching(
-    /disconnected: it does not read its events in time: \d+ bytes/,
+    /disconnected: the client is not reading its events fast enough: \d+ bytes/,
   );
   expect(lines).toEqual(disconnected.map(() => disconnectLine));
 });

@@ -65,7 +65,7 @@ it("names the address when nothing is listening, and gives advice", async () => 
   const error = await connectStream({ address: serviceAddress(name) }).catch((reason: Error) => reason);
   const { message, cause } = error as Error;
   expect(message).toContain(
-    `connect to @${name}: CS_ERR_LIBRARY. Nothing is listening on @${name}. Start its server`,
+    `connect to @${name}: CS_ERR_LIBRARY. Nothing is listening on @${name}. Start the server`,
   );
   expect(cause).toMatchObject({ message: `connect ECONNREFUSED @${name}`, code: "ECONNREFUSED" });
   expect(inspect(error)).not.toContain("x00");

@@ -45,8 +45,8 @@ const DEFAULT_CLIENT_LIMITS: ClientLimits = {
  * that has stopped, so the advice names both causes.
  */
 const LOST_ADVICE =
-  "Either the node has stopped, or it has disconnected this program, for example for its backlog of unread events. " +
-  "The node's log tells which. After a backlog, read events faster, or raise system.ipc_backlog_limit.";
+  "Either the node has stopped, or it has disconnected this program, for example because of a backlog of unread events. " +
+  "The node's log shows the cause. If the cause was a backlog, read events faster, or raise system.ipc_backlog_limit.";
 /** The errors of a socket whose other end has been closed. */
 const CLOSED_BY_SERVER: readonly unknown[] = ["ECONNRESET", "EPIPE"];
 
@@ -316,7 +316,8 @@ export class IpcClient implements ClientConnection, ByteSink {
     } else if (type === FrameType.response) {
       checkMessage("response", body, RESPONSE_HEADER_BYTES);
       const wasAwaited = this.#responses.resolveNext(body.copy());
-      if (!wasAwaited) throw new ProtocolError("response without a request");
+      if (!wasAwaited)
+        throw new ProtocolError("the server sent a response, but no request was waiting for one");
       this.#reader.advance();
     } else if (type === FrameType.flowControl && body.length === FLOW_CONTROL_BYTES) {
       this.#flowControl = body.u32(0);
@@ -335,7 +336,7 @@ export class IpcClient implements ClientConnection, ByteSink {
       if (this.#responses.length > 0)
         this.#fail(
           new Error(
-            "timed out waiting for a response: it is queued after events that the program does not read",
+            "timed out waiting for a response: the response is queued behind events that the program is not reading",
           ),
         );
     });

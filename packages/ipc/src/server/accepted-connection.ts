@@ -232,7 +232,9 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     if (length < RESPONSE_HEADER_BYTES)
       throw new RangeError(`a ${frameTypeName(type)} of ${length} bytes is shorter than its header`);
     if (this.open && length > this.#maxMessageBytes)
-      this.#abort(`message of ${length} bytes exceeds its limit of ${this.#maxMessageBytes}`);
+      this.#abort(
+        `message of ${length} bytes exceeds the connection's limit of ${this.#maxMessageBytes} bytes`,
+      );
     if (this.open) this.#server.backlogLimit.makeRoom(FRAME_HEADER_BYTES + length);
     // Making room may have disconnected this very client.
     if (!this.open) return new ByteSpan(new Uint8Array(length));
@@ -295,7 +297,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
       throw new ProtocolError(`unexpected ${frameTypeName(type)} frame from a client`);
     checkMessage("request", request, REQUEST_HEADER_BYTES);
     const id = request.i32(MessageHeader.idAt);
-    if (id === DISCONNECT_ID) throw new ProtocolError("it requested the disconnect");
+    if (id === DISCONNECT_ID) throw new ProtocolError("the client asked to be disconnected");
     if (id < 0) throw new ProtocolError(`request has the reserved id ${id}`);
   }
 

@@ -33,7 +33,7 @@ export class BacklogLimit implements Backlog {
     const longestQueueFirst = [...this.readers].sort((a, b) => b.pendingBytes - a.pendingBytes);
     for (const reader of longestQueueFirst) {
       reader.disconnect(
-        `it does not read its events in time: ${reader.pendingBytes} bytes are queued for it, and the limit for all clients is ${this.limitBytes}${advice}`,
+        `the client is not reading its events fast enough: ${reader.pendingBytes} bytes are queued for it, and the limit for all clients is ${this.limitBytes} bytes${advice}`,
       );
       if (this.bytes <= roomBytes) return;
     }

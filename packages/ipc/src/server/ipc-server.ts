@@ -144,7 +144,7 @@ export class IpcServer implements TransportServer {
       this.handler.connectionOpened(connection);
     } catch (error) {
       if (error instanceof InvariantError) throw error;
-      connection.close(`its service failed: ${String(error)}`);
+      connection.close(`the service failed while opening the connection: ${String(error)}`);
     }
     if (this.#flowControl !== FlowControl.open) connection.setFlowControl(this.#flowControl);
   }

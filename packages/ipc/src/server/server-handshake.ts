@@ -81,7 +81,8 @@ export class ServerHandshake implements ByteSink, PendingConnection {
   received(bytes: Uint8Array): void {
     if (this.#state.name === "request") this.#receiveConnectionRequest(bytes);
     else if (this.#state.name === "proof") this.#receiveProof(bytes, this.#state);
-    else if (this.#state.name === "checking") this.#drop("it sent more data before it was identified");
+    else if (this.#state.name === "checking")
+      this.#drop("the client sent more data before it was identified");
   }
 
   written(): void {}
@@ -101,7 +102,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
   }
 
   evict(): void {
-    this.#drop("handshake not finished and the connection limit is reached");
+    this.#drop("the connection limit was reached, and this client had not finished its handshake");
   }
 
   /** Aborts the connection, whatever the state. */
@@ -112,7 +113,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
 
   #receiveConnectionRequest(bytes: Uint8Array): void {
     if (this.#requestLength + bytes.length > CONNECTION_REQUEST_BYTES) {
-      this.#drop(`its hello is longer than ${CONNECTION_REQUEST_BYTES} bytes`);
+      this.#drop(`the connection request is longer than ${CONNECTION_REQUEST_BYTES} bytes`);
       return;
     }
     this.#request.set(bytes, this.#requestLength);
@@ -121,7 +122,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
     const connectionRequest = decodeConnectionRequest(this.#request);
     if (connectionRequest.kind === "stream") this.#acceptStream(connectionRequest);
     else if (connectionRequest.kind === "libqb") this.#acceptLibqb(connectionRequest.maxMessageBytes);
-    else this.#drop(`invalid hello (id ${connectionRequest.id})`);
+    else this.#drop(`invalid connection request (id ${connectionRequest.id})`);
   }
 
   /** Gives a libqb client its ring buffers, or refuses it if shared memory is not available. */
@@ -129,7 +130,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
     const credentials = this.#credentials;
     const { libqb, limits } = this.#server;
     if (libqb === null || credentials === null) {
-      this.#refuseLibqb("it uses libqb, and shared memory is not available", -Errno.ENOTSUP);
+      this.#refuseLibqb("the client uses libqb, but shared memory is not available", -Errno.ENOTSUP);
       return;
     }
     const error = this.#server.authorize(credentials);
@@ -148,7 +149,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
     libqb(client, this.#channel).then(
       (connection) => this.#attachLibqb(connection, client),
       (error: unknown) =>
-        this.#refuseLibqb(`cannot create its shared memory: ${reasonOf(error)}`, errnoOf(error)),
+        this.#refuseLibqb(`cannot create the client's shared memory: ${reasonOf(error)}`, errnoOf(error)),
     );
   }
 
@@ -195,18 +196,18 @@ export class ServerHandshake implements ByteSink, PendingConnection {
       return;
     }
     if (this.#reader.type !== FrameType.identityProof) {
-      this.#drop(`it sent a ${frameTypeName(this.#reader.type)} frame before it was identified`);
+      this.#drop(`the client sent a ${frameTypeName(this.#reader.type)} frame before it was identified`);
       return;
     }
     this.#reader.advance();
     if (this.#reader.bufferedBytes > 0) {
-      this.#drop("it sent more data before it was identified");
+      this.#drop("the client sent more data before it was identified");
       return;
     }
     this.#state = { name: "checking" };
     identity.owner(challenge).then(
       (credentials) => this.#identified({ id: this.#id, credentials, maxMessageBytes }),
-      (error: unknown) => this.#drop(`cannot check its identity: ${String(error)}`),
+      (error: unknown) => this.#drop(`cannot check the client's identity: ${String(error)}`),
     );
   }
 

@@ -101,10 +101,10 @@ export class FileRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
 
 function readWhole(descriptor: number, into: Uint8Array, at: number): void {
   if (readSync(descriptor, into, 0, into.byteLength, at) !== into.byteLength)
-    throw new ProtocolError("it truncated its ring buffer files");
+    throw new ProtocolError("the client truncated its ring buffer files");
 }
 
 function writeWhole(descriptor: number, bytes: Uint8Array, offset: number, length: number, at: number): void {
   if (writeSync(descriptor, bytes, offset, length, at) !== length)
-    throw new ProtocolError("no space left in /dev/shm for its messages");
+    throw new ProtocolError("no space left in /dev/shm for the client's messages");
 }

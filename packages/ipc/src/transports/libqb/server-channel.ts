@@ -143,7 +143,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
     this.#guard(() => {
       if (this.#unreadRequests > maxMessageCount(this.#buffers.request.wordCount))
         throw new ProtocolError(
-          `it announced ${this.#unreadRequests} requests, more than its ring buffer can hold`,
+          `the client announced ${this.#unreadRequests} requests, more than its ring buffer can hold`,
         );
       // Many clients alternate between reading and sending, so the event ring buffer may have room now.
       if (!this.#events.isEmpty) this.#pollNow();

@@ -18,7 +18,9 @@ export function serviceAddress(service: string, directory?: string): string {
     throw new RangeError(`"${service}" is not a valid service name`);
   if (directory === undefined) {
     if (lengthBytes > SUN_PATH_BYTES - 1)
-      throw new RangeError(`service name of ${lengthBytes} bytes exceeds ${SUN_PATH_BYTES - 1}`);
+      throw new RangeError(
+        `service name of ${lengthBytes} bytes exceeds the limit of ${SUN_PATH_BYTES - 1} bytes`,
+      );
     return `\0${service}${"\0".repeat(SUN_PATH_BYTES - 1 - lengthBytes)}`;
   }
   const path = join(directory, service);

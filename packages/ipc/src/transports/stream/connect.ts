@@ -18,7 +18,7 @@ import { onCloseWhilePaused } from "./socket-descriptor.ts";
 
 /** The `startAdvice` for the services of Corosync. */
 export const START_THE_DAEMON =
-  'Start the daemon with "systemctl start corosync" or "corosync -f"; if it is running, it does not provide this service. A program with an embedded node, or "npm start", needs no daemon: set COROSYNC_SOCKET_DIR to the option socketDirectory of the running program, or to the directory that "npm start" printed.';
+  'Start the daemon with "systemctl start corosync" or "corosync -f"; if the daemon is already running, it does not provide this service. A program with an embedded node, or "npm start", needs no daemon: set COROSYNC_SOCKET_DIR to the option socketDirectory of the running program, or to the directory that "npm start" printed.';
 
 /** The address that a client connects to, and the limits of the connection. */
 export interface ConnectStreamOptions {
@@ -69,7 +69,7 @@ function connectError(
   error: NodeJS.ErrnoException,
   operation: string,
   address: string,
-  startAdvice = "Start its server, or check the name and the socket directory.",
+  startAdvice = "Start the server, or check the service name and the socket directory.",
 ): CsError {
   if (error instanceof AbstractNameError)
     return new CsError("CS_ERR_NOT_SUPPORTED", operation, { cause: error, advice: error.message });
