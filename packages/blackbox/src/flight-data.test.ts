@@ -85,8 +85,12 @@ describe("reading", () => {
   it.each([
     ["nothing", (file: Uint8Array) => file.subarray(0, 0), "the file is too short"],
     ["a cut header", (file: Uint8Array) => file.subarray(0, 30), "the file is too short"],
-    ["cut data", (file: Uint8Array) => file.subarray(0, 1000), "960 bytes of 4096 are there"],
-    ["another file", () => new Uint8Array(100).fill(0x41), "the header's sum is wrong"],
+    [
+      "cut data",
+      (file: Uint8Array) => file.subarray(0, 1000),
+      "the file is truncated: its ring buffer has only 960 of 4096 bytes",
+    ],
+    ["another file", () => new Uint8Array(100).fill(0x41), "the checksum of the file's header is wrong"],
   ])("says what is wrong with %s", (_what, change, message) => {
     expect(() => readFlightData(change(whole()))).toThrow(new FlightDataError(message));
   });

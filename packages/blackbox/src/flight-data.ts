@@ -50,15 +50,18 @@ export function readFlightData(file: Uint8Array): {
   const word = (index: number) => view.getUint32(headerAt + index * 4, true);
   const [sizeWords, writeWord, readWord, version, sum] = [word(0), word(1), word(2), word(3), word(4)];
   if (sum !== (sizeWords + writeWord + readWord + version) >>> 0) {
-    throw new FlightDataError("the header's sum is wrong");
+    throw new FlightDataError("the checksum of the file's header is wrong");
   }
-  if (version !== RING_VERSION) throw new FlightDataError(`version ${version} is not known`);
+  if (version !== RING_VERSION)
+    throw new FlightDataError(`the file has the unknown format version ${version}`);
   const bytes = file.subarray(headerAt + HEADER_BYTES);
   if (bytes.length < sizeWords * 4) {
-    throw new FlightDataError(`${bytes.length} bytes of ${sizeWords * 4} are there`);
+    throw new FlightDataError(
+      `the file is truncated: its ring buffer has only ${bytes.length} of ${sizeWords * 4} bytes`,
+    );
   }
   if (writeWord >= sizeWords || readWord >= sizeWords)
-    throw new FlightDataError("a position is out of range");
+    throw new FlightDataError("the read or write position in the file's header is out of range");
   const state = { writeWord, readWord, sizeWords };
   return {
     summary: { ...state, freeBytes: freeWords(writeWord, readWord, sizeWords) * 4 },

@@ -13,7 +13,9 @@ export class ByteSpan {
 
   constructor(bytes: Uint8Array, offset = 0, length = bytes.length - offset) {
     if (offset < 0 || length < 0 || offset + length > bytes.length) {
-      throw new RangeError(`span ${offset}+${length} exceeds ${bytes.length} bytes`);
+      throw new RangeError(
+        `span of ${length} bytes at offset ${offset} exceeds the buffer of ${bytes.length} bytes`,
+      );
     }
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -76,7 +78,9 @@ export class ByteSpan {
   /** Copies `source` into the span at `at`. */
   write(at: number, source: Uint8Array): void {
     if (at + source.length > this.length)
-      throw new RangeError(`cannot write ${source.length} bytes at offset ${at} of ${this.length} bytes`);
+      throw new RangeError(
+        `cannot write ${source.length} bytes at offset ${at} of a span of ${this.length} bytes`,
+      );
     this.bytes.set(source, this.offset + at);
   }
 }

@@ -141,7 +141,7 @@ export function list<T>(field: Field<T>, bytes: Uint8Array, offset: number, coun
     throw new CodecError(
       "list",
       "count",
-      `cannot read ${count} entries at offset ${offset} of ${bytes.length} bytes`,
+      `cannot read ${count} entries at offset ${offset} of a buffer of ${bytes.length} bytes`,
     );
   return readList(field, new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), offset, count);
 }

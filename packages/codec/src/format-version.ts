@@ -33,10 +33,10 @@ export function withStamp(bytes: Uint8Array): Uint8Array {
 export function unreadableFormat(
   format = 0,
   { oldest, newest }: Formats = FORMATS,
-  adviceIfOlder = "upgrade the other first, one release at a time",
+  adviceIfOlder = "upgrade the older installation first, one release at a time",
 ): string | null {
   if (format >= oldest && format <= newest) return null;
   const known = oldest === newest ? `format ${newest}` : `formats ${oldest} to ${newest}`;
-  const advice = format > newest ? "upgrade this one" : adviceIfOlder;
+  const advice = format > newest ? "upgrade this installation" : adviceIfOlder;
   return `has format ${format}, which is from ${format > newest ? "a newer" : "an older"} release. This release reads ${known}; ${advice}`;
 }

@@ -76,7 +76,7 @@ describe("list", () => {
     expect(list(u16, numbers, 8, 0)).toEqual([]);
     for (const count of [4, -1, Number.NaN, 0xffffffff])
       expect(() => list(u16, numbers, 1, count)).toThrow(
-        /list.count: cannot read .* entries at offset 1 of 8 bytes/,
+        /list.count: cannot read .* entries at offset 1 of a buffer of 8 bytes/,
       );
   });
 });

@@ -8,7 +8,7 @@ import { isOpenFailure, type PacketEnvelope } from "./envelope/packet-envelope.t
 
 /** HKDF does not slow down guessing, so the secret itself must be too long to guess. */
 const SECRET_CHARACTERS_MIN = 32;
-const ADVICE = 'Make one with "openssl rand -hex 32", and give all instances the same.';
+const ADVICE = 'Make one with "openssl rand -hex 32", and give all instances the same secret.';
 /** With `insecure`, packets have the same format, so that a node can tell that its peer has no secret. */
 const PUBLIC_SECRET = "insecure";
 const DIGEST_BYTES = 8;

@@ -83,7 +83,10 @@ export function stringValue(text: string | Uint8Array): IcmapValue {
   const content = typeof text === "string" ? encoder.encode(text) : text;
   const nul = content.indexOf(0);
   if (nul !== -1) {
-    throw new IcmapError("CS_ERR_INVALID_PARAM", `a string must not contain a NUL, but byte ${nul} is one`);
+    throw new IcmapError(
+      "CS_ERR_INVALID_PARAM",
+      `a string must not contain a NUL, but has a NUL at byte ${nul}`,
+    );
   }
   const bytes = new Uint8Array(content.length + 1);
   bytes.set(content);

@@ -56,7 +56,7 @@ describe.runIf(openssl !== null)("an envelope that calls OpenSSL directly", () =
     const cipher = openssl!.cbc("aes-128-cbc", keyBytes, true, memory);
     expect(() => cipher.update(128, 144)).toThrow("144 bytes at 128 exceed 256");
     cipher.free();
-    expect(() => cipher.update(0, 16)).toThrow("the key has been overwritten");
+    expect(() => cipher.update(0, 16)).toThrow("its key has been overwritten");
     expect(memory).toEqual(new Uint8Array(256));
   });
 });

@@ -46,7 +46,8 @@ export function compressionCodec(name: CompressionLibrary): CompressionCodec | n
 }
 
 function written(name: string, out: Uint8Array, length: number): Uint8Array {
-  if (!(length > 0 && length <= out.length)) throw new Error(`${name}: the library rejected the data`);
+  if (!(length > 0 && length <= out.length))
+    throw new Error(`${name}: the compression library rejected the data`);
   return out.subarray(0, length);
 }
 

@@ -126,14 +126,17 @@ class Context {
   }
 
   get address(): number {
-    if (this.#address === 0) throw new Error("the key has been overwritten");
+    if (this.#address === 0)
+      throw new Error("the OpenSSL context cannot be used, because its key has been overwritten");
     return this.#address;
   }
 
   /** @throws RangeError when the range is outside the memory */
   addressOf(at: number, length: number): number {
     if (!(at >= 0 && length >= 0 && at + length <= this.#memory.length))
-      throw new RangeError(`${length} bytes at ${at} exceed ${this.#memory.length}`);
+      throw new RangeError(
+        `${length} bytes at offset ${at} exceed the buffer of ${this.#memory.length} bytes`,
+      );
     return this.#memoryAddress + at;
   }
 

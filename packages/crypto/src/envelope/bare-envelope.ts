@@ -11,7 +11,9 @@ export const BARE_ENVELOPE: PacketEnvelope = {
   plainLimit: (sealedBytes) => sealedBytes,
   seal(plain, offset, length, out, outOffset) {
     if (offset < 0 || length < 0 || offset + length > plain.length)
-      throw new RangeError(`packet ${offset}+${length} exceeds ${plain.length} bytes`);
+      throw new RangeError(
+        `packet of ${length} bytes at offset ${offset} exceeds the buffer of ${plain.length} bytes`,
+      );
     if (length > MAX_PACKET_BYTES)
       throw new RangeError(`packet of ${length} bytes exceeds the maximum datagram size`);
     out.set(plain.subarray(offset, offset + length), outOffset);

@@ -119,7 +119,9 @@ export class CbcEnvelope implements Envelope {
     const sealedLength = this.sealedLength(length);
     if (this.#wiped) throw new AuthkeyError("the authkey has been wiped");
     if (offset < 0 || length < 0 || offset + length > plain.length)
-      throw new RangeError(`plaintext ${offset}+${length} exceeds ${plain.length} bytes`);
+      throw new RangeError(
+        `plaintext of ${length} bytes at offset ${offset} exceeds the buffer of ${plain.length} bytes`,
+      );
     if (sealedLength > MAX_PACKET_BYTES)
       throw new RangeError(`sealed packet of ${sealedLength} bytes exceeds the maximum datagram size`);
     if (outOffset < 0 || outOffset + sealedLength > out.length)

@@ -47,7 +47,7 @@ it("a member that lacks the store's format stops, and the others go on", () => {
   for (const member of [a, b, c]) restart(member, NEXT);
   restart(c, PRESENT);
   expect(c.errors.map(({ message }) => message)).toEqual([
-    "replica: CS_ERR_VERSION. The store has format 2, which is from a newer release. This release reads format 1; upgrade this one.",
+    "replica: CS_ERR_VERSION. The store has format 2, which is from a newer release. This release reads format 1; upgrade this installation.",
   ]);
   group.remove(c);
   a.propose("y");

@@ -48,6 +48,6 @@ export function threadFile({ packageName, installed, bundledName }: ThreadModule
   const file = [bundled, installed].find((each) => each && existsSync(each));
   if (file) return file;
   throw new Error(
-    `This program is bundled, and the module of the thread of ${packageName} is missing: ${bundled}. Bundle it as a further entry point, as in "esbuild app.js ${bundledName}=${packageName}/thread --bundle --platform=node --outdir=dist", and deploy its file too. In Next.js, add the @corosync packages to serverExternalPackages.`,
+    `This program is bundled, and the worker thread module of ${packageName} is missing: ${bundled}. Bundle that module as an additional entry point, as in "esbuild app.js ${bundledName}=${packageName}/thread --bundle --platform=node --outdir=dist", and deploy the resulting file too. In Next.js, add the @corosync packages to serverExternalPackages.`,
   );
 }

@@ -100,7 +100,7 @@ describe("a program that esbuild has bundled", () => {
     const peers = await freePeers(1);
     const program = await bundle("alone", (command) => command.replace(/corosync-thread=\S+ /, ""));
     await expect(startInstance(program, peers[0]!, peers).call("health")).rejects.toThrow(
-      /Bundle it as .* entry point, as in "esbuild app.js corosync-thread=@corosync\/embedded\/thread /,
+      /Bundle that module as .* entry point, as in "esbuild app.js corosync-thread=@corosync\/embedded\/thread /,
     );
   });
 });
