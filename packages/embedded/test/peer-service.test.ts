@@ -181,7 +181,7 @@ describe("a forced recovery", () => {
     expect(a.nodeList()).toMatchObject({ voters: idsOf("abc"), request: { isForced: false } });
   });
 
-  it("is withdrawn when its client has gone, but not when another one has", () => {
+  it("is cancelled when its client has gone, but not when another one has", () => {
     const a = instance("abc", { lastTerm: termOf("abc") });
     a.ask({ isForced: true });
     const recovering = a.client();

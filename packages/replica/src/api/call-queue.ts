@@ -4,7 +4,7 @@ import type { Answer, Request } from "../store/store-messages.ts";
 import { onLimit, type WaitOptions } from "./wait-limit.ts";
 
 /** An answer that makes a call fail. */
-export type Refusal = Exclude<Extract<Answer, string>, "withdrawn">;
+export type Refusal = Exclude<Extract<Answer, string>, "cancelled">;
 
 /** What a program asks of the store's thread. */
 export interface Call {
@@ -22,7 +22,7 @@ type CallState =
   | { readonly name: "queued" | "settled" }
   | { readonly name: "sent"; readonly id: number }
   /** The caller has given up a write. Only the store knows whether that can still be applied. */
-  | { readonly name: "withdrawing"; readonly id: number; readonly reason: unknown };
+  | { readonly name: "cancelling"; readonly id: number; readonly reason: unknown };
 
 interface PendingCall {
   readonly call: Call;
@@ -33,7 +33,7 @@ interface PendingCall {
 }
 
 /** How long a write that is given up waits to hear whether it was sent. The store's thread may hang. */
-const WITHDRAW_MS = 200;
+const CANCEL_MS = 200;
 /** The memory that a call takes in the queue, beside its command. */
 const CALL_BYTES = 256;
 /**
@@ -82,11 +82,11 @@ export class CallQueue {
     });
   }
 
-  /** @param stopError the error of a write that the store has withdrawn by itself, because it stops */
+  /** @param stopError the error of a write that the store has cancelled by itself, because it stops */
   answered(id: number, answer: Answer, stopError: Error | null): void {
     const pending = this.#sent.get(id);
     if (pending === undefined) return;
-    if (answer === "withdrawn") this.#notApplied(pending, stopError);
+    if (answer === "cancelled") this.#notApplied(pending, stopError);
     else if (typeof answer === "string") this.#settle(pending).reject(pending.call.errorFor(answer));
     else {
       if (pending.call.kind === "write") this.#progressMs = this.clock.monotonicMs();
@@ -160,11 +160,11 @@ export class CallQueue {
     const { call, state } = pending;
     pending.cancelLimit?.();
     if (state.name !== "sent" || call.kind !== "write") return void this.#abandon(pending, reason);
-    pending.state = { name: "withdrawing", id: state.id, reason };
-    pending.cancelLimit = this.clock.setTimer(WITHDRAW_MS, () =>
+    pending.state = { name: "cancelling", id: state.id, reason };
+    pending.cancelLimit = this.clock.setTimer(CANCEL_MS, () =>
       this.#abandon(pending, call.errorFor("unknown")),
     );
-    this.post({ type: "withdraw", id: state.id });
+    this.post({ type: "cancel", id: state.id });
   }
 
   #abandon(pending: PendingCall, error: unknown): void {
@@ -175,7 +175,7 @@ export class CallQueue {
 
   #notApplied(pending: PendingCall, error: Error | null): void {
     const { state } = pending;
-    this.#settle(pending).reject(state.name === "withdrawing" ? state.reason : error);
+    this.#settle(pending).reject(state.name === "cancelling" ? state.reason : error);
   }
 
   /** Forgets a call, and returns it to be resolved or rejected. */

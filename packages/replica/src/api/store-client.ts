@@ -312,7 +312,7 @@ export class StoreClient {
     for (const report of reports)
       if (report.type === "status" && report.status.epoch !== this.status?.epoch) this.#sharedClock.reset();
     this.#sharedClock.observe(timeMs);
-    // The answers to withdrawn commands come before the reason.
+    // The answers to cancelled commands come before the reason.
     for (const report of reports) if (report.type === "stopped") this.error ??= new ClosedError(report.error);
     for (const report of reports) this.#handle(report);
     this.#calls.sendQueued();

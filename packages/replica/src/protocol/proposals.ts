@@ -13,7 +13,7 @@ export interface Proposal {
   readonly command: Uint8Array;
   /** False for bookkeeping, which nobody would miss. A state that has nothing else gives way to one with writes. */
   readonly isWrite: boolean;
-  /** Called once, unless the proposal is withdrawn. It must not call back into the replica. */
+  /** Called once, unless the proposal is cancelled. It must not call back into the replica. */
   settle(outcome: Outcome): void;
 }
 
@@ -33,7 +33,7 @@ export class Proposals {
   queued: Proposal[] = [];
   readonly #sent: Batch[] = [];
   /** Proposals that were given up after they had been sent. */
-  readonly #withdrawn = new WeakSet<Proposal>();
+  readonly #cancelled = new WeakSet<Proposal>();
   #sequence = 0;
   #inFlight = 0;
 
@@ -42,10 +42,10 @@ export class Proposals {
   }
 
   /** @returns false if the proposal is on its way, and may be applied. It is not sent again in either case. */
-  withdraw(proposal: Proposal): boolean {
+  cancel(proposal: Proposal): boolean {
     const at = this.queued.indexOf(proposal);
     if (at >= 0) this.queued.splice(at, 1);
-    else this.#withdrawn.add(proposal);
+    else this.#cancelled.add(proposal);
     return at >= 0;
   }
 
@@ -75,7 +75,7 @@ export class Proposals {
       invariantViolated(`own message ${sequence} is applied before ${batch.sequence}`);
     this.#sent.shift();
     for (const [i, proposal] of batch.proposals.entries())
-      if (!this.#withdrawn.has(proposal)) proposal.settle({ value: results[i] });
+      if (!this.#cancelled.has(proposal)) proposal.settle({ value: results[i] });
   }
 
   /** Queues the messages of earlier terms again, which are not in the log. */
@@ -91,6 +91,6 @@ export class Proposals {
 
   #takeSent(): Proposal[] {
     const sent = this.#sent.splice(0).flatMap(({ proposals }) => proposals);
-    return sent.filter((proposal) => !this.#withdrawn.has(proposal));
+    return sent.filter((proposal) => !this.#cancelled.has(proposal));
   }
 }

@@ -202,8 +202,8 @@ export class Replica {
   }
 
   /** @returns false if the proposal has been sent, in which case it may still be applied */
-  withdraw(proposal: Proposal): boolean {
-    return this.#proposals.withdraw(proposal);
+  cancel(proposal: Proposal): boolean {
+    return this.#proposals.cancel(proposal);
   }
 
   /**
@@ -602,7 +602,7 @@ export class Replica {
   }
 
   #sendProposals(phase: Normal): void {
-    // A command that is held back while there is no majority can still be withdrawn.
+    // A command that is held back while there is no majority can still be cancelled.
     if (this.readOnlyReason !== null) return;
     // A read follows the commands that were proposed before it, so a program sees them without awaiting each.
     const { isDue } = this.#reads;

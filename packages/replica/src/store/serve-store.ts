@@ -60,7 +60,7 @@ export class StoreServer implements StoreListener {
       store.flushSoon();
     });
     const forget = whenAborted(store.stopped, () => {
-      for (const id of this.#proposals.keys()) this.#withdraw(id, store.replica);
+      for (const id of this.#proposals.keys()) this.#cancel(id, store.replica);
       this.#reports = this.#reports.filter(({ type }) => type !== "opened");
       this.#reports.push({ type: "stopped", error: saveError(store.stopped.reason) });
       this.#post();
@@ -68,7 +68,7 @@ export class StoreServer implements StoreListener {
     });
     port.on("close", () => {
       forget();
-      for (const id of this.#proposals.keys()) this.#withdraw(id, store.replica);
+      for (const id of this.#proposals.keys()) this.#cancel(id, store.replica);
       for (const id of this.#dumps.keys()) this.#handle({ type: "endDump", dump: id });
       store.listeners.delete(this);
       if (isOwner) this.#stop();
@@ -102,7 +102,7 @@ export class StoreServer implements StoreListener {
   }
 
   restarted(old: Replica): void {
-    for (const id of this.#proposals.keys()) this.#withdraw(id, old, "diskFull");
+    for (const id of this.#proposals.keys()) this.#cancel(id, old, "diskFull");
     const lastRead = [...this.#reads.values()].at(-1);
     this.#reads.clear();
     if (lastRead !== undefined) this.#handle({ type: "read", id: lastRead });
@@ -132,8 +132,8 @@ export class StoreServer implements StoreListener {
         });
         return void this.#proposals.set(id, proposal);
       }
-      case "withdraw":
-        return void this.#withdraw(request.id, replica);
+      case "cancel":
+        return void this.#cancel(request.id, replica);
       case "read":
         return void this.#reads.set(replica.read(), request.id);
       case "damaged":
@@ -170,10 +170,10 @@ export class StoreServer implements StoreListener {
     }
   }
 
-  #withdraw(id: number, replica: Replica, ifUnsent: Answer = "withdrawn"): void {
+  #cancel(id: number, replica: Replica, ifUnsent: Answer = "cancelled"): void {
     const proposal = this.#proposals.get(id);
     if (this.#proposals.delete(id))
-      this.#reports.push({ type: "answer", id, answer: replica.withdraw(proposal!) ? ifUnsent : "unknown" });
+      this.#reports.push({ type: "answer", id, answer: replica.cancel(proposal!) ? ifUnsent : "unknown" });
   }
 
   #report(id: number, watch: Watch, changes: readonly (StateChange | null)[]): void {

@@ -160,7 +160,7 @@ export type Request =
       readonly command: readonly string[];
       readonly kind: CommandKind;
     }
-  | { readonly type: "withdraw"; readonly id: number }
+  | { readonly type: "cancel"; readonly id: number }
   /** Stands for all reads up to this id. */
   | { readonly type: "read"; readonly id: number }
   /** Asks for the next lines of a dump. */
@@ -203,7 +203,7 @@ export interface StoreUsage {
 }
 
 /** The lines of a dump end with null. */
-export type Answer = CommandResult | "unknown" | "withdrawn" | "diskFull" | "dumpLost" | string[] | null;
+export type Answer = CommandResult | "unknown" | "cancelled" | "diskFull" | "dumpLost" | string[] | null;
 
 export type Report =
   | { readonly type: "opened"; readonly file: string }

@@ -522,14 +522,14 @@ describe("without a majority", () => {
   });
 
   it.each([true, false])(
-    "a forced request for voters recovers, unless it was withdrawn: %s",
-    (isWithdrawn) => {
+    "a forced request for voters recovers, unless it was cancelled: %s",
+    (isCancelled) => {
       const { group, a } = begin();
       const request = { termId: null, nodes: null, isForced: true };
       a.replica.setNodes([1, 2, 3], true, request);
-      if (isWithdrawn) a.replica.setNodes([1, 2, 3], true, { ...request, isForced: false });
+      if (isCancelled) a.replica.setNodes([1, 2, 3], true, { ...request, isForced: false });
       group.pass(300);
-      expect(typesOf(a).includes("recovered")).toBe(!isWithdrawn);
+      expect(typesOf(a).includes("recovered")).toBe(!isCancelled);
     },
   );
 

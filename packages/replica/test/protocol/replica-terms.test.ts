@@ -49,14 +49,14 @@ describe("a command", () => {
     expect(a.replica.servedRead).toBe(1);
   });
 
-  it("is held back without a majority, so that it can be withdrawn", () => {
+  it("is held back without a majority, so that it can be cancelled", () => {
     const { group, a, b, c } = threeMembers();
     for (const member of [b, c]) group.remove(member);
     const held = a.propose("x");
     a.replica.read();
     group.run();
     expect(a.sent).toEqual([]);
-    expect(a.replica.withdraw(held)).toBe(true);
+    expect(a.replica.cancel(held)).toBe(true);
     expect(a.replica.isIdle).toBe(false);
   });
 

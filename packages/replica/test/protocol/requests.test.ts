@@ -113,9 +113,9 @@ describe("proposals", () => {
     expect(next()).toBe("bcde");
   });
 
-  it("are neither sent again nor settled once they are withdrawn", () => {
+  it("are neither sent again nor settled once they are cancelled", () => {
     const { proposals, all, next, outcomes } = begin("abcd", 2);
-    expect(all.slice(0, 3).map((each) => proposals.withdraw(each))).toEqual([false, false, true]);
+    expect(all.slice(0, 3).map((each) => proposals.cancel(each))).toEqual([false, false, true]);
     proposals.applied(1, []);
     proposals.beginTerm();
     expect(next()).toBe("d");

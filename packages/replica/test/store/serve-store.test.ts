@@ -116,10 +116,10 @@ describe("a command", () => {
     return program;
   }
 
-  it("is answered once, although it is withdrawn afterwards", async () => {
+  it("is answered once, although it is cancelled afterwards", async () => {
     const { answers } = await served();
     expect(await answers(write(1))).toEqual([1]);
-    expect(await answers({ type: "withdraw", id: 1 })).toEqual([]);
+    expect(await answers({ type: "cancel", id: 1 })).toEqual([]);
   });
 
   it("that is malformed does not reach the log", async () => {
@@ -152,18 +152,18 @@ describe("a command", () => {
     expect(await answers(write(1))).toEqual(["unknown"]);
   });
 
-  it("can be withdrawn only until it is sent", async () => {
+  it("can be cancelled only until it is sent", async () => {
     const { answers } = await waiting();
-    expect(await answers({ type: "withdraw", id: 1 }, { type: "withdraw", id: 2 })).toEqual([
+    expect(await answers({ type: "cancel", id: 1 }, { type: "cancel", id: 2 })).toEqual([
       "unknown",
-      "withdrawn",
+      "cancelled",
     ]);
   });
 
   it("is answered when the store stops", async () => {
     const { member, answers } = await waiting();
     await member.stop();
-    expect(await answers()).toEqual(["unknown", "withdrawn"]);
+    expect(await answers()).toEqual(["unknown", "cancelled"]);
   });
 
   it("is answered when a full disk restarts the member", async () => {

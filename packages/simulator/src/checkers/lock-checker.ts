@@ -91,7 +91,7 @@ export class LockChecker {
     this.#waiting.delete(request);
   }
 
-  /** Records that the process has released the lock or withdrawn the request. */
+  /** Records that the process has released the lock or cancelled the request. */
   released(request: LockRequest): void {
     request.state = "over";
     this.#held.delete(request);
