@@ -101,7 +101,7 @@ class ClusterRateLimiter extends StoreLimiter implements Store {
   /** During a long outage the insurance limiter answers at once, instead of after `waitMs` for every request. */
   #available(): StoreMap<number> {
     if (this.#isInsured && this.#map.isUnavailable)
-      throw new NotAppliedError("rate limiter", "There is no majority.");
+      throw new NotAppliedError("rate limiter", "The store is unavailable, because it has no majority.");
     return this.#map;
   }
 }

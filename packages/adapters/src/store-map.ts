@@ -82,7 +82,8 @@ class SharedMember {
       if (this.isClosed) return;
       // The cluster reports the loss of the engine, but not that the engine refuses this program.
       const isRefused = error instanceof CsError && error.code === "CS_ERR_ACCESS";
-      if (cluster.connected || isRefused) this.#warn(`has stopped, and its requests fail: ${error.message}`);
+      if (cluster.connected || isRefused)
+        this.#warn(`has stopped, and all requests to it will fail: ${error.message}`);
       this.#stop(error);
     });
   }
@@ -113,7 +114,9 @@ class SharedMember {
       const isObsolete = error.code === "CS_ERR_EXIST" || error.code === "CS_ERR_NOT_EXIST";
       const isInMemory = (this.options.storage ?? this.cluster.stateDirectory ?? false) === false;
       if (!isObsolete || this.options.recover !== true || !isInMemory) throw error;
-      this.#warn("discards its copy, because the other instances have continued without it");
+      this.#warn(
+        "is discarding its local copy of the data, because the other instances have recovered without that copy",
+      );
       this.map = null;
       await map.close();
     }

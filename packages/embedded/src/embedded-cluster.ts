@@ -51,18 +51,18 @@ const STORE_GAUGES = [
   {
     name: "corosync_store_bytes",
     field: "bytes",
-    help: "The room on disk that the entries of the store take",
+    help: "Disk space used by the entries of the store, in bytes",
   },
   {
     name: "corosync_store_permanent_bytes",
     field: "permanentBytes",
-    help: "The same without caches; writes are refused at the limit",
+    help: "Disk space used by the entries of the store, excluding caches, in bytes; writes are refused when this reaches the limit",
   },
-  { name: "corosync_store_limit_bytes", field: "limitBytes", help: "The limit of the store" },
+  { name: "corosync_store_limit_bytes", field: "limitBytes", help: "Size limit of the store, in bytes" },
   {
     name: "corosync_store_disk_full",
     field: "isDiskFull",
-    help: "Whether this instance's disk has little room for the store to grow",
+    help: "1 if the disk of this instance, or of too many other instances, has little space left for the store; otherwise 0",
   },
 ] as const;
 
@@ -100,7 +100,7 @@ export async function connectNode(options: ConnectOptions, node: NodeParts): Pro
     setPeers: async (texts, limit = {}) => {
       checkOptions(limit, { signal: SIGNAL });
       const names = parsePeers(texts).map(({ name }) => name);
-      const advice = "Open the cluster with the options self and peers.";
+      const advice = "This node has no list of peers. Open the cluster with the options self and peers.";
       if (node.openPeers === undefined) throw new CsError("CS_ERR_NOT_SUPPORTED", "setPeers", { advice });
       const connection = await node.openPeers();
       const peers = new PeersClient(connection, limit.signal);

@@ -48,7 +48,9 @@ function checkSource(
   if (source instanceof URL) return source.href;
   if (typeof source !== "string") {
     if (thread === "this") return source;
-    throw invalid("the node runs in a thread of its own, which has to import the service");
+    throw invalid(
+      "a service object cannot be used, because the node runs in a separate thread that has to import the service",
+    );
   }
   if (isAbsolute(source)) return pathToFileURL(source).href;
   if (URL.canParse(source)) return source;
@@ -73,7 +75,7 @@ export async function loadServices(
       const keys = new Map(Object.entries(settings));
       const named = (cause: Error) => Promise.reject(new Error(`${source}: ${cause.message}`, { cause }));
       const service = isModule ? await loadServiceModule(source, keys, abandoned).catch(named) : source;
-      const nameInErrors = isModule ? source : "it";
+      const nameInErrors = isModule ? source : "the given object";
       engines.push(createEngineOf(service, nameInErrors, keys, [...builtIn, ...engines]));
     } catch (cause) {
       throw new Error(`services[${index}]: ${cause instanceof Error ? cause.message : cause}`, { cause });

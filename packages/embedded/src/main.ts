@@ -12,26 +12,33 @@ disableDebugSignal();
 
 const HELP = `
 Commands:
-  list         prints the voters, the other instances, and a change that is requested but not yet made
-  set NAME...  makes these instances the voters; a majority and all new ones must run. When it succeeds, the others may be stopped
-  init         creates an empty cluster from the running instances. Use it once, and only if no absent instance has data
-  recover      continues after the majority is lost, without the writes that only it had. The running voters remain
+  list         prints the voters, the other instances, and any pending change of the voters
+  set NAME...  makes the named instances the voters. A majority of the voters and all new voters must be running.
+               After the command has succeeded, the instances that were not named may be stopped
+  init         creates an empty cluster from the running instances. Use this command only once,
+               and only if no absent instance has data
+  recover      continues after a majority of the voters is lost. Writes that only the lost voters had are discarded.
+               The voters that are still running remain voters
 
 An instance counts as running once "list" shows it as present, so check the list before "init" or "recover".
-Each command prints the list. COROSYNC_SOCKET_DIR must name the option socketDirectory of a running instance.`;
+Every command prints the list of instances when it has finished.
+Set COROSYNC_SOCKET_DIR to the directory that a running instance was given in its socketDirectory option.`;
 
 async function main(): Promise<void> {
   const program = new Command("corosync-peers")
     .addArgument(new Argument("<command>").choices(["list", "set", "init", "recover"]))
-    .argument("[name...]", "as in the option peers, separated by spaces or commas")
-    .option("--wait <ms>", "gives up after this time", "60000")
+    .argument("[name...]", "instance names, spelled as in the peers option and separated by spaces or commas")
+    .option("--wait <ms>", "the timeout, in milliseconds", "60000")
     .addHelpText("after", HELP)
     .parse();
   const [verb, ...args] = program.args;
   const isCountRight = verb === "set" ? args.length > 0 : args.length === 0;
   if (!isCountRight) program.error(`error: wrong number of arguments for '${verb}'`);
   const directory = process.env["COROSYNC_SOCKET_DIR"];
-  if (!directory) throw new Error("set COROSYNC_SOCKET_DIR to the option socketDirectory of an instance");
+  if (!directory)
+    throw new Error(
+      "set COROSYNC_SOCKET_DIR to the directory that an instance was given in its socketDirectory option",
+    );
   const signal = AbortSignal.timeout(Number(program.opts()["wait"]));
   const address = serviceAddress("peers", directory);
   const connection = await connectStream({
@@ -56,7 +63,7 @@ async function main(): Promise<void> {
 }
 
 const TIMED_OUT =
-  'timed out waiting for a majority, or for the new voters. If "list" shows the change as requested, it may still happen; to withdraw it, "set" the present voters';
+  'timed out waiting for a majority, or for the new voters. If "list" shows the change as requested, the change may still take effect. To cancel the change, run "set" with the current voters';
 await main().catch(({ name, message }: Error) => {
   console.error(`corosync-peers: ${name === "TimeoutError" ? TIMED_OUT : message}`);
   process.exit(1);

@@ -152,7 +152,7 @@ export class PeerDiscovery {
       const other = peers.get(peer.nodeId);
       if (other === undefined) peers.set(peer.nodeId, peer);
       else {
-        const text = `peers: ${other.name} and ${name} both get the node id ${peer.nodeId}. Change the name or the port of one.`;
+        const text = `peers: ${other.name} and ${name} both get the node id ${peer.nodeId}. Change the name or the port of one of these instances.`;
         this.problems.reportFor(FORGET_MS, "collision", text);
       }
     }
@@ -197,7 +197,11 @@ export class PeerDiscovery {
     node.setMemberList(members).then(
       () => this.#announce(),
       ({ message }: Error) => {
-        this.problems.reportFor(FORGET_MS, "members", `peers: the list could not be applied: ${message}`);
+        this.problems.reportFor(
+          FORGET_MS,
+          "members",
+          `peers: the ring's member list could not be updated: ${message}`,
+        );
         this.#applied = null;
       },
     );
@@ -242,7 +246,7 @@ export class PeerDiscovery {
     const absent = listed.filter(({ nodeId }) => nodeId !== this.self.nodeId && !this.#isInRing(nodeId));
     const names = absent.map(({ name }) => name);
     const sender = names.length === 0 ? `an instance at ${address}` : names.join(" or ");
-    const text = `secret: ${sender} has a different secret from this instance, so its packets are ignored. Give all instances the same.`;
+    const text = `secret: ${sender} has a different secret from this instance, so its packets are ignored. Give all instances the same secret.`;
     this.problems.reportFor(FORGET_MS, id, text);
   }
 }

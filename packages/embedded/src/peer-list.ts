@@ -79,7 +79,7 @@ export function parsePeers(texts: unknown): readonly Peer[] {
       throw new RangeError(`peers: ${peer.name} is listed twice. Give each instance its own name or port.`);
     if (other !== undefined) {
       throw new RangeError(
-        `peers: ${other.name} and ${peer.name} both get the node id ${peer.nodeId}. Change the name or the port of one.`,
+        `peers: ${other.name} and ${peer.name} both get the node id ${peer.nodeId}. Change the name or the port of one of these instances.`,
       );
     }
     peers.set(peer.nodeId, peer);
@@ -89,7 +89,7 @@ export function parsePeers(texts: unknown): readonly Peer[] {
   const v6 = sorted.find(({ host }) => isIPv6(host));
   if (v4 !== undefined && v6 !== undefined)
     throw new RangeError(
-      `peers: ${v4.name} is IPv4, but ${v6.name} is IPv6. Use one family for all instances.`,
+      `peers: ${v4.name} is IPv4, but ${v6.name} is IPv6. Use one address family for all instances.`,
     );
   return sorted;
 }

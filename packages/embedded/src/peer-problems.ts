@@ -30,10 +30,10 @@ export function listProblems(
   else if (hasOpened && list(option) !== list(wanted))
     add(
       "option",
-      `the option has (${list(option)}), but the voters are (${list(wanted)}). Update it. ${change}`,
+      `the option lists (${list(option)}), but the voters are (${list(wanted)}). Update the option. ${change}`,
     );
   else if (other !== undefined && isNewCluster) {
-    const lists = `this instance has (${list(option)}), but ${other.name} has (${list(other.option)})`;
+    const lists = `this instance lists (${list(option)}), but ${other.name} lists (${list(other.option)})`;
     add("lists", `${lists}. Give the instances of a new cluster the same list.`);
   }
   const absent = wanted.filter((name) => !members.includes(name));
@@ -47,7 +47,7 @@ export function listProblems(
   if (isQuorate && lacksCopies && emptyCount >= voters.length / 2)
     add(
       "lost",
-      'most voters have lost their directories. To continue without them, run "corosync-peers recover".',
+      'most voters have lost their state directories. To continue without their data, run "corosync-peers recover".',
       { isQuiet: true },
     );
   return problems;

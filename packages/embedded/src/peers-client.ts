@@ -19,7 +19,7 @@ import {
 
 const POLL_MS = 25;
 const NOT_RECOVERED =
-  "timed out before the store had recovered, so the request is withdrawn. The instance's warnings say what the store waits for. If an instance has the store of another cluster, stop it, and repeat this command";
+  "timed out before the store had recovered, so the recovery was cancelled. The instance's warnings say what the store is waiting for. If an instance has the store of another cluster, stop that instance, and repeat this command";
 
 /** The client of a node's peer service. Nothing else may use its connection. */
 export class PeersClient {
@@ -58,7 +58,8 @@ export class PeersClient {
       throw cause.code === "CS_ERR_EXIST" ? new Error("a cluster exists already", { cause }) : cause;
     });
     const { self, voters, members } = await this.ask({}, (state) => state.isOpen && hasMembers(state));
-    if (!isSameList(voters, [self])) throw new Error("this instance has joined a cluster meanwhile");
+    if (!isSameList(voters, [self]))
+      throw new Error("this instance has joined an existing cluster in the meantime");
     await this.setVoters(members, true);
   }
 
@@ -70,7 +71,8 @@ export class PeersClient {
   async recover(): Promise<void> {
     const { self, voters, latestVoters, isOpen } = await this.state();
     if (isOpen) throw new Error("the cluster has its majority, so there is nothing to recover");
-    if (voters.length === 0) throw new Error("this instance has no data; use one that has");
+    if (voters.length === 0)
+      throw new Error("this instance has no data; run the command on an instance that has data");
     await this.ask({ isForced: true }, (state) => state.isOpen).catch((cause: Error) => {
       throw cause.name === "TimeoutError" ? new Error(NOT_RECOVERED, { cause }) : cause;
     });
@@ -84,7 +86,7 @@ export class PeersClient {
     await this.ask({ names, isFirstList });
     await this.ask({}, ({ voters, requested, isSettled }) => {
       if (requested !== null && isSameList(requested, names)) return isSettled && isSameList(voters, names);
-      const advice = `Another change has replaced the list with ${(requested ?? voters).join(", ")}.`;
+      const advice = `Another request has replaced the list of voters with ${(requested ?? voters).join(", ")}.`;
       throw new CsError("CS_ERR_INTERRUPT", "setPeers", { advice });
     });
   }

@@ -3,7 +3,8 @@ import type { CsError } from "@corosync/ipc";
 import type { StoreLink } from "@corosync/replica/internal/link";
 import type { Peer } from "./peer-list.ts";
 
-const IN_USE = "is in use by another instance. Stop that one, or give each instance its own directory.";
+const IN_USE =
+  "is in use by another instance. Stop the other instance, or give each instance its own directory.";
 
 /**
  * Opens the node's store in the directory of the option `stateDirectory`. A directory that is refused is not changed.
@@ -23,7 +24,7 @@ export async function openStateDirectory(path: string, self: Peer, store: StoreL
 /** Explains why a store has stopped while it ran. */
 export function stopReason(path: string, { settings, stopped }: StoreLink): Error {
   if (existsSync(`${settings.storage}`)) return stopped.reason;
-  const advice = "Put back its files or its volume if you can, and restart this instance.";
+  const advice = "Put back the directory's files or its volume if you can, and restart this instance.";
   return new Error(`stateDirectory: ${path} was emptied or removed while in use. ${advice}`);
 }
 
@@ -42,5 +43,5 @@ function describeProblem({ errno, message }: NodeJS.ErrnoException, code: string
   if (code === "ENOENT") return "does not exist. Create it, or mount its volume.";
   if (code === "ENOTDIR")
     return "is not a directory. Name a directory that persists when this instance restarts.";
-  return `cannot be written (${code}). Give this user write access, on a writable file system that has room.`;
+  return `cannot be written (${code}). Give this user write access, on a writable file system that has free space.`;
 }

@@ -34,7 +34,7 @@ export async function waitForPort(
   waitMs: number,
   warn: (text: string) => void,
 ): Promise<void> {
-  const text = `self: waiting for another process to release UDP port ${port} of ${address}. Unless that one is being replaced, give each worker a port and a stateDirectory of its own.`;
+  const text = `self: waiting for another process to release UDP port ${port} of ${address}. Unless that process is being replaced, give each worker a port and a stateDirectory of its own.`;
   const warning = setTimeout(warn, WARNING_MS, text);
   const endMs = performance.now() + waitMs;
   try {

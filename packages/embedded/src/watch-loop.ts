@@ -16,7 +16,7 @@ export function watchLoop(timeoutMs: number, blocked: (blockedMs: number) => voi
     lastMs = nowMs;
     if (blockedMs < timeoutMs) return;
     blocked(blockedMs);
-    const message = `The event loop was blocked for ${seconds(blockedMs)}, and other nodes exclude this node after ${seconds(timeoutMs)}. Open the node with self and peers, which gives it its own thread, or move the computation to a worker.`;
+    const message = `The event loop was blocked for ${seconds(blockedMs)}, and other nodes exclude this node after ${seconds(timeoutMs)}. Open the node with self and peers, so that the node gets its own thread, or move the computation to a worker.`;
     process.emitWarning(message, "ClusterWarning");
   }, everyMs);
   timer.unref();

@@ -127,7 +127,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     for (const node of [b, c, ...side]) node.block();
     await b.reaches({ members: 5, quorate: true });
     const differs = expect.stringMatching(
-      /^peers: the option has .*, but the voters are .*corosync-peers set/,
+      /^peers: the option lists .*, but the voters are .*corosync-peers set/,
     );
     const hasNoVote = expect.stringContaining("so it runs without a vote");
     // An inquorate side reports the nodes that it cannot reach if the cut lasts long enough, as on a slow machine.
@@ -318,7 +318,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
       await b.reaches({ members: 2, quorate: false });
       await context
         .expect(replicatedMap(b.cluster, "m", { waitMs: 3000 }))
-        .rejects.toThrow(`waiting for node ${name(1)}, which may have it`);
+        .rejects.toThrow(`waiting for node ${name(1)}, which may have a copy`);
       const clientOfB = await b.peersClient();
       await clientOfB.found();
       const clientOfC = await c.peersClient();

@@ -157,7 +157,7 @@ describe("the option services", () => {
   });
 
   it.each<[services: unknown[], text: string]>([
-    [[service], "services[0]: the node runs in a thread of its own"],
+    [[service], "services[0]: a service object cannot be used, because the node runs in a separate thread"],
     [["./ledger.js"], 'services[0]: "./ledger.js" is not a URL or an absolute path'],
     [
       ["/no/such/module.js"],

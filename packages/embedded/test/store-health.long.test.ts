@@ -18,7 +18,9 @@ it("an instance without an open map is ready only while its store is writable", 
 
   await Promise.all(nodes.map((node) => node.close()));
   for (const at of [1, 2]) rmSync(join(instances.directory, `${at}`), { recursive: true });
-  const reason = expect.stringMatching(/^the store "default" is read-only: the copies on nodes .* are gone/);
+  const reason = expect.stringMatching(
+    /^the store "default" is read-only: the store's copies on nodes .* are gone/,
+  );
   for (const node of await instances.startAll())
     await waitFor(async () =>
       expect(await healthOf(node)).toMatchObject({

@@ -14,17 +14,17 @@ disableDebugSignal();
 const HELP = `
 Commands:
   list [PREFIX]    prints keys and values
-  get KEY          prints a value; exits with 1 if there is none
+  get KEY          prints a value; exits with status 1 if the key does not exist
   set KEY VALUE    sets a key to a string
-  delete KEY       deletes a key; exits with 1 if it was not there
-  watch [PREFIX]   prints changes until it is interrupted
+  delete KEY       deletes a key; exits with status 1 if the key did not exist
+  watch [PREFIX]   prints changes until the command is interrupted
   dump             writes all entries to standard output
-  restore          sets the entries of a dump from standard input
+  restore          reads a dump from standard input, and sets its entries
   drop             deletes the map and all its entries
-  limit [MIB]      prints how full the map's store is, or changes its limit for the whole cluster
+  limit [MIB]      prints how full the map's store is, or changes the store's size limit for the whole cluster
 
 Only set and restore create a map.
-COROSYNC_SOCKET_DIR names the directory with the daemon's sockets, if it is not the usual one.`;
+Set COROSYNC_SOCKET_DIR if the daemon's sockets are not in the default directory.`;
 
 interface MapCommand {
   /** The least and the most arguments. */
@@ -103,11 +103,11 @@ async function main(): Promise<number> {
     .argument("<map>")
     .addArgument(new Argument("<command>").choices(Object.keys(COMMANDS)))
     .argument("[argument...]")
-    .option("--json", "set reads VALUE as JSON")
-    .option("--ttl <ms>", "set gives the key a time to live")
-    .option("--store <name>", "the store that has the map", "default")
+    .option("--json", "with set: parses VALUE as JSON")
+    .option("--ttl <ms>", "with set: the key's time to live, in milliseconds")
+    .option("--store <name>", "the name of the store that contains the map", "default")
     .option("--recover", "continues with the newest copy if the majority is lost", false)
-    .option("--wait <ms>", "gives up after this time without an answer", "5000")
+    .option("--wait <ms>", "how long to wait for an answer, in milliseconds", "5000")
     .addHelpText("after", HELP)
     .showHelpAfterError()
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))

@@ -124,7 +124,7 @@ describe("a store", () => {
     await one.replicated.recover();
     expect((await joining).get("sum")).toBe(7);
     expect(warn).toHaveBeenCalledWith(
-      expect.stringContaining("the copies on node 2 are gone"),
+      expect.stringContaining("the store's copies on node 2 are gone"),
       "ReplicaWarning",
     );
   });
@@ -366,9 +366,11 @@ describe("a replicated map", () => {
     // The wait includes the start of the store's thread, so the right length depends on the machine.
     const listWithin = async (waitMs: number): Promise<string> => {
       const output = await run(`--wait ${waitMs} map list`);
-      return output.includes("has not joined its group yet") ? await listWithin(2 * waitMs) : output;
+      return output.includes("has not joined the store's process group yet")
+        ? await listWithin(2 * waitMs)
+        : output;
     };
-    expect(await listWithin(5000)).toMatch(/^2 corosync-map: .*no program has the state/);
+    expect(await listWithin(5000)).toMatch(/^2 corosync-map: .*no running program has a copy of the store/);
     const [one] = await twoMaps<unknown>();
     await one.set("date", new Date(0), { ttlMs: 600_000 });
     expect(await run("--json map set list [1]")).toBe("0 ");

@@ -70,7 +70,7 @@ it("warns before the store is full, refuses writes with a code when it is, and t
   const map = await replicatedMap(cluster, "orders", { maxStoreBytes: 2 ** 20 });
   const value = "x".repeat(100_000);
   for (let i = 0; i < 9; i++) await map.set(`${i}`, value);
-  const warnings = ['the store "default" has 0.9 MiB of its limit of 1.0 MiB'];
+  const warnings = ['the store "default" is using 0.9 MiB of its limit of 1.0 MiB'];
   await waitFor(async () => expect(await cluster.health(patiently)).toEqual({ ...READY, warnings }));
   await map.set("9", value);
   await expect(map.set("10", value)).rejects.toThrow(/CS_ERR_NO_SPACE.* limit of 1.0 MiB. Delete entries/);

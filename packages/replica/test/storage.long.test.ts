@@ -51,7 +51,7 @@ it("restores all writes after a full shutdown, as soon as a majority is up", asy
   const maps = await Promise.all([open(1), open(2), open(3)]);
   await Promise.all(maps.map((map, i) => map.set(`key ${i}`, i)));
   await using other = await connect({ socketDirectory: nodes[2]!.socketDirectory });
-  await expect(replicatedMap(other, "orders")).rejects.toThrow("The store is kept with storage");
+  await expect(replicatedMap(other, "orders")).rejects.toThrow("The store is kept with a storage directory");
   await Promise.all(maps.map((map) => map.close()));
   const alone = open(1);
   const reasons = async () => (await nodes[0]!.cluster.health()).reasons.join();
@@ -199,7 +199,7 @@ it("keeps a member whose disk refuses a write from counting, and gives its watch
   await waitFor(() => expect(three.replicated.readOnlyReason?.code).toBe("diskFull"));
   await expect(three.set("refused", "")).rejects.toMatchObject({ name: "StoreFullError" });
   expect(three.get("before")).toBe("kept");
-  expect(warning.mock.calls.join()).toContain("until there is room");
+  expect(warning.mock.calls.join()).toContain("will rejoin when the disk has free space");
   await two.close();
   const [writing, reading] = [one.set("after", 1), three.read("key 499")];
   await waitFor(() => expect(one.replicated.writable).toBe(false));

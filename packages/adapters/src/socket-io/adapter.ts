@@ -125,7 +125,9 @@ class NamespaceAdapter extends Adapter {
     const missedPackets = session && history.missed(this.#namespace, session.rooms, offset);
     // Socket.IO then treats the client as a new one.
     if (session === null || missedPackets === null)
-      throw new Error("the session or the offset is not in the history");
+      throw new Error(
+        "cannot restore the client's session: the session or its offset is not in this server's history",
+      );
     this.#group.record(this.#namespace, { kind: "restored", pid });
     return { ...session, missedPackets };
   }

@@ -96,7 +96,9 @@ export class ServerGroup {
     this.joined.then(async (group) => {
       group.on("error", ({ message }) => {
         if (this.#closing === null)
-          this.warn(`has lost its node, and reaches only its own clients: ${message}`);
+          this.warn(
+            `has lost the connection to its cluster node, and can now reach only this server's clients: ${message}`,
+          );
       });
       await group.closed;
       this.#setPeers([], this.#peers);
@@ -171,7 +173,7 @@ export class ServerGroup {
     const size = bytes.length + MESSAGE_OVERHEAD_BYTES;
     // Socket.IO cannot make its callers wait, so a queue that is full has to drop.
     if (this.#queuedBytes >= this.#maxQueuedBytes) {
-      const advice = `${this.#queuedBytes} bytes are waiting for the ring. Send less, or raise maxQueuedBytes.`;
+      const advice = `${this.#queuedBytes} bytes are waiting to be sent to the other servers. Send less, or raise maxQueuedBytes.`;
       queueMicrotask(() => failed(new CsError("CS_ERR_TRY_AGAIN", this.#name, { advice })));
       return bytes;
     }
@@ -190,7 +192,7 @@ export class ServerGroup {
     const unreadable = unreadableFormat(bytes[0]);
     const message = unreadable === null ? decodeMessage(bytes) : null;
     if (message === null)
-      this.warn(`ignores a message from process ${sender}: it ${unreadable ?? "is invalid"}`);
+      this.warn(`is ignoring a message from process ${sender}: the message ${unreadable ?? "is invalid"}`);
     else if (!("response" in message)) {
       const { namespace, command, request, sequence } = message;
       if (sequence !== undefined)
@@ -257,7 +259,7 @@ export class ServerGroup {
   }
 
   readonly #dropped = (error: Error): void => {
-    this.warn(`drops messages to the other servers: ${error.message}`);
+    this.warn(`is dropping messages to the other servers: ${error.message}`);
   };
 
   /** Emits a process warning, unless there has just been one. */

@@ -125,7 +125,9 @@ export class CallQueue {
       else this.#notApplied(pending, error);
     }
     if (this.queuedBytes !== 0 || this.#sentBytes !== 0)
-      invariantViolated(`${this.queuedBytes} bytes are queued and ${this.#sentBytes} sent, without any call`);
+      invariantViolated(
+        `${this.queuedBytes} bytes are counted as queued and ${this.#sentBytes} as sent, although no call is pending`,
+      );
   }
 
   #all(): PendingCall[] {

@@ -16,14 +16,14 @@ export async function* entryLines(lines: Iterable<string> | AsyncIterable<string
   }
   if (last !== DUMP_END)
     throw new SyntaxError(
-      `The dump is incomplete: it does not end with ${DUMP_END}. Some of its entries may have been set. Restore a complete one.`,
+      `The dump is incomplete: it does not end with ${DUMP_END}. Some of its entries may have been set. Restore a complete dump.`,
     );
 }
 
 function checkStart(line: string): void {
   const format = /^\{"format":(\d+)[,}]/.exec(line)?.[1];
   if (format === undefined)
-    throw new SyntaxError(`The input does not begin with ${DUMP_START}. Give the whole output of dump.`);
+    throw new SyntaxError(`The input does not begin with ${DUMP_START}. Pass the complete output of dump.`);
   const unreadable = unreadableFormat(Number(format));
   if (unreadable !== null) throw new SyntaxError(`The dump ${unreadable}.`);
 }

@@ -163,7 +163,8 @@ export class Namespace implements Replication, StoreUser {
   ): Promise<void> {
     const aborter = new AbortController();
     const limit = { signal: aborter.signal, waitMs: Number.POSITIVE_INFINITY };
-    const waiting = () => `${this.name} is waiting: ${this.readOnlyReason?.message ?? "no answer yet"}`;
+    const waiting = () =>
+      `${this.name} is waiting: ${this.readOnlyReason?.message ?? "the store has not answered yet"}`;
     // The error at the end of a short wait gives the same reason.
     const cancelWarning =
       waitMs !== undefined && waitMs <= 2 * WARNING_MS

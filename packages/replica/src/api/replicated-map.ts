@@ -474,7 +474,9 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
 
   #gapError(gap: Gap): ChangesLostError {
     const why =
-      gap === "snapshot" ? "this member was far behind, and has taken a snapshot" : "too many were unread";
+      gap === "snapshot"
+        ? "this member fell so far behind that its copy was replaced by a snapshot"
+        : "too many changes were left unread";
     const advice = `Changes were missed, because ${why}. Call changes() again, and then read the map again.`;
     return new ChangesLostError(`changes of ${this.#name}`, advice);
   }
@@ -533,7 +535,7 @@ function ttlOf(ttlMs: number | null | undefined): Ttl {
 function parseDumpLine(line: string, number: number): DumpEntry {
   try {
     const { key, value, ttlMs = null } = JSON.parse(line);
-    if (typeof key !== "string") throw new TypeError("it has no key");
+    if (typeof key !== "string") throw new TypeError("the entry has no key");
     checkArgument("ttlMs", ttlMs, TTL);
     return [key, serialize(key, VALUES.parse(value)), ttlMs];
   } catch (cause) {

@@ -207,7 +207,7 @@ export class StoreClient {
       return Promise.reject(new TooLargeError(`write to ${user.name}`, advice));
     }
     if (this.#calls.queuedBytes + bytes > QUEUE_BYTES) {
-      const advice = `The write was not applied, because ${inMib(QUEUE_BYTES)} of writes are waiting already. Await some before you make more.`;
+      const advice = `The write was not applied, because ${inMib(QUEUE_BYTES)} of writes are waiting already. Await some of those writes before you start more.`;
       return Promise.reject(new NotAppliedError(`write to ${user.name}`, advice));
     }
     return this.#call(user, "write", bytes, options, (id) => ({ type: "propose", id, command, kind }));
@@ -287,15 +287,18 @@ export class StoreClient {
         );
       }
       case "diskFull": {
-        const why = `the disk of ${store} is full, here or on too many other members`;
-        return new StoreFullError(operation, `${notApplied(why)} Delete entries, or make room there.`);
+        const why = `the disk of ${store} is full on this member, or on too many other members`;
+        return new StoreFullError(operation, `${notApplied(why)} Delete entries, or free some disk space.`);
       }
       case "lockLost":
-        return new LockLostError(operation, notApplied("a later holder of its lock has written"));
+        return new LockLostError(
+          operation,
+          notApplied("a later holder of the lock has already written to the store"),
+        );
       case "dumpLost":
         return new NotAppliedError(
           `dump of ${name}`,
-          "Too much has changed during the dump. Start it again.",
+          "Too many entries changed during the dump. Start the dump again.",
         );
       case "notNumber":
         return new TypeError(`increment in ${name}: the value of the key is not a number`);
@@ -395,18 +398,18 @@ export class StoreClient {
     );
     const { usage, diskWarning } = this.status ?? {};
     if (usage !== undefined && usage.volumeBytes < usage.neededVolumeBytes)
-      return `the volume of ${subject} is too small: it has ${inMib(usage.volumeBytes)}, but the limit of ${inMib(usage.limitBytes)} needs ${inMib(usage.neededVolumeBytes)}. Enlarge it, or lower the limit with setLimit`;
+      return `the volume of ${subject} is too small: it has ${inMib(usage.volumeBytes)}, but the limit of ${inMib(usage.limitBytes)} needs ${inMib(usage.neededVolumeBytes)}. Enlarge the volume, or lower the limit with setLimit`;
     if (reason !== undefined)
-      return `${subject} is read-only: ${reason}${diskWarning ? `. It ${diskWarning}` : ""}`;
+      return `${subject} is read-only: ${reason}${diskWarning ? `. The store also ${diskWarning}` : ""}`;
     if (diskWarning) return { warning: `${subject} ${diskWarning}` };
     // A full store is still ready: all members are as full, and they serve reads and deletes.
     const { permanentBytes, limitBytes, isDiskFull } = usage!;
     if (isDiskFull)
       return {
-        warning: `the disk of ${subject} is full, here or on too many other members, so writes that add data evict from caches or are refused`,
+        warning: `the disk of ${subject} is full on this member, or on too many other members, so writes that add data will evict cache entries or be refused`,
       };
     const share = `${inMib(permanentBytes)} of its limit of ${inMib(limitBytes)}`;
-    return permanentBytes < NEARLY_FULL * limitBytes ? null : { warning: `${subject} has ${share}` };
+    return permanentBytes < NEARLY_FULL * limitBytes ? null : { warning: `${subject} is using ${share}` };
   }
 }
 
@@ -441,5 +444,8 @@ export function timeoutError(
   { name, readOnlyReason }: StoreUser,
   outcome = "Timed out after waitMs",
 ): CsError {
-  return new NotAppliedError(name, `${outcome}: ${readOnlyReason?.message ?? "no answer yet"}.`);
+  return new NotAppliedError(
+    name,
+    `${outcome}: ${readOnlyReason?.message ?? "the store has not answered yet"}.`,
+  );
 }

@@ -35,7 +35,9 @@ export class Progress {
   takeAck(withCommands: boolean): number {
     if (withCommands) this.#isSpare = false;
     if (this.#ackIndex < this.#sentIndex)
-      invariantViolated(`acknowledgement of ${this.#ackIndex} after one of ${this.#sentIndex}`);
+      invariantViolated(
+        `this member would acknowledge index ${this.#ackIndex} after it has acknowledged index ${this.#sentIndex}`,
+      );
     this.#sentIndex = this.#ackIndex;
     return this.#sentIndex;
   }

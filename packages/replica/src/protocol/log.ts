@@ -167,7 +167,7 @@ export class Log {
 
   certainTo(index: number): void {
     if (index > this.lastIndex)
-      invariantViolated(`certain index ${index} is beyond the last, ${this.lastIndex}`);
+      invariantViolated(`certain index ${index} is beyond the log's last index, ${this.lastIndex}`);
     if (index > this.#certainIndex) this.#certainIndex = index;
   }
 
@@ -189,7 +189,9 @@ export class Log {
   /** Discards all entries after an index. */
   truncate(index: number): void {
     if (index < this.#commitIndex)
-      invariantViolated(`truncation at ${index} of a log committed to ${this.#commitIndex}`);
+      invariantViolated(
+        `the log would be truncated at index ${index}, below its commit index ${this.#commitIndex}`,
+      );
     for (const entry of this.#entries.splice(index - this.#startIndex)) this.#bytes -= sizeOf(entry);
     this.#digests.length = this.#entries.length + 1;
     while ((this.lastTerm?.index ?? 0) > index) this.#terms.pop();
@@ -207,7 +209,9 @@ export class Log {
   compact(index: number, neededIndex = Number.POSITIVE_INFINITY): void {
     if (this.#bytes <= this.keptBytes) return;
     if (index > this.#commitIndex)
-      invariantViolated(`compaction to ${index} of a log committed to ${this.#commitIndex}`);
+      invariantViolated(
+        `the log would be compacted to index ${index}, beyond its commit index ${this.#commitIndex}`,
+      );
     const lastIndex = this.#bytes > CATCH_UP_FACTOR * this.keptBytes ? index : Math.min(index, neededIndex);
     let count = 0;
     while (this.#startIndex + count < lastIndex && this.#bytes > this.keptBytes / 2)

@@ -72,7 +72,7 @@ export class Proposals {
     // The outcome of a message from before a snapshot was restored has already been reported as unknown.
     if (batch === undefined || sequence < batch.sequence) return;
     if (sequence !== batch.sequence)
-      invariantViolated(`own message ${sequence} is applied before ${batch.sequence}`);
+      invariantViolated(`this member's message ${sequence} was applied before its message ${batch.sequence}`);
     this.#sent.shift();
     for (const [i, proposal] of batch.proposals.entries())
       if (!this.#cancelled.has(proposal)) proposal.settle({ value: results[i] });

@@ -1,28 +1,29 @@
 /** The sentence for each code, given the reason's nodes as text. */
 const SENTENCES = {
-  joining: () => "it has not joined its group yet",
+  joining: () => "this member has not joined the store's process group yet",
   stopped: () => "this member has stopped",
-  disconnected: () => "the engine of this node is unreachable",
-  diskFull: () => "the disk of this member has refused a write; make room there",
-  stalled: () => "the ring delivers no messages to this node",
+  disconnected: () => "the cluster engine of this node is unreachable",
+  diskFull: () => "the disk of this member has refused a write; free some disk space",
+  stalled: () => "the ring is not delivering messages to this node",
   election: () => "an election is in progress",
   catchingUp: () => "this member is catching up",
-  majorityCatchingUp: () => "a majority is catching up",
+  majorityCatchingUp: () => "a majority of the members is still catching up",
   noMajority: (nodes) => `there is no majority; waiting for ${nodes}`,
   noVoters: () =>
     "there is no majority; waiting for a peer that has the store, or for the peers to agree on their list",
-  notFounded: (nodes) => `there is no store here; waiting for ${nodes}, which may have it`,
-  noProgram: (nodes) => `there is no majority; waiting for a program on ${nodes}`,
+  notFounded: (nodes) => `this node has no copy of the store; waiting for ${nodes}, which may have a copy`,
+  noProgram: (nodes) => `there is no majority; waiting for a program on ${nodes} to open the store`,
   otherOptions: (nodes) =>
-    `there is no majority; waiting for a program on ${nodes}, with the same options nodes and storage`,
+    `there is no majority; waiting for a program on ${nodes} to open the store with the same "nodes" and "storage" options`,
   differentClusters: (nodes) =>
     `${nodes} have the stores of different clusters; start the absent voters, or stop the programs that have the wrong store`,
   logsConflict: () => "the logs of the voters conflict; see recover()",
-  copiesGone: (nodes) => `the copies on ${nodes} are gone, and may have had later writes; see recover()`,
-  noState: () => "no program has the state",
-  memberSilent: () => "a member that may have the state does not answer",
-  stateElsewhere: (nodes) => `the state exists; waiting for ${nodes}`,
-  stateLost: () => "all programs that had the state ended before another one had a copy",
+  copiesGone: (nodes) =>
+    `the store's copies on ${nodes} are gone, and may have had later writes; see recover()`,
+  noState: () => "no running program has a copy of the store",
+  memberSilent: () => "a member that may have a copy of the store is not responding",
+  stateElsewhere: (nodes) => `the store exists, but no reachable member has a copy; waiting for ${nodes}`,
+  stateLost: () => "all programs that had a copy of the store ended before another program could copy it",
 } satisfies Record<string, (nodes: string) => string>;
 
 /** Why commands have to wait. */

@@ -60,7 +60,8 @@ export class Reads {
     for (let round = this.#rounds[0]; round !== undefined; round = this.#rounds[0]) {
       const { sequence, index, confirmed } = round;
       if (index > appliedIndex || !isQuorum(voters, (id) => confirmed.has(id))) return;
-      if (sequence <= this.served) invariantViolated(`read ${sequence} is served after ${this.served}`);
+      if (sequence <= this.served)
+        invariantViolated(`read round ${sequence} would be served after round ${this.served}`);
       this.served = sequence;
       this.#rounds.shift();
     }

@@ -440,7 +440,7 @@ export class Replica {
     if (entry !== undefined) checkFormat(entry.format, formats);
     if (entry === undefined) this.#report();
     else if (mode !== null && mode !== entry.mode) {
-      const advice = `The store is kept ${MODES[entry.mode]}, but this program opened it ${MODES[mode]}. Give all members a directory or none, or pass learner: true.`;
+      const advice = `The store is kept ${MODES[entry.mode]}, but this program opened it ${MODES[mode]}. Give either all members or no member a storage directory, or pass learner: true.`;
       throw new CsError("CS_ERR_INVALID_PARAM", "replica", { advice });
     }
     // This member's status came too late to count, and it has already voted for this term or a later one.
@@ -479,7 +479,7 @@ export class Replica {
     else if (result.lost !== null && elapsedMs >= this.#options.returnMs) {
       this.#wantsRecovery = this.recovers;
       if (result.lost === "state" && !this.#wantsRecovery) {
-        const advice = `The state is lost: ${describe(result.reason).message}. Opening it again creates an empty state.`;
+        const advice = `The store is lost: ${describe(result.reason).message}. Opening the store again creates an empty store.`;
         throw new CsError("CS_ERR_NOT_EXIST", "replica", { advice });
       }
       if (!done.has("reportLoss")) this.#host.notify({ type: "majorityLost", reason: result.reason });
@@ -490,7 +490,7 @@ export class Replica {
   #beginTerm({ base, entry }: Plan, isForced: boolean): void {
     const { log } = this.#copy;
     if (this.#hardState.promised !== entry.term)
-      invariantViolated(`term ${entry.term} after a promise of another`);
+      invariantViolated(`term ${entry.term} is beginning, but this member has promised another term`);
     const term = { ...entry, index: base.lastIndex + 1 };
     if (log.lastTerm?.epoch !== base.lastTerm?.epoch) this.#clock.reset();
     this.#clock.observe(entry.timeMs);
@@ -514,7 +514,7 @@ export class Replica {
   #becomeNormal(term: TermStart): Normal {
     const { log, session } = this.#copy;
     if (log.lastTerm?.id !== term.id)
-      invariantViolated(`in sync with term ${term.term} without its first entry`);
+      invariantViolated(`this member is in sync with term ${term.term}, but lacks the term's first entry`);
     log.certainTo(log.lastIndex);
     const progress = new Progress(term, log, this.#group.self, session, this.persistence !== null);
     this.#phase = {
@@ -753,7 +753,7 @@ export class Replica {
   #stop(cause: unknown): void {
     this.#phase = { name: "stopped" };
     this.#report();
-    const advice = `This member cannot continue: ${cause instanceof Error ? cause.message : cause}`;
+    const advice = `This member of the store cannot continue: ${cause instanceof Error ? cause.message : cause}`;
     this.#host.failed(
       cause instanceof CsError ? cause : new CsError("CS_ERR_FAILED_OPERATION", "replica", { advice, cause }),
     );
@@ -762,7 +762,7 @@ export class Replica {
 
 const MODES: Readonly<Record<Mode, string>> = {
   memory: "in memory",
-  disk: "with storage",
+  disk: "with a storage directory",
 };
 
 function sorted(nodes: readonly number[]): number[] {
@@ -771,8 +771,8 @@ function sorted(nodes: readonly number[]): number[] {
 
 function conflict(): CsError {
   const advice =
-    "This copy holds writes that the other members do not have, so it was left unchanged. " +
-    "Keep it, because it may be the only copy of them. Save both sides with dumpLocal() or by copying their directories, " +
+    "This copy of the store holds writes that the other members do not have, so it was left unchanged. " +
+    "Keep this copy, because it may be the only copy of those writes. Save both sides with dumpLocal() or by copying their directories, " +
     "and decide which side to keep.";
   return new CsError("CS_ERR_EXIST", "replica", { advice });
 }

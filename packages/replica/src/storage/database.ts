@@ -8,7 +8,7 @@ export const PAGE_BYTES = 1024;
 export class DamageError extends Error {
   constructor(what: string) {
     super(
-      `the database is damaged: ${what}. Keep the directory, which may have the last copy of some data. Only if the other members accept writes without this one, rename it and restart; the member then fetches the data from them`,
+      `the database is damaged: ${what}. Keep the directory, which may have the last copy of some data. Only if the other members accept writes without this member, rename the directory and restart the program; this member then fetches the data from the other members`,
     );
   }
 }

@@ -231,7 +231,7 @@ export class StoreDirectory implements Directory {
       const [before, now] = [this.#seen.get(name), this.#stat(name)];
       if (now === undefined || (before !== undefined && (now.ino !== before.ino || now.size < before.size)))
         throw new Error(
-          `The file "${name}" was deleted, moved, truncated or replaced while it was in use, as by VACUUM or a checkpoint from outside. Keep the directory as it is, and restart the program, which then checks it`,
+          `The file "${name}" was deleted, moved, truncated or replaced while it was in use, as by VACUUM or a checkpoint from outside. Keep the directory as it is, and restart the program, which then checks the database`,
         );
       this.#seen.set(name, now);
     }
@@ -315,7 +315,7 @@ export function refusal(path: string, why: string): CsError {
 export function storageError(path: string, cause: unknown): CsError {
   if (codeOf((cause as Error).cause ?? cause).startsWith("SQLITE_BUSY")) {
     const advice =
-      "Another program has locked the database, as VACUUM does. Keep the directory as it is, and restart this program when the other has ended.";
+      "Another program has locked the database, as VACUUM does. Keep the directory as it is, and restart this program when the other program has ended.";
     return new CsError("CS_ERR_FAILED_OPERATION", `storage ${path}`, { advice });
   }
   if (cause instanceof CsError) return cause;

@@ -69,7 +69,9 @@ export class LogStorage {
     this.#lastIndex = saved?.head.lastIndex ?? 0;
     // A stamp is written only once the first record is durable.
     if (saved === null && directory.read("stamp") !== null)
-      throw new DamageError("it is empty or missing, but was in use");
+      throw new DamageError(
+        "the database file is empty or missing, although the directory has been used before",
+      );
     if (saved === null) database.setRecord("owner", own);
     else {
       this.#progress = [saved.head.id, saved.head.transaction];

@@ -136,9 +136,11 @@ export class PeerTransport {
       return socket.on("close", () => this.#outgoing.delete(socket));
     } catch (error) {
       const { message } = error as Error;
-      const advice = "TCP is tried again. See the option tcpPort.";
+      const advice = "TCP will be tried again. See the option tcpPort.";
       if (warns)
-        this.warn(`is sent to a new member through the ring, which is slower: ${message}. ${advice}`);
+        this.warn(
+          `is being sent to a new member through the ring, which is slower than TCP: ${message}. ${advice}`,
+        );
       return null;
     }
   }

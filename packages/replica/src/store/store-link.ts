@@ -136,7 +136,9 @@ export class StoreLink {
       case "taken":
         this.#unreadBytes -= message.bytes + MESSAGE_BYTES * message.count;
         if (this.#unreadBytes < 0)
-          invariantViolated(`the store has taken ${-this.#unreadBytes} bytes more than it was given`);
+          invariantViolated(
+            `the store's thread has read ${-this.#unreadBytes} bytes more than were sent to it`,
+          );
         return;
       case "join":
         this.#group = this.#join(message.pid);

@@ -90,7 +90,9 @@ export function storeSettings(
   for (const key of ["store", "storage", "learner", "nodes", "tcpPort", "maxStoreBytes"] as const) {
     if (asked[key] === undefined || `${asked[key]}` === `${open[key]}`) continue;
     const values = `is ${JSON.stringify(asked[key])}, but the store is open with ${JSON.stringify(open[key])}`;
-    throw new TypeError(`${key} ${values}. A cluster object has one store, so give all its maps the same.`);
+    throw new TypeError(
+      `${key} ${values}. A cluster object has one store, so open all its maps with the same store options.`,
+    );
   }
   return open;
 }

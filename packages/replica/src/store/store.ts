@@ -151,7 +151,7 @@ export class Store {
     const described = describe(waitsForAbsent ? because("notFounded", absent) : reason, names);
     const { incoming } = this.state.tables;
     if (reason.code !== "catchingUp" || incoming === null) return described;
-    const progress = `has ${inMib(incoming.receivedBytes)} of about ${inMib(incoming.expectedBytes)}`;
+    const progress = `has received ${inMib(incoming.receivedBytes)} of about ${inMib(incoming.expectedBytes)}`;
     return { ...described, message: `${described.message}, and ${progress}` };
   }
 
@@ -274,7 +274,7 @@ export class Store {
 
   #enter(phase: Phase): void {
     if (!NEXT_PHASES[this.#phase].includes(phase))
-      invariantViolated(`a store that is ${this.#phase} becomes ${phase}`);
+      invariantViolated(`a store cannot go from the phase ${this.#phase} to the phase ${phase}`);
     this.#phase = phase;
   }
 
@@ -349,9 +349,11 @@ export class Store {
     // These may mean lost writes, so they are reported even if the program does not listen.
     if (event.type === "majorityLost") this.#warn(`has lost its majority: ${event.reason.message}`);
     if (event.type === "recovered")
-      this.#warn("continues without its majority, and may be missing acknowledged writes");
+      this.#warn("is continuing without its lost majority, and may be missing acknowledged writes");
     if (event.type === "conflict")
-      this.#warn(`lacks writes that a program on node ${names?.get(event.nodeId) ?? event.nodeId} has`);
+      this.#warn(
+        `is missing writes that exist in the copy of a program on node ${names?.get(event.nodeId) ?? event.nodeId}`,
+      );
     for (const listener of this.listeners) listener.notify?.(event);
   }
 
@@ -451,7 +453,7 @@ export class Store {
     if (!replica.isOpen || this.#expectedLimitBytes === null) return;
     if (limitBytes !== this.#expectedLimitBytes)
       this.#warn(
-        `has a limit of ${inMib(limitBytes)}. The option maxStoreBytes, which is ${inMib(this.#expectedLimitBytes)}, counts only for a new store; call setLimit to change the limit`,
+        `has a limit of ${inMib(limitBytes)}. The option maxStoreBytes, which is ${inMib(this.#expectedLimitBytes)}, applies only to a new store; call setLimit to change the limit`,
       );
     this.#expectedLimitBytes = null;
   }
@@ -490,7 +492,9 @@ export class Store {
     const retry = this.#retry;
     const isRepeated = this.clock.monotonicMs() - retry.joinedMs < 2 * RETRY_MAX_MS;
     if (!isRepeated)
-      this.#warn("has left the others until there is room on its disk, which has refused a write");
+      this.#warn(
+        "has disconnected from the other members, because its disk has refused a write. The store will rejoin when the disk has free space",
+      );
     retry.delayMs = isRepeated ? Math.min(2 * retry.delayMs, RETRY_MAX_MS) : RETRY_MS;
     this.#timers.rejoin.start(retry.delayMs);
     this.flushSoon();

@@ -75,7 +75,7 @@ describe("a new member", () => {
     expect(other.errors[0]!.code).toBe("CS_ERR_INVALID_PARAM");
     expect(other.reason).toBe("stopped");
     expect(other.errors[0]!.message).toMatch(
-      /replica.*kept in memory, but this program opened it with storage/,
+      /replica.*kept in memory, but this program opened it with a storage directory/,
     );
     expect(learner.replica.isReady).toBe(true);
     expect(other.replica.hasLeft).toBe(true);
@@ -336,7 +336,7 @@ it("stops a member whose step throws, and says why", () => {
   write("x");
   expect(c.errors).toMatchObject([{ code: "CS_ERR_FAILED_OPERATION", cause }]);
   expect(c.replica.hasLeft).toBe(true);
-  expect(c.errors[0]!.message).toContain("This member cannot continue: no memory");
+  expect(c.errors[0]!.message).toContain("This member of the store cannot continue: no memory");
 });
 
 describe("the voters", () => {
@@ -567,7 +567,7 @@ describe("without a majority", () => {
     const [{ errors, reason, events }] = others;
     expect(reason).toBe(recovers ? undefined : "stopped");
     if (recovers) expect(events).toContainEqual({ type: "recovered" });
-    else expect(errors[0]!.message).toMatch(/replica.*CS_ERR_NOT_EXIST.*The state is lost: all programs/);
+    else expect(errors[0]!.message).toMatch(/replica.*CS_ERR_NOT_EXIST.*The store is lost: all programs/);
   });
 });
 

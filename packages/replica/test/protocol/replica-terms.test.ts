@@ -163,7 +163,9 @@ describe("an acknowledgement", () => {
     a.propose("y");
     expect(a.replica.flush()).toBe(false);
     expect(a).toMatchObject({ sent: [], reason: "stopped" });
-    expect(a.errors[0]!.message).toMatch(/cannot continue.*acknowledgement of 1 after one of 2/);
+    expect(a.errors[0]!.message).toMatch(
+      /cannot continue.*would acknowledge index 1 after it has acknowledged index 2/,
+    );
   });
 
   it("of a member's own command waits for a flush of all", () => {
@@ -626,6 +628,6 @@ describe("a member that is behind", () => {
     group.run();
     expect(itemsOf(alone)).toBe("z");
     expect(a.events).toEqual([{ type: "conflict", nodeId: 4 }]);
-    expect(alone.errors[0]!.message).toMatch(/replica.*CS_ERR_EXIST.*was left unchanged. Keep it/);
+    expect(alone.errors[0]!.message).toMatch(/replica.*CS_ERR_EXIST.*was left unchanged. Keep this copy/);
   });
 });

@@ -194,7 +194,7 @@ it.each([
   ["UPDATE log SET entry = x'00' WHERE id = 2", "entry 2 of the log is missing or has a wrong checksum"],
   [
     "DELETE FROM records WHERE name IN (CAST('member' AS BLOB), CAST('prefix' AS BLOB))",
-    "it is empty or missing",
+    "the database file is empty or missing",
   ],
   ["DELETE FROM log WHERE id = 3", "entry 3 of the log is missing"],
   ["DELETE FROM records WHERE name = CAST('member' AS BLOB)", "a record of the log is missing"],

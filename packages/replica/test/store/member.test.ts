@@ -528,7 +528,9 @@ it("warns of a member that has writes which the store lacks", async () => {
   const member = await started();
   await member.set("key");
   const returned = await started({ nodeId: 2, nodes: [2], disk: apart.disk });
-  expect([...member.warnings, ...returned.warnings]).toEqual([expect.stringMatching(/on node [12] has/)]);
+  expect([...member.warnings, ...returned.warnings]).toEqual([
+    expect.stringMatching(/is missing writes .* on node [12]$/),
+  ]);
 });
 
 describe("a snapshot", () => {
@@ -544,7 +546,9 @@ describe("a snapshot", () => {
   it("has its progress in the reason why the member is read-only", async () => {
     const { receiver } = await halfway();
     ring.advance(TICK_MS);
-    expect(receiver.store.readOnlyReason?.message).toMatch(/catching up, and has 0.1 MiB of about 0.3 MiB/);
+    expect(receiver.store.readOnlyReason?.message).toMatch(
+      /catching up, and has received 0.1 MiB of about 0.3 MiB/,
+    );
     receiver.receive({ type: "disconnected" });
     expect(receiver.store.readOnlyReason?.message).not.toContain("MiB");
   });

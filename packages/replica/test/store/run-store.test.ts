@@ -144,7 +144,7 @@ describe("stopping", () => {
 describe("the state", () => {
   it("has a new term before that is committed", async () => {
     expect(ofType((await started()).opening, "state")).toMatchObject([
-      { state: { lastTerm: null, readOnlyReason: "the ring delivers no messages to this node" } },
+      { state: { lastTerm: null, readOnlyReason: "the ring is not delivering messages to this node" } },
       { state: { lastTerm: { term: 1 }, isOpen: false } },
       { state: { lastTerm: { term: 1 }, isOpen: true, readOnlyReason: null } },
     ]);

@@ -199,7 +199,7 @@ describe("the group", () => {
 
   it("cannot have given the store less than it has taken", async () => {
     const { port } = await joined();
-    expect(() => port.deliver({ type: "taken", bytes: 5, count: 0 })).toThrow("taken 5 bytes more");
+    expect(() => port.deliver({ type: "taken", bytes: 5, count: 0 })).toThrow("read 5 bytes more");
   });
 
   it("stops the store when the engine is lost for good", async () => {

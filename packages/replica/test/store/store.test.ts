@@ -26,7 +26,7 @@ it("has its writes after a restart, and leaves no timer and no member behind", a
   await group.pass(200);
   expect(await group.run(again.map.read("first"), 0)).toBe(1);
   expect(again.map.replicated.id).toEqual(map.replicated.id);
-  expect(group.warnings).toEqual([expect.stringContaining("counts only for a new store")]);
+  expect(group.warnings).toEqual([expect.stringContaining("applies only to a new store")]);
 });
 
 it("reports the changes of a map to its watcher, and removes expired entries", async () => {
@@ -98,7 +98,7 @@ describe("a new member", () => {
     group.onMessage = () => void (writes === 0 && group.joined.length === 2 && write());
     const late = await group.open(2);
     expect(await group.run(late.map.read("0"))).toBe(`25${LARGE}`);
-    expect([...messages].join()).toMatch(/catching up, and has 0\.[1-7] MiB of about 0\.8 MiB/);
+    expect([...messages].join()).toMatch(/catching up, and has received 0\.[1-7] MiB of about 0\.8 MiB/);
     const { tables } = group.store(2).state;
     expect(tables.database.record("generation")).toBe(1);
     expect(tables.hasObsolete).toBe(false);
@@ -133,7 +133,7 @@ it("goes on without a lost majority once for each call of recover", { tags: "slo
     expect(group.warnings.join()).toContain("has lost its majority");
     await group.run(one.map.replicated.recover());
     other = (await opening).map;
-    expect(group.warnings.splice(0).join()).toContain("continues without its majority");
+    expect(group.warnings.splice(0).join()).toContain("is continuing without its lost majority");
   }
 });
 
