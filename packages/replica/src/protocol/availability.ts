@@ -3,13 +3,18 @@ import type { ReplicaMembership } from "./membership.ts";
 import type { Phase } from "./phase.ts";
 import { because, type ReadOnlyCause } from "./read-only-reason.ts";
 
-/** A member that was writable stays so for this long during an election, which normally takes milliseconds. */
+/**
+ * How long a writable member still reports itself as writable during a brief interruption, in milliseconds. An election
+ * normally takes only a few milliseconds, and should not cause a `readOnly` event.
+ */
 const GRACE_MS = 1000;
 
-/** Why commands have to wait, and whether that is normally over in a moment. */
+/** The reason why commands have to wait, and whether that condition normally ends within moments. */
 type Delay = readonly [reason: ReadOnlyCause, isBrief: boolean];
 
-/** Tracks whether a member is writable, and reports each change. */
+/**
+ * Tracks whether this member can accept writes, and notifies the host when the member becomes writable or read-only.
+ */
 export class Availability {
   readOnlyReason: ReadOnlyCause | null = because("joining");
   #writableMs = 0;

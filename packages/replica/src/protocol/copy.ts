@@ -4,32 +4,48 @@ import { type CommandsEntry, isWrite, Log, type Position, sizeOf } from "./log.t
 import { parseSnapshotHead, type SnapshotHead } from "./messages.ts";
 import type { Proposals } from "./proposals.ts";
 
-/** The state to which a replica applies its log. It must be deterministic. */
+/** The state machine to which a replica applies its committed log entries. The state machine must be deterministic. */
 export interface Application {
   /**
-   * Returns what the command's proposer gets. It must not throw for a command that is malformed.
+   * Applies one command, and returns the result for the member that proposed the command. Must not throw for a
+   * malformed command.
+   * @param timeMs the shared time of the command, in milliseconds since 1970
    * @param limitBytes the size limit with which the state was created
-   * @param format that of the command's term
+   * @param format the format version of the term in which the command was appended
    */
   apply(command: Buffer, timeMs: number, limitBytes: number, format: number): unknown;
-  /** Yields one chunk or more. Commands may be applied meanwhile, and the snapshot has the state at its last chunk. */
+  /**
+   * Yields a snapshot of the state as one or more chunks. Commands may be applied between two chunks. The complete
+   * snapshot must describe the state at the time of its last chunk.
+   */
   snapshot(): Iterable<Uint8Array>;
-  /** Begins to build another state from the chunks of a snapshot. `install` makes it the state. */
+  /**
+   * Starts building a new state from another member's snapshot. Pass each chunk to `add`, and then call `install` to
+   * replace the current state with the new state.
+   */
   openSnapshot(): { add(chunk: Buffer): void; install(): void };
 }
 
-/** A snapshot whose chunks are taken in as they arrive, to avoid one long pause at the end. */
+/**
+ * A snapshot that is being received. Each chunk is processed when it arrives, to avoid one long pause at the end of the
+ * transfer.
+ */
 export type IncomingSnapshot = ReturnType<Application["openSnapshot"]> & { head: SnapshotHead };
 
-/** One member's log, and the state to which it applies the committed entries. */
+/**
+ * One member's copy of the replicated data: the log, and the state machine to which the committed entries are applied.
+ */
 export class Copy {
   readonly log: Log;
   appliedIndex = 0;
-  /** The shared time of the last applied entry. */
+  /** The highest timestamp of any applied entry, on the cluster's shared clock, in milliseconds since 1970. */
   timeMs = 0;
-  /** The last applied entry that a program would miss. */
+  /**
+   * The position of the last applied entry that contains a write, as opposed to bookkeeping only. Null if no write has
+   * been applied.
+   */
   lastWrite: Position | null = null;
-  /** How often the state has been replaced by a snapshot. */
+  /** The number of times that the state has been replaced by a snapshot. */
   generation = 0;
 
   constructor(
@@ -41,12 +57,14 @@ export class Copy {
     this.log = new Log(keptBytes);
   }
 
-  /** Whether anybody has ever written to this state, as far as this log knows. */
+  /** True if this copy contains at least one write, either applied to the state or still waiting in the log. */
   get hasWrites(): boolean {
     return this.lastWrite !== null || this.log.entriesAfter(this.appliedIndex).some(isWrite);
   }
 
-  /** Applies committed entries, until they add up to `maxBytes`. */
+  /**
+   * Applies committed entries to the state. Stops when all are applied, or when their total size reaches `maxBytes`.
+   */
   applyCommitted(maxBytes: number): void {
     const { log } = this;
     if (this.appliedIndex < log.startIndex || this.appliedIndex > log.commitIndex)
@@ -59,8 +77,10 @@ export class Copy {
   }
 
   /**
-   * Yields a head and the chunks of the state. Returns the head that replaces the first.
-   * @param reached is called with each index at which the snapshot may turn out to end
+   * Yields a snapshot for another member: first a provisional `SnapshotHead`, then the chunks of the state. Entries may
+   * be applied between two chunks, so the generator returns the final head, which replaces the provisional head.
+   * @param reached called for each chunk with the current applied index, which is the snapshot's index if that chunk is
+   *   the last
    */
   *snapshot(reached: (index: number) => void): Generator<Uint8Array, Uint8Array, undefined> {
     let head: SnapshotHead | null = null;
@@ -74,7 +94,10 @@ export class Copy {
     return Buffer.from(JSON.stringify(head));
   }
 
-  /** @throws SyntaxError for an invalid head */
+  /**
+   * Starts receiving a snapshot, given its first chunk, which holds the provisional head.
+   * @throws SyntaxError if the head is invalid
+   */
   openSnapshot(firstChunk: Buffer): IncomingSnapshot {
     return { head: parseSnapshotHead(firstChunk), ...this.application.openSnapshot() };
   }

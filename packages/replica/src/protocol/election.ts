@@ -1,6 +1,24 @@
 /**
- * The rules by which a view chooses the log to go on with. Every member gets the same statuses in the same order, so
- * all reach the same result without a leader. Section 4 of docs/protocol/replica.md says why the rules are safe.
+ * The election rules, which choose the log that the next term continues.
+ *
+ * The problem: after a crash or a partition, the members have different logs. The next term must start from a log that
+ * contains every committed entry. But no member knows exactly which entries are committed, and there is no leader to
+ * decide.
+ *
+ * The approach: at the start of a view, each member multicasts a status that describes its log. The ring delivers the
+ * statuses to all members in the same order. Each member passes them to `elect`, a pure function, and so all members
+ * reach the same result. A log may become the "base" of the next term if it is at least as up-to-date as the logs of a
+ * quorum. Every committed entry was acknowledged by a quorum, and any two quorums overlap, so the base contains that
+ * entry.
+ *
+ * Example: nodes 1, 2 and 3 vote in term 4. Nodes 1 and 2 have entries up to index 10, which is committed, and node 3
+ * has entries up to index 8. Node 1 fails, and nodes 2 and 3 report. The log of node 2 is at least as up-to-date as
+ * both reported logs, and two votes are a quorum, so that log is the base. Term 5 begins at index 11, and node 3
+ * fetches the entries that it lacks from node 2.
+ *
+ * Further rules handle logs that diverged while a ring was splitting (`electorsOf`), a host that brings a store from
+ * another cluster (`givesWay`), and terms that begin without a quorum (`beginEpoch`). Section 4 of
+ * docs/protocol/replica.md describes the rules, and section 8 says why they are safe.
  */
 
 import type { Mode, TermEntry } from "./log.ts";
@@ -8,39 +26,55 @@ import type { Status } from "./messages.ts";
 import { because, type ReadOnlyCause } from "./read-only-reason.ts";
 import { allVotes, firstVoters, isQuorum, type Voters, type Votes } from "./voters.ts";
 
-/** A status, and the node that it came from. */
+/** A member's status message, together with the id of the node that sent it. */
 export interface Report extends Status {
   readonly nodeId: number;
 }
 
 export interface ElectionInput {
-  /** The statuses of the members that are in the group, in the group's order. */
+  /** The statuses that the current group members have sent in this view, in the order of the group's member list. */
   readonly reports: readonly Report[];
-  /** Whether no member of the group is missing from `reports`. */
+  /** True if every member of the process group has a status in `reports`. */
   readonly isComplete: boolean;
   readonly ringNodes: readonly number[];
-  /** The voters that the request for this view asked for. */
+  /**
+   * The new voters that were requested in the `viewChange` message that began this view. Null if no change was
+   * requested.
+   */
   readonly requestedVoters: Voters | null;
-  /** Whether a program has decided to go on without a quorum. */
+  /** True if a program has requested a forced recovery, which allows a term to begin without a quorum. */
   readonly isForced: boolean;
 }
 
-/** The result of an election: the term that follows the log of `base`, once a quorum has voted for it. */
+/**
+ * The result of a successful election. `entry` is the first entry of the new term, and is appended to the log of `base`
+ * once a quorum has voted for the term.
+ */
 export interface Plan {
   readonly base: Report;
   readonly entry: TermEntry;
-  /** The voters of which the votes must be a quorum, and the members whose votes count. */
+  /**
+   * The term begins when the members that have voted form a quorum of `quorumOf`. Only votes from the member ids in
+   * `electors` count.
+   */
   readonly quorumOf: Voters;
   readonly electors: readonly string[];
 }
 
-/** Why there is no plan. */
+/** The result of an election that cannot begin a term, with the reason. */
 export interface Blocked {
   readonly reason: ReadOnlyCause;
-  /** "majority" if waiting may not help, since the copies of a majority seem gone; "state" if all copies do. */
+  /**
+   * What appears to be permanently lost, so that waiting may not help: "majority" for the copies of a majority of the
+   * voters, or "state" for all copies. Null if the members should keep waiting.
+   */
   readonly lost: "majority" | "state" | null;
 }
 
+/**
+ * Chooses the base log and plans the next term from the members' statuses, or returns the reason why no term can begin.
+ * The function is pure, so all members that have the same statuses get the same result.
+ */
 export function elect(input: ElectionInput): Plan | Blocked {
   const { reports, isComplete } = input;
   const logs = reports.filter(({ lastTerm }) => lastTerm !== null);
@@ -48,7 +82,8 @@ export function elect(input: ElectionInput): Plan | Blocked {
   const [best] = holders;
   if (best === undefined) return create(input);
   for (const base of holders) {
-    // A state that nobody has written must not displace one that was written, even if that one has no quorum.
+    // A log without writes must not replace a log of another epoch that has writes, even if the log with writes has no
+    // quorum.
     if (best.hasWrites && !base.hasWrites && base.lastTerm!.epoch !== best.lastTerm!.epoch) continue;
     const electors = electorsOf(base, reports);
     if (electors !== null) return continueEpoch(input, base, electors);
@@ -59,8 +94,11 @@ export function elect(input: ElectionInput): Plan | Blocked {
 }
 
 /**
- * Whether writes on disk have several origins. A recovery cannot choose among them, because their terms cannot be
- * compared. Logs in memory do not move with a host: theirs differ because this cluster has lost its state and begun anew.
+ * Returns true if the logs that have writes on disk have different origins, which means that different clusters created
+ * them. A forced recovery cannot choose among such logs, because their term numbers are not comparable.
+ *
+ * Logs in memory are ignored, because they cannot move to another cluster with their host. If their origins differ,
+ * this cluster has lost its state and has created a new state.
  */
 function areOfDifferentClusters(logs: readonly Report[]): boolean {
   const origins = logs
@@ -87,8 +125,15 @@ function termOf({ lastTerm }: Status): number {
 }
 
 /**
- * Whether a log is of another cluster than one with writes, whose voters may be on more nodes. The host of a cluster of
- * one brings its own quorum when it moves, and the terms of two clusters cannot be compared.
+ * Returns true if `log` must be excluded from the election in favour of `other`. All of these conditions must hold:
+ *
+ * - The two logs have different origins, so different clusters created them.
+ * - `other` contains writes.
+ * - The possible votes of `other` (see `possibleVotes`) form a quorum of its voters.
+ * - Those votes belong to more nodes than the possible votes of `log`.
+ *
+ * The usual rules cannot decide this case, because the term numbers of two clusters are not comparable. For example, a
+ * host that moves from a one-node cluster into a three-node cluster brings a log for which its own vote is a quorum.
  */
 function givesWay(log: Report, other: Report, input: ElectionInput): boolean {
   if (log.lastTerm!.origin === other.lastTerm!.origin || !other.hasWrites) return false;
@@ -99,8 +144,12 @@ function givesWay(log: Report, other: Report, input: ElectionInput): boolean {
 }
 
 /**
- * Returns the votes of a log whose holders are present, or are on listed nodes that have yet to report. The absent voters
- * of a moved host never come. So those of a member that has just started hold up neither a log in use nor a recovery.
+ * Returns the votes that may support a member's log. A vote is included if its holder has sent a status.
+ *
+ * An absent holder's vote is also included if its node is in the member's node list and has sent no status yet. But the
+ * former peers of a host that was moved from another cluster will never arrive. So if the member has not been in sync
+ * with a quorum since it started (`hasServed`), absent holders count only while no other member has been in sync
+ * either, and no recovery is requested. A moved host can therefore block neither a log that is in use nor a recovery.
  */
 function possibleVotes({ lastTerm, nodes, hasServed }: Report, { reports, isForced }: ElectionInput): Votes {
   const waitsForAbsent = hasServed || !(isForced || reports.some((report) => report.hasServed));
@@ -110,12 +159,16 @@ function possibleVotes({ lastTerm, nodes, hasServed }: Report, { reports, isForc
   );
 }
 
-/** Returns the members whose statuses prove that `base` has every committed entry, or null if none do. */
+/**
+ * Returns the ids of the members whose statuses prove that the log of `base` contains every committed entry. Returns
+ * null if the statuses do not prove that.
+ */
 function electorsOf(base: Status, reports: readonly Report[]): string[] | null {
   const { voters, id: termId } = base.lastTerm!;
   const covered = reports.filter((other) => covers(base, other)).map(({ id }) => id);
   if (isQuorum(voters, (id) => covered.includes(id))) return covered;
-  // Logs that went different ways after holes: what the base lacks is harmless if no quorum can have had it.
+  // The base does not cover a quorum, perhaps because logs of one term diverged after their members missed different
+  // messages. The base is still acceptable if no quorum can have acknowledged an entry that the base lacks.
   const reported = reports.map(({ id }) => id);
   const rivals = reports.filter(
     ({ id }) => !covered.includes(id) && allVotes(voters).some((v) => v[1] === id),
@@ -131,12 +184,16 @@ function electorsOf(base: Status, reports: readonly Report[]): string[] | null {
   return isQuorum(voters, (id) => reported.includes(id)) && !rivals.some(mayBeCommitted) ? reported : null;
 }
 
-/** Whether one log has every entry of the other that may be committed. This is Raft's "at least as up-to-date". */
+/**
+ * Returns true if the log of `one` contains every entry of the log of `other` that may be committed. Raft calls this
+ * "at least as up-to-date".
+ */
 function covers(one: Status, other: Status): boolean {
   if (one.lastTerm?.id !== other.lastTerm?.id) return termOf(one) > termOf(other);
   const certain = certainIndexOf(one);
   if (other.lastIndex < certain) return true;
-  // The other log differs from entries that are certain, so it has a hole before their end.
+  // If the other log differs from entries that are known to be right, the other log has a hole before the last of those
+  // entries. Nothing after a hole can be committed.
   if ((digestAt(other, certain) ?? one.digests[0]) !== one.digests[0]) return true;
   return digestAt(one, other.lastIndex) === other.digests.at(-1);
 }
@@ -151,7 +208,8 @@ function digestAt(status: Status, index: number): number | undefined {
 
 function continueEpoch(input: ElectionInput, base: Report, electors: readonly string[]): Plan {
   const { id, epoch, mode, voters } = base.lastTerm!;
-  // As in Raft, the voters change only after their previous change is committed.
+  // As in Raft, the voters may change only after the previous change is committed, which means that a quorum has the
+  // last term entry.
   const mayChange = input.reports.some(({ lastTerm, isEstablished }) => lastTerm?.id === id && isEstablished);
   const { requestedVoters } = input;
   const changes = mayChange && requestedVoters !== null && follows(requestedVoters, voters);
@@ -159,7 +217,10 @@ function continueEpoch(input: ElectionInput, base: Report, electors: readonly st
   return { base, entry, quorumOf: voters, electors };
 }
 
-/** Whether `next` enters a joint consensus from `voters`, or leaves the one that they are in. */
+/**
+ * Returns true if `next` is one valid step from the given voters. A valid step either enters a joint consensus whose
+ * old list is the current list, or ends a joint consensus and keeps its new list.
+ */
 function follows(next: Voters, { current, previous }: Voters): boolean {
   if ((next.previous === null) === (previous === null)) return false;
   return JSON.stringify(next.previous ?? next.current) === JSON.stringify(current);
@@ -194,7 +255,11 @@ function create(input: ElectionInput): Plan | Blocked {
   return { reason: because("stateLost"), lost: "state" };
 }
 
-/** Plans a term that no quorum of earlier voters vouches for. It needs a majority of the nodes instead. */
+/**
+ * Plans the first term of a new epoch, either to create the store or for a forced recovery. No quorum of earlier voters
+ * supports such a term. Instead, the term needs members on a majority of the configured nodes, and those members must
+ * report the same node list.
+ */
 function beginEpoch(input: ElectionInput, base: Report, mode: Mode): Plan | Blocked {
   const candidates = input.reports.filter((report) => report.mode === mode && !report.isLeaving);
   const supportersOf = (nodes: readonly number[]) =>
@@ -226,8 +291,9 @@ function termEntry(input: ElectionInput, base: Report, epoch: number, mode: Mode
 }
 
 /**
- * The format rises only when no member would be left behind. So a voter that is away holds it back, but a node that has
- * never had a member does not.
+ * Returns the format version for the new term. The format is raised only to a version that every member supports, and
+ * only if all group members and all vote holders have reported. An absent voter therefore delays an upgrade, but a node
+ * that has never had a member does not.
  */
 function formatOf({ reports, isComplete }: ElectionInput, base: Report, voters: Voters): number {
   const format = base.lastTerm?.format ?? base.formats.oldest;
@@ -239,7 +305,11 @@ function formatOf({ reports, isComplete }: ElectionInput, base: Report, voters: 
   return Math.max(base.lastTerm?.format ?? 0, Math.min(...reports.map(({ formats }) => formats.newest)));
 }
 
-/** Wall clocks count only when no member has the shared time. The lower median ignores a minority that is ahead. */
+/**
+ * Returns the shared time at which the new term starts: the lower median of the reported times, with one time per node.
+ * The lower median is not affected by a minority of clocks that are ahead. Wall clocks are used only if no member of
+ * the base's epoch has the shared time.
+ */
 function startTimeMs(reports: readonly Report[], base: Report): number {
   const running = reports.filter(
     (other) => other.hasSharedTime && other.lastTerm?.epoch === base.lastTerm?.epoch,

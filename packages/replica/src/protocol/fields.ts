@@ -1,8 +1,11 @@
-/** Byte strings in a row, each after its length. Messages, entries, commands and snapshots are all made of them. */
+/**
+ * Encodes a sequence of byte strings ("fields"), each prefixed with its length as a 32-bit little-endian integer.
+ * Messages, log entries, commands and snapshots all use this encoding.
+ */
 
 const LENGTH_BYTES = 4;
 
-/** Strings are written as UTF-8. */
+/** Concatenates the fields into one buffer, each prefixed with its length. Strings are encoded as UTF-8. */
 export function joinFields(fields: readonly (Uint8Array | string)[]): Buffer {
   let total = 0;
   for (const field of fields) total += LENGTH_BYTES + Buffer.byteLength(field);
@@ -17,7 +20,10 @@ export function joinFields(fields: readonly (Uint8Array | string)[]): Buffer {
   return bytes;
 }
 
-/** Returns views of the fields, or null if the lengths do not add up. */
+/**
+ * Splits a buffer that `joinFields` produced. The returned fields share memory with `bytes`. Returns null if the length
+ * prefixes do not match the size of the buffer.
+ */
 export function splitFields(bytes: Buffer): Buffer[] | null {
   const fields: Buffer[] = [];
   for (let at = 0; at < bytes.length; ) {

@@ -2,34 +2,44 @@ import type { CsError } from "@corosync/service";
 import type { Offer, Status } from "./messages.ts";
 import type { ReadOnlyCause, ReadOnlyReason } from "./read-only-reason.ts";
 
-/** A process in the group. */
+/** Identifies a process in the store's process group. */
 export interface Process {
   readonly nodeId: number;
   readonly pid: number;
 }
 
-/** What a replica knows about a process in the group. */
+/** What the local replica knows about one member of the store's process group. */
 export interface GroupMember extends Process {
-  /** Its status in the current view, once it has sent one. */
+  /** The status message that the member has sent in the current view, or null if none has arrived yet. */
   status: Status | null;
-  /** Its latest status in any view. */
+  /** The member's most recent status message from any view, or null if none has ever arrived. */
   lastStatus: Status | null;
-  /** The index up to which it has acknowledged the log of the current term; 0 while it is not in sync. */
+  /**
+   * The highest log index that the member has acknowledged in the current term. The value is 0 while the member is not
+   * in sync.
+   */
   matchIndex: number;
-  /** Whether it has said in the current term that its disk is full. */
+  /** True if the member has reported in the current term that its disk is full. */
   isDiskFull?: boolean;
-  /** When its last message arrived, on the monotonic clock. */
+  /** The time at which the member's last message arrived, in milliseconds on the monotonic clock. */
   heardMs: number;
-  /** The last transfer that it asked for. */
+  /** The id of the state transfer that the member requested most recently, or 0 if it has requested none. */
   transfer: number;
-  /** While it catches up, it may ask this member for the entries after this index. By default it may ask for any. */
+  /**
+   * While the member is catching up, it may request the log entries after this index, so the local replica tries to
+   * keep them. Undefined means that the member may request any entry.
+   */
   neededIndex?: number;
 }
 
 /**
- * What happens to a replica. `majorityLost`: the copies of a majority seem gone, and only `recover` may help.
- * `recovered`: the state goes on without them. `conflict`: a member of another node has writes that this state lacks,
- * and has stopped.
+ * An event of a replicated store, as passed to the listeners of `Replication.on`.
+ *
+ * - `writable`: this member can accept writes.
+ * - `readOnly`: writes have to wait, for the given `reason`.
+ * - `majorityLost`: the copies of a majority of the voters appear to be lost, and only `recover` may help.
+ * - `recovered`: the store is continuing without the lost copies.
+ * - `conflict`: a member on the node `nodeId` has writes that this member's copy lacks, and that member has stopped.
  */
 export type ReplicaEvent<Why extends ReadOnlyCause = ReadOnlyReason> =
   | { readonly type: "writable" }
@@ -38,25 +48,35 @@ export type ReplicaEvent<Why extends ReadOnlyCause = ReadOnlyReason> =
   | { readonly type: "recovered" }
   | { readonly type: "conflict"; readonly nodeId: number };
 
-/** The environment of a replica. Its methods must not call back into the replica before they return. */
+/**
+ * The services that a replica needs from its environment: the network, clocks and randomness. The methods must not call
+ * back into the replica synchronously.
+ */
 export interface ReplicaHost {
-  /** Multicasts to the group, in the order of the calls. */
+  /** Multicasts a message to the process group. Messages are sent in the order of the calls. */
   send(message: Uint8Array): void;
   /**
-   * Sends the messages of a transfer, in order. The first is read and multicast at once. The others are read only when
-   * there is room to send them, and may use a direct connection.
+   * Sends the messages of a state transfer, in order. The host must take the first message from the iterable and
+   * multicast it immediately. The host takes each further message only when there is room to send it, and may send
+   * those messages over a direct connection.
    */
   stream(messages: Iterable<Uint8Array>, transfer: number): void;
-  /** Called when the rest of a transfer is offered over TCP. Pass the messages from there to `Replica.message`. */
+  /**
+   * Called when the source of a state transfer offers to send the remaining messages over TCP. The host should pass
+   * each message from that connection to `Replica.message`.
+   */
   offered?(sender: Process, offer: Offer): void;
-  /** Reports an event. */
+  /** Called for each event of the replica, such as becoming writable or read-only. */
   notify(event: ReplicaEvent<ReadOnlyCause>): void;
-  /** Reports that this replica has stopped for good. */
+  /** Called when the replica has stopped permanently because of an error. */
   failed(error: CsError): void;
-  /** A monotonic clock, in milliseconds. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   monotonicMs(): number;
-  /** The wall clock, in milliseconds since 1970. */
+  /** Returns the wall-clock time, in milliseconds since 1970. */
   wallClockMs(): number;
-  /** Returns a random integer below 2^48. Members must not share a sequence of numbers. */
+  /**
+   * Returns a random integer below 2^48. The numbers are used as unique ids, so no two members may use the same random
+   * sequence.
+   */
   random(): number;
 }

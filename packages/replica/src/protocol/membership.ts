@@ -4,14 +4,23 @@ import type { TermEntry } from "./log.ts";
 import type { Status } from "./messages.ts";
 import { allVotes, type Candidate, isQuorum, nextVoters, type VoterRequest, type Voters } from "./voters.ts";
 
-/** A member sends at least one message in this time, and counts as silent after twice as long. */
+/**
+ * The heartbeat interval: during a term, each member sends at least one message in this time. A member counts as
+ * unresponsive after two intervals without a message.
+ */
 export const HEARTBEAT_MS = 1000;
 const SILENCE_MS = 2 * HEARTBEAT_MS;
 
-/** The processes in the group, what each has reported, and what follows from that for the votes. */
+/**
+ * Tracks the members of the store's process group and the status that each has reported, and derives which members
+ * should hold the votes.
+ */
 export class ReplicaMembership {
   members: readonly GroupMember[] = [];
-  /** Null if the voters follow the configuration. */
+  /**
+   * The voters that an embedded node has requested explicitly. Null if the voters follow the configured node list
+   * instead.
+   */
   request: VoterRequest | null = null;
 
   constructor(
@@ -23,12 +32,15 @@ export class ReplicaMembership {
     return this.find(this.process.nodeId, this.process.pid)!;
   }
 
-  /** The statuses of the current view. */
+  /** The status messages that members have sent in the current view, each with its sender's node id. */
   get reports(): Report[] {
     return this.members.flatMap(({ status, nodeId }) => (status === null ? [] : { ...status, nodeId }));
   }
 
-  /** The index after which members that catch up may need this member's log. */
+  /**
+   * The lowest index after which a member that is catching up may still request log entries. Infinity if no member
+   * needs any.
+   */
   get neededIndex(): number {
     const behind = this.members.filter(({ matchIndex }) => matchIndex === 0);
     return Math.min(...behind.map(({ neededIndex = 0 }) => neededIndex));
@@ -51,7 +63,10 @@ export class ReplicaMembership {
     }
   }
 
-  /** Does not hold the time in which this program itself was busy against the others. */
+  /**
+   * Postpones every member's heartbeat timeout by `ms`. Called after the local thread was blocked for that long, so
+   * that the other members are not blamed for messages that could not be read.
+   */
   extendTimeouts(ms: number): void {
     for (const member of this.members) member.heardMs = Math.min(member.heardMs + ms, this.monotonicMs());
   }
@@ -59,7 +74,10 @@ export class ReplicaMembership {
   readonly isResponsive = (member: GroupMember): boolean =>
     member.status !== null && this.monotonicMs() - member.heardMs < SILENCE_MS;
 
-  /** The voting nodes from which a term lacks an answer. */
+  /**
+   * Returns the ids of the term's voting nodes that cannot contribute to a commit. A node is included if the holder of
+   * its vote is unresponsive, or if the node has no responsive member that keeps a copy.
+   */
   silentNodes({ voters, mode }: TermEntry): number[] {
     const responsive = this.members.filter(this.isResponsive);
     const isThere = (nodeId: number, id: string) =>
@@ -68,14 +86,17 @@ export class ReplicaMembership {
     return allVotes(voters).flatMap(([nodeId, id]) => (isThere(nodeId, id) ? [] : nodeId));
   }
 
-  /** Whether a member other than this one might take over its votes. */
+  /** Returns true if the group has another member that might take over this member's votes when this member leaves. */
   hasSuccessor({ mode }: TermEntry): boolean {
     const mayTakeOver = ({ lastStatus }: GroupMember) =>
       lastStatus === null || (lastStatus.mode === mode && !lastStatus.isLeaving);
     return this.members.some((member) => member !== this.self && mayTakeOver(member));
   }
 
-  /** The voters that the next term should have, or null if those of `term` are right. Call it only while in sync. */
+  /**
+   * Returns the voters that the next term should have, or null if the given term's voters need no change or cannot be
+   * changed yet. Call this method only while this member is in sync.
+   */
   wantedVoters({ id: termId, voters, mode }: TermEntry): Voters | null {
     const responsive = this.members.filter(this.isResponsive);
     const statusOf = (id: string) => responsive.find(({ status }) => status!.id === id)?.status;
@@ -83,13 +104,15 @@ export class ReplicaMembership {
       .filter((member) => member.matchIndex > 0 || member === this.self)
       .filter(({ status }) => status!.mode === mode && !status!.isLeaving)
       .map(({ status, nodeId }) => ({ id: status!.id, nodeId }));
-    // Nodes read a new configuration one after the other, so the list changes when a quorum has the same one.
+    // The nodes do not all load a new configuration at the same time. So the node list changes only when a quorum
+    // reports the same list.
     const agreed = responsive
       .flatMap(({ status }) => (status!.followsNodes ? [status!.nodes] : []))
       .find((nodes) => isQuorum(voters, (id) => follows(statusOf(id), nodes)));
     const requested = this.request?.termId === termId ? this.request.nodes : null;
     const current = voters.current.map(([nodeId]) => nodeId);
-    // A node that is added before it has caught up would count as a failed voter. Like a learner in etcd, it waits.
+    // A node that became a voter before it had caught up would count as a failed voter. So the requested change waits
+    // until each new node is in sync, as the promotion of a learner does in etcd.
     const isReady = (node: number) =>
       current.includes(node) || candidates.some(({ nodeId }) => nodeId === node);
     return nextVoters(

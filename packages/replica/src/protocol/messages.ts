@@ -1,4 +1,7 @@
-/** The messages between members, and the checks that they pass first. docs/protocol/replica.md describes them. */
+/**
+ * The messages that members exchange, with their encoding and validation. Section 3 of docs/protocol/replica.md
+ * describes the messages.
+ */
 import * as v from "valibot";
 import type { CommandsEntry, Entry, LogPrefix, Position, TermEntry } from "./log.ts";
 import type { Voters } from "./voters.ts";
@@ -35,48 +38,69 @@ const TERM = v.object({
 const STATUS = v.object({
   kind: v.literal("status"),
   view: TEXT,
-  /** Stays the same for as long as the member keeps its log. */
+  /** The sender's member id, which stays the same for as long as the member keeps its log. */
   id: TEXT,
   session: COUNT,
-  /** A new random number in each status, from which a term takes its id. */
+  /**
+   * A random number that is new in each status. If the sender's log is chosen as the base of the next term, this number
+   * becomes the term's id.
+   */
   nonce: COUNT,
   limitBytes: COUNT,
   formats: v.object({ oldest: COUNT, newest: COUNT }),
-  /** Null for a learner, which never votes and does not count as a copy. */
+  /**
+   * Whether the sender keeps its copy in memory or on disk. Null for a learner, which never votes and does not count as
+   * a copy.
+   */
   mode: v.nullable(MODE),
   isLeaving: FLAG,
-  /** The nodes that should vote, by this member's configuration. */
+  /** The ids of the nodes that should vote, according to the sender's configuration. */
   nodes: v.pipe(v.array(COUNT), v.readonly()),
-  /** False if `nodes` counts only for a new epoch, because the voters change by a `VoterRequest`. */
+  /**
+   * True if the voters should change whenever `nodes` changes. False if the voters change only through a
+   * `VoterRequest`; `nodes` is then used only to begin a new epoch.
+   */
   followsNodes: FLAG,
-  /** False while a state may exist on nodes that are not in the group yet. */
+  /**
+   * True if the sender may help to create a new store. False while a store may already exist on nodes that have not
+   * joined the group yet.
+   */
   mayCreate: FLAG,
-  /** The highest term that the member has voted for. */
+  /** The highest term number that the sender has promised to vote for. */
   promised: COUNT,
-  /** Whether the member has ever met one that had a state. */
+  /** True if the sender has seen the status of any member that had a log, at any time since the sender started. */
   knowsOfState: FLAG,
-  /** The shared time if `hasSharedTime`, and else the member's wall clock. */
+  /**
+   * The sender's time in milliseconds since 1970: the cluster's shared time if `hasSharedTime` is true, and otherwise
+   * the sender's wall clock plus its saved clock offset.
+   */
   timeMs: COUNT,
   hasSharedTime: FLAG,
   lastTerm: v.nullable<v.GenericSchema<unknown, TermEntry>>(TERM),
-  /** Whether a quorum is known to have `lastTerm`. */
+  /** True if the sender knows that a quorum has the entry `lastTerm`. */
   isEstablished: FLAG,
-  /** Whether the member has been in sync with a quorum since its program started. */
+  /** True if the sender has been in sync with a quorum at some time since its program started. */
   hasServed: FLAG,
   hasWrites: FLAG,
   lastIndex: COUNT,
-  /** The digests from the last certain index to `lastIndex`. */
+  /** The running hash of the sender's log at each index from its `certainIndex` to `lastIndex`, inclusive. */
   digests: v.pipe(v.array(COUNT), v.nonEmpty(), v.readonly()),
 });
-/** What a member reports at the start of each view. */
+/**
+ * The message that each member sends at the start of a view, to describe its log and its configuration. The election is
+ * computed from these messages.
+ */
 export type Status = Readonly<v.InferOutput<typeof STATUS>>;
 
-/** Ends the view `after` and begins `view`. With `after` null it ends any view. */
+/**
+ * The message that begins a new view, named `view`, and so starts an election. A receiver obeys it only if `after` is
+ * the name of its current view, or is null.
+ */
 const VIEW_CHANGE = v.object({
   kind: v.literal("viewChange"),
   view: TEXT,
   after: v.nullable(TEXT),
-  /** The voters that the next term should have, if they are to change. */
+  /** The voters that the next term should have, or null if the voters should stay the same. */
   voters: v.nullable(VOTERS),
 });
 
@@ -85,13 +109,22 @@ const FETCH = v.object({
   termId: COUNT,
   transfer: COUNT,
   source: TEXT,
-  /** The sender's last committed entry. Entries will do if the source has it. */
+  /**
+   * The index and digest of the sender's last committed entry. If the source still has that entry, it sends the later
+   * entries instead of a snapshot.
+   */
   index: COUNT,
   digest: COUNT,
-  /** The last write in the sender's log that may have been acknowledged. */
+  /**
+   * The last write in the sender's log that may have been acknowledged to a program, or null if there is no such write.
+   * If the source lacks this write, the two logs conflict.
+   */
   lastWrite: v.nullable(POSITION),
 });
-/** Asks the member `source` for what the sender lacks. */
+/**
+ * A request for state transfer. The sender asks the member with the id `source` for the log entries or the snapshot
+ * that the sender needs to catch up.
+ */
 export type Fetch = Readonly<v.InferOutput<typeof FETCH>>;
 
 const OFFER = v.object({
@@ -100,7 +133,10 @@ const OFFER = v.object({
   port: v.pipe(COUNT, v.maxValue(0xffff)),
   key: v.pipe(TEXT, v.regex(/^[0-9a-f]{64}$/)),
 });
-/** The port and the key, in hexadecimal, of a TCP connection that carries the rest of a transfer. */
+/**
+ * An offer to send the rest of a state transfer over TCP. The offer holds the port on which the source is listening,
+ * and the connection's pre-shared key in hexadecimal.
+ */
 export type Offer = Readonly<v.InferOutput<typeof OFFER>>;
 
 const JSON_MESSAGE = v.variant("kind", [
@@ -114,17 +150,23 @@ const JSON_MESSAGE = v.variant("kind", [
   v.object({ kind: v.literal("vote"), view: TEXT, termId: COUNT }),
 ]);
 
-/** Every frequent message of a term also acknowledges the log up to `ackIndex`. */
+/**
+ * The frequent messages of normal operation. Each of these messages also acknowledges the sender's log up to
+ * `ackIndex`.
+ */
 type InTerm = { readonly termId: number; readonly ackIndex: number } & (
   | { readonly kind: "ack" }
   | { readonly kind: "read"; readonly sequence: number }
-  /** Answers the reads of that session, up to that one. */
+  /** Confirms all read rounds up to `sequence` of the member whose session is `session`. */
   | { readonly kind: "confirm"; readonly session: number; readonly sequence: number }
-  /** The session follows from the sender's status. */
+  /** A batch of commands. The session is not transmitted, because receivers take it from the sender's status. */
   | Omit<CommandsEntry, "session">
 );
 
-/** A transfer is a series of chunks, and each chunk is sent in one part or more. */
+/**
+ * One message of a state transfer. A transfer is a series of chunks, and each chunk is sent in one or more parts.
+ * `ends` says whether this part completes a chunk or the whole transfer; see `ENDS`.
+ */
 export interface Part {
   readonly kind: "part";
   readonly transfer: number;
@@ -138,16 +180,22 @@ export type Message = Readonly<v.InferOutput<typeof JSON_MESSAGE>> | InTerm | Pa
 
 const TRANSFER_HEAD = v.object({
   holds: v.picklist(["snapshot", "entries"]),
-  /** Whether the source's log contains the `lastWrite` of the request. */
+  /** True if the source's log contains the `lastWrite` of the `fetch` request, or if the request named no write. */
   hasLastWrite: FLAG,
-  /** Whether the receiver's log belongs to another history, so that none of it may be kept. */
+  /**
+   * True if the receiver's log has diverged from the source's history, so that the receiver must discard all of its
+   * log.
+   */
   isFork: FLAG,
   commitIndex: COUNT,
 });
-/** The first chunk of a transfer. */
+/** The first chunk of a state transfer, which says whether a snapshot or log entries follow. */
 export type TransferHead = Readonly<v.InferOutput<typeof TRANSFER_HEAD>>;
 
-/** The first chunk of a snapshot. */
+/**
+ * The metadata of a snapshot: the log position and the shared time to which it corresponds. A provisional head precedes
+ * the snapshot's data, and the final head follows the data.
+ */
 export interface SnapshotHead extends LogPrefix {
   readonly timeMs: number;
   readonly lastWrite: Position | null;
@@ -161,7 +209,10 @@ const SNAPSHOT_HEAD = v.object({
   lastWrite: v.nullable(POSITION),
 });
 
-/** A binary form is its position in this list as one byte, these numbers in six bytes each, and a body. */
+/**
+ * The binary layout of one kind of message or entry: the kind, followed by the names of its numeric fields. The
+ * encoding is one byte with the form's position in its list, then six bytes for each number, then the body.
+ */
 type Form = readonly [kind: string, ...numbers: string[]];
 const MESSAGE_FORMS: readonly Form[] = [
   ["ack", "termId", "ackIndex"],
@@ -173,7 +224,7 @@ const MESSAGE_FORMS: readonly Form[] = [
 const ENTRY_FORMS: readonly Form[] = [["commands", "session", "sequence", "timeMs", "writes"]];
 const NUMBER_BYTES = 6;
 
-/** Kinds without a binary form are written as JSON. */
+/** Encodes a message or log entry in its binary form, or as JSON if `forms` has no form for its kind. */
 function encode(
   forms: readonly Form[],
   value: { readonly kind: string; readonly body?: Uint8Array },
@@ -188,7 +239,10 @@ function encode(
   return bytes;
 }
 
-/** The body is a copy, because the log keeps it for longer than `bytes` is valid. */
+/**
+ * Decodes a message or log entry, or returns null if the bytes are invalid. The body is copied, because the log keeps
+ * the body for longer than `bytes` remains valid.
+ */
 function decode<T>(forms: readonly Form[], json: v.GenericSchema, bytes: Uint8Array): T | null {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const form = forms[bytes[0]!];
@@ -202,7 +256,10 @@ function decode<T>(forms: readonly Form[], json: v.GenericSchema, bytes: Uint8Ar
   return value as T;
 }
 
-/** Returns the value itself and not valibot's copy, whose keys could be in another order than the sender's. */
+/**
+ * Parses JSON and validates it against the schema. Returns null if either step fails. The result is the parsed value
+ * itself, because valibot's validated copy could have its keys in a different order than the sender used.
+ */
 function parseChecked<T>(bytes: Buffer, schema: v.GenericSchema<unknown, T>): T | null {
   try {
     const value: unknown = JSON.parse(bytes.toString());
@@ -218,9 +275,9 @@ function invalid(what: string): never {
 
 export const encodeMessage = (message: Message) => encode(MESSAGE_FORMS, message);
 export const encodeEntry = (entry: Entry) => encode(ENTRY_FORMS, entry);
-/** Returns null if the bytes are not a valid message. */
+/** Decodes a message from another member. Returns null if the bytes are not a valid message. */
 export const decodeMessage = (bytes: Uint8Array) => decode<Message>(MESSAGE_FORMS, JSON_MESSAGE, bytes);
-/** These throw a SyntaxError for bytes that have another shape. */
+/** Decodes a log entry. Like the two functions below, throws a SyntaxError if the bytes are invalid. */
 export const decodeEntry = (bytes: Buffer) =>
   decode<Entry>(ENTRY_FORMS, TERM, bytes) ?? invalid("a log entry");
 export const parseTransferHead = (bytes: Buffer): TransferHead =>

@@ -1,16 +1,22 @@
 import type { Copy } from "./copy.ts";
 import type { Entry, LogPrefix, Position } from "./log.ts";
 
-/** What a member must not forget, beside its log. */
+/** The values that a member with a disk must remember across restarts, in addition to its log. */
 export interface HardState {
   id: string;
-  /** The highest term that the member has voted for. */
+  /** The highest term number that the member has promised to vote for. */
   promised: number;
-  /** The shared time minus the wall clock, if that is negative. It keeps the shared time from jumping at a restart. */
+  /**
+   * The cluster's shared time minus this member's wall clock, or 0 if that difference is positive. Adding the offset
+   * after a restart keeps a wall clock that is ahead from making the shared time jump forward.
+   */
   clockOffsetMs: number;
 }
 
-/** Where the log and the state stand. It is saved in one transaction with both. */
+/**
+ * The indexes and other metadata of a member's log and state machine. The head is saved in the same transaction as the
+ * changes to the log and the state.
+ */
 export interface RecordHead extends HardState {
   readonly appliedIndex: number;
   readonly commitIndex: number;
@@ -20,24 +26,32 @@ export interface RecordHead extends HardState {
   readonly lastWrite: Position | null;
 }
 
-/** The changes since the last record. */
+/** The changes to a member's log and metadata that one storage transaction has to write. */
 export interface LogRecord {
   readonly head: RecordHead;
-  /** Replaces the entries up to its index, unless it is null. */
+  /**
+   * The new start of the log, after compaction or a snapshot: stored entries up to `prefix.index` are deleted. Null if
+   * the start has not changed.
+   */
   readonly prefix: LogPrefix | null;
-  /** The entries replace all after `from`. */
+  /** All stored entries after this index are replaced by `entries`. */
   readonly from: number;
   readonly entries: readonly Entry[];
 }
 
-/** Tracks which part of a replica is written, and which is durable. One sync is in progress at a time. */
+/**
+ * Tracks which parts of a replica's log and promise have been written to storage, and which have also been synced to
+ * disk. At most one sync is in progress at a time.
+ */
 export class Persistence {
-  /** The highest promise that survives a power cut. */
+  /** The highest promised term number that has been synced to disk, and so survives a power failure. */
   durablePromised = 0;
   #syncingPromised = 0;
   #written = { promised: 0, appliedIndex: 0, commitIndex: 0, startIndex: 0, generation: -1 };
   #syncedCommitIndex = 0;
-  /** Whether a record and a sync are due although no vote or acknowledgement waits for them. */
+  /**
+   * These two flags request a write and then a sync, even though no vote or acknowledgement is waiting for the disk.
+   */
   #isRecordDue = true;
   #isSyncDue = false;
 
@@ -46,7 +60,7 @@ export class Persistence {
     readonly hardState: HardState,
   ) {}
 
-  /** Whether there is anything to write. */
+  /** True if the replica has changes that have not been written to storage yet. */
   get hasChanges(): boolean {
     const { log, appliedIndex, generation } = this.copy;
     const written = this.#written;
@@ -55,7 +69,10 @@ export class Persistence {
     return log.writtenIndex < log.lastIndex || written.promised < this.hardState.promised;
   }
 
-  /** Applying needs no sync, since a member that loses the transaction applies the entries again. */
+  /**
+   * True if written changes have to be synced to disk. Applying entries does not require a sync, because a member that
+   * loses that transaction applies the entries again.
+   */
   get needsSync(): boolean {
     const { log } = this.copy;
     return (
@@ -63,12 +80,15 @@ export class Persistence {
     );
   }
 
-  /** Has the commit index made durable, too. It is what shows later that a directory holds acknowledged writes. */
+  /**
+   * Requests a write and a sync if the commit index has advanced since the last sync. After a restart, the saved commit
+   * index is what shows that the directory holds acknowledged writes.
+   */
   requestCommitIndex(): void {
     this.#isRecordDue ||= this.#syncedCommitIndex < this.copy.log.commitIndex;
   }
 
-  /** Returns the changes since the last record. */
+  /** Returns the changes since the previous call, and marks those changes as written. */
   takeRecord(): LogRecord {
     const { log, appliedIndex, timeMs, lastWrite, generation } = this.copy;
     const { startIndex, commitIndex, certainIndex, lastIndex } = log;
@@ -87,7 +107,7 @@ export class Persistence {
     };
   }
 
-  /** Notes that a sync begins, which covers all records so far. */
+  /** Called when a disk sync begins. The sync covers all records that have been taken so far. */
   beginSync(): void {
     this.copy.log.syncingIndex = this.copy.log.writtenIndex;
     this.#syncingPromised = this.#written.promised;
@@ -95,16 +115,21 @@ export class Persistence {
     this.#isSyncDue = false;
   }
 
-  /** Notes that the sync has ended. A truncation in the meantime has lowered `syncingIndex`. */
+  /**
+   * Called when the disk sync has finished, to mark what it covered as durable. Entries that were truncated during the
+   * sync are not marked, because truncation lowers `syncingIndex`.
+   */
   synced(): void {
     this.copy.log.durableIndex = this.copy.log.syncingIndex;
     this.durablePromised = this.#syncingPromised;
   }
 
   /**
-   * Takes in what a disk holds, before the member joins; the application has the state at `head.appliedIndex`. It may
-   * have been only in the kernel's cache, so nothing counts as durable before the next sync.
-   * @param isRolledBack whether the disk may have forgotten something, as a backup has
+   * Restores the log and the hard state from storage, before the member joins its group. The application must already
+   * hold the state at `head.appliedIndex`. Nothing counts as durable until the next sync, because the loaded data may
+   * have come from the kernel's page cache.
+   * @param isRolledBack true if the storage may have lost recent changes, for example because it was restored from a
+   *   backup
    */
   load(
     { head, prefix, entries }: Pick<LogRecord, "head" | "entries"> & { readonly prefix: LogPrefix },
@@ -123,7 +148,8 @@ export class Persistence {
     copy.lastWrite = head.lastWrite;
     hardState.promised = head.promised;
     hardState.clockOffsetMs = head.clockOffsetMs;
-    // Otherwise it has forgotten what it promised later, so it comes back as a new member, which has no vote.
+    // A member whose storage was rolled back may have forgotten later promises. Such a member keeps its new random id,
+    // and so returns as a new member without a vote.
     if (!isRolledBack) hardState.id = head.id;
   }
 }

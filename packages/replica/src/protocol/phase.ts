@@ -1,4 +1,4 @@
-/** The phases of a member, each with the data that exists only during it. */
+/** The phases of a member's state machine. Each phase holds the data that exists only during that phase. */
 import type { Progress } from "./commit.ts";
 import type { Blocked, Plan } from "./election.ts";
 import type { GroupMember } from "./host.ts";
@@ -6,39 +6,51 @@ import type { TermStart } from "./log.ts";
 import type { Status } from "./messages.ts";
 import type { Voters } from "./voters.ts";
 
-/** The members exchange statuses, derive a plan from them, and vote for it. */
+/**
+ * The phase at the start of a view. The members exchange status messages, compute a plan for the next term from those
+ * messages, and vote for the plan.
+ */
 export interface Election {
   readonly name: "election";
   readonly sinceMs: number;
   readonly requestedVoters: Voters | null;
-  /** Whether the wait for missing statuses is over, and whether a program has called `recover`. */
+  /**
+   * `proceeds` is true once a `proceed` message has ended the wait for missing statuses. `isForced` is true once a
+   * `recover` message has allowed a term without a quorum.
+   */
   proceeds: boolean;
   isForced: boolean;
   result: Plan | Blocked | null;
   readonly votes: Set<string>;
-  /** The things that this member does only once in a view. */
+  /** The actions that this member has already taken in this view. Each action is taken at most once per view. */
   readonly done: Set<"proceed" | "recover" | "vote" | "reportLoss">;
 }
 
-/** The term has begun, but this member lacks its log. */
+/** The phase in which a term has begun, but this member lacks the term's log and is fetching it from another member. */
 export interface Recovery {
   readonly name: "recovery";
   readonly term: TermStart;
   readonly base: Status;
-  /** The members that were asked for a transfer in vain. */
+  /** The members whose state transfer to this member has timed out. These members are not asked again in this term. */
   readonly failedSources: Set<GroupMember>;
 }
 
-/** This member is in sync: it appends each message of the term. */
+/**
+ * The phase in which this member is in sync: the member has the term's log, and appends each `commands` message that
+ * the ring delivers.
+ */
 export interface Normal {
   readonly name: "normal";
   readonly term: TermStart;
   readonly progress: Progress;
-  /** Whether the term's first entry has been applied, so that proposals may be sent. */
+  /** True once this member has applied the term's first entry. Only then may the member send proposals. */
   isOpen: boolean;
-  /** What the others have been told about this member's disk in this term. */
+  /** True if this member's latest report to the other members in this term said that its disk is full. */
   saidDiskFull: boolean;
-  /** The last read of each session that this member has yet to confirm. */
+  /**
+   * The read requests that this member still has to confirm. Maps each reader's session to the sequence number of its
+   * latest request.
+   */
   readonly unconfirmed: Map<number, number>;
 }
 

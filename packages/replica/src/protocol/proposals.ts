@@ -1,38 +1,63 @@
 import { invariantViolated } from "@corosync/support";
 
-/** The most messages that wait for the ring. Commands proposed while a member is at the limit share a later message. */
+/**
+ * The maximum number of this member's `commands` messages that are sent but not yet delivered. Commands that are
+ * proposed while the member is at this limit are batched into a later message.
+ */
 const MESSAGES_IN_FLIGHT = 4;
-/** The size at which a message is full. Commands are never split. */
+/**
+ * No more commands are added to a message once it has reached this size. A command is never split, so a message can be
+ * larger.
+ */
 const MESSAGE_BYTES = 256 * 1024;
 
-/** The result of a command, as its proposer sees it. "unknown" means that it may or may not have been applied. */
+/**
+ * The result of a command, as reported to its proposer. "unknown" means that the command may or may not have been
+ * applied.
+ */
 export type Outcome = { readonly value: unknown } | "unknown";
 
-/** A command that a program waits for. */
+/** A command that the local program has submitted, with the callback for its outcome. */
 export interface Proposal {
   readonly command: Uint8Array;
-  /** False for bookkeeping, which nobody would miss. A state that has nothing else gives way to one with writes. */
+  /**
+   * True if the command changes a program's data. False for bookkeeping, whose loss no program would notice. In an
+   * election, a log that contains only bookkeeping may be discarded in favour of a log with writes.
+   */
   readonly isWrite: boolean;
-  /** Called once, unless the proposal is cancelled. It must not call back into the replica. */
+  /**
+   * Called once with the command's outcome, unless the proposal has been cancelled. Must not call back into the
+   * replica.
+   */
   settle(outcome: Outcome): void;
 }
 
-/** The proposals of one message. */
+/** The proposals that are sent together in one `commands` message. */
 interface Batch {
   readonly sequence: number;
   readonly proposals: readonly Proposal[];
 }
 
 /**
- * Holds this member's proposals until their outcome is known. A member sends only after it has applied the first entry
- * of the term. It then knows that its earlier messages which it has not applied will never be, so no command can get
- * into the log twice.
+ * Holds this member's proposals until their outcome is known.
+ *
+ * The problem: a term can end while a message is in flight. The message may or may not be in the log of the next term.
+ * Sending it again could apply a command twice, and not sending it again could lose the command.
+ *
+ * The approach: a member sends nothing in a new term until it has applied the term's first entry, and with it all
+ * earlier entries. Any earlier message that the member has not applied by then will never be applied, so it is safe to
+ * send its commands again. If the member has installed a snapshot instead, it cannot tell which messages the snapshot
+ * includes, and reports their outcome as "unknown".
+ *
+ * Example: node 1 sends its messages 5 and 6 in term 3, and the ring splits. The log of term 4 contains only message 5.
+ * Node 1 applies message 5 and reports its results. After applying the first entry of term 4, node 1 sends the commands
+ * of message 6 again, as message 7.
  */
 export class Proposals {
-  /** The proposals that have not been sent. */
+  /** The proposals that are waiting to be sent, oldest first. */
   queued: Proposal[] = [];
   readonly #sent: Batch[] = [];
-  /** Proposals that were given up after they had been sent. */
+  /** The proposals that were cancelled after they had been sent. These proposals are neither settled nor sent again. */
   readonly #cancelled = new WeakSet<Proposal>();
   #sequence = 0;
   #inFlight = 0;
@@ -41,7 +66,11 @@ export class Proposals {
     return this.queued.length === 0 && this.#sent.length === 0;
   }
 
-  /** @returns false if the proposal is on its way, and may be applied. It is not sent again in either case. */
+  /**
+   * Cancels a proposal, so that it is never sent again and its `settle` is not called.
+   * @returns true if the proposal was still queued, and so will not be applied; false if it has been sent, and may
+   *   still be applied
+   */
   cancel(proposal: Proposal): boolean {
     const at = this.queued.indexOf(proposal);
     if (at >= 0) this.queued.splice(at, 1);
@@ -49,7 +78,12 @@ export class Proposals {
     return at >= 0;
   }
 
-  /** Returns the proposals for the next message, if there are any and the ring has room or a read waits for them. */
+  /**
+   * Takes the next batch of proposals from the queue, and records it as sent. Returns null if the queue is empty, or if
+   * too many messages are in flight.
+   * @param isAwaited true if a read is waiting to be sent after these proposals. The limit on messages in flight is
+   *   then ignored.
+   */
   next(isAwaited = false): Batch | null {
     if ((this.#inFlight >= MESSAGES_IN_FLIGHT && !isAwaited) || this.queued.length === 0) return null;
     let count = 0;
@@ -61,15 +95,15 @@ export class Proposals {
     return batch;
   }
 
-  /** Notes that the ring has delivered one of this member's messages. */
+  /** Called when the ring has delivered one of this member's own `commands` messages. */
   delivered(): void {
     this.#inFlight--;
   }
 
-  /** Reports the results of a message that has been applied. */
+  /** Called when one of this member's messages has been applied. Passes each command's result to its proposal. */
   applied(sequence: number, results: readonly unknown[]): void {
     const batch = this.#sent[0];
-    // The outcome of a message from before a snapshot was restored has already been reported as unknown.
+    // Ignore a message that was sent before a snapshot was installed. Its outcome has already been reported as unknown.
     if (batch === undefined || sequence < batch.sequence) return;
     if (sequence !== batch.sequence)
       invariantViolated(`this member's message ${sequence} was applied before its message ${batch.sequence}`);
@@ -78,13 +112,19 @@ export class Proposals {
       if (!this.#cancelled.has(proposal)) proposal.settle({ value: results[i] });
   }
 
-  /** Queues the messages of earlier terms again, which are not in the log. */
+  /**
+   * Called when the first entry of a new term has been applied. Proposals that were sent earlier but have not been
+   * applied are not in the log, so this method puts them back at the front of the queue.
+   */
   beginTerm(): void {
     this.#inFlight = 0;
     this.queued = [...this.#takeSent(), ...this.queued];
   }
 
-  /** Gives up the commands that a restored snapshot may or may not contain. */
+  /**
+   * Called when a snapshot has been installed. Settles all sent proposals as "unknown", because the snapshot may or may
+   * not include them.
+   */
   snapshotRestored(): void {
     for (const proposal of this.#takeSent()) proposal.settle("unknown");
   }

@@ -1,4 +1,6 @@
-/** The sentence for each code, given the reason's nodes as text. */
+/**
+ * The message for each reason why a store is read-only. The argument names the nodes concerned, such as "nodes 2, 3".
+ */
 const SENTENCES = {
   joining: () => "this member has not joined the store's process group yet",
   stopped: () => "this member has stopped",
@@ -26,14 +28,20 @@ const SENTENCES = {
   stateLost: () => "all programs that had a copy of the store ended before another program could copy it",
 } satisfies Record<string, (nodes: string) => string>;
 
-/** Why commands have to wait. */
+/** The machine-readable reason why a store is read-only, so that writes have to wait. */
 export interface ReadOnlyCause {
   readonly code: keyof typeof SENTENCES;
-  /** The ids of the nodes that are waited for or at fault, in ascending order. Empty if the code concerns none. */
+  /**
+   * The ids of the nodes that the store is waiting for, or that cause the problem, in ascending order. Empty if the
+   * reason does not concern particular nodes.
+   */
   readonly nodes: readonly number[];
 }
 
-/** Why commands have to wait: a code and nodes for programs, and a message for people. */
+/**
+ * The reason why a store is read-only, so that writes have to wait. `code` and `nodes` are meant for programs, and
+ * `message` is a description for people.
+ */
 export interface ReadOnlyReason extends ReadOnlyCause {
   readonly message: string;
 }
@@ -42,7 +50,10 @@ export function because(code: ReadOnlyCause["code"], nodes: Iterable<number> = [
   return { code, nodes: [...new Set(nodes)].sort((a, b) => a - b) };
 }
 
-/** Adds the message. A node without a name is shown by its id. */
+/**
+ * Returns the reason with a human-readable message added. The message shows each node by its entry in `names`, or by
+ * its id if it has no name.
+ */
 export function describe(reason: ReadOnlyCause, names?: ReadonlyMap<number, string>): ReadOnlyReason {
   const list = reason.nodes.map((nodeId) => names?.get(nodeId) ?? nodeId);
   const nodes = `${list.length === 1 ? "node" : "nodes"} ${list.join(", ")}`;

@@ -1,23 +1,42 @@
 import { invariantViolated } from "@corosync/support";
 import { isQuorum, type Voters } from "./voters.ts";
 
-/** The most rounds that wait for their confirmations. Reads that begin meanwhile share the next. */
+/**
+ * The maximum number of read rounds that may be sent but not yet served. Reads that begin while the member is at this
+ * limit share the next round.
+ */
 const ROUNDS_IN_FLIGHT = 4;
 
 interface Round {
   readonly sequence: number;
-  /** The last index of the log when the round's message was delivered; infinite until then. */
+  /**
+   * The log's last index at the moment when the ring delivered this round's `read` message. Infinity until that
+   * delivery.
+   */
   index: number;
   readonly confirmed: Set<string>;
 }
 
 /**
- * Linearizable reads without an entry, a disk or a clock (Raft's ReadIndex). A write that was acknowledged before a read
- * began is ordered before the read's message, unless it belongs to a later term. A quorum that confirms the message in
- * this term shows that there was none.
+ * Implements linearizable reads without a log entry, a disk write or a clock, like Raft's ReadIndex.
+ *
+ * The problem: a member's local copy may be stale. The member may not have applied the latest entries yet, or the other
+ * members may have begun a later term without it.
+ *
+ * The approach: the member multicasts a `read` message, and records its last log index when that message is delivered.
+ * Any write of this term that was acknowledged before the read began is ordered before the message, so the write is at
+ * or below that index. The voters answer with `confirm`. A quorum of confirmations in this term proves that no later
+ * term had begun, and so no later write exists. The read is served when the member has that quorum and has applied the
+ * recorded index. Reads that begin at about the same time share one such exchange, called a round.
+ *
+ * Example: nodes 1, 2 and 3 vote. The `read` message of node 1 is delivered when its log ends at index 12. Node 2
+ * confirms, which makes a quorum together with node 1. Node 1 serves the read as soon as it has applied entry 12.
  */
 export class Reads {
-  /** The reads of all rounds up to this one may be served. */
+  /**
+   * The number of the latest completed round. Reads that belong to this round or an earlier round may be served from
+   * the local copy.
+   */
   served = 0;
   #sequence = 0;
   #isWanted = false;
@@ -27,18 +46,18 @@ export class Reads {
     return !this.#isWanted && this.#rounds.length === 0;
   }
 
-  /** Whether `next` would return a round. */
+  /** True if a read is waiting for a new round, and the limit on rounds in flight allows that round to be sent. */
   get isDue(): boolean {
     return this.#isWanted && this.#rounds.length < ROUNDS_IN_FLIGHT;
   }
 
-  /** Returns the round of a read that begins now. */
+  /** Registers a new read, and returns the number of the round that will serve it. */
   request(): number {
     this.#isWanted = true;
     return this.#sequence + 1;
   }
 
-  /** Returns the number of the next round to send, or null if none is due. */
+  /** Starts the next round, and returns the sequence number for its `read` message. Returns null if no round is due. */
   next(): number | null {
     if (!this.isDue) return null;
     this.#isWanted = false;
@@ -46,12 +65,15 @@ export class Reads {
     return this.#sequence;
   }
 
-  /** Notes the delivery of this member's own message. */
+  /**
+   * Called when the ring delivers this member's own `read` message. Records the log index that must be applied before
+   * the round is served.
+   */
   delivered(sequence: number, lastIndex: number): void {
     for (const round of this.#rounds) if (round.sequence === sequence) round.index = lastIndex;
   }
 
-  /** A confirmation also holds for all earlier rounds. */
+  /** Records that a member has confirmed the round `sequence`. The confirmation also counts for all earlier rounds. */
   confirmed(sequence: number, memberId: string): void {
     for (const round of this.#rounds) if (round.sequence <= sequence) round.confirmed.add(memberId);
   }
@@ -67,7 +89,10 @@ export class Reads {
     }
   }
 
-  /** The indexes and confirmations of an ended term prove nothing, so one new round replaces its rounds. */
+  /**
+   * Called when a term ends. Discards the unfinished rounds, because their indexes and confirmations prove nothing
+   * about the next term. One new round will serve all of their reads.
+   */
   endTerm(): void {
     this.#isWanted ||= this.#rounds.length > 0;
     this.#rounds = [];

@@ -1,4 +1,18 @@
-/** State transfer: how a member that is behind, or has lost its copy, gets what it lacks from one that is in sync. */
+/**
+ * State transfer: how a member that is behind, or has lost its copy, catches up from a member that is in sync.
+ *
+ * The problem: the other members keep appending entries while the transfer runs, and the source may already have
+ * dropped the oldest entries that the receiver needs.
+ *
+ * The approach: the receiver multicasts a `fetch` request, which has a fixed place in the ring's total order. The
+ * source sends its log entries up to that place. Meanwhile the receiver buffers every message that is delivered after
+ * the request, and replays those messages when the transfer is complete. If the source no longer has the entries, it
+ * sends a snapshot instead, and the receiver then sends a second request for the entries after the snapshot.
+ *
+ * Example: node 3 returns with entries committed up to index 100. Its request is delivered when the log of node 1 ends
+ * at index 150, so node 1 sends entries 101 to 150. Two `commands` messages arrive during the transfer. Node 3 appends
+ * the 50 entries, replays the two messages as entries 151 and 152, and is in sync.
+ */
 import type { Copy, IncomingSnapshot } from "./copy.ts";
 import { joinFields, splitFields } from "./fields.ts";
 import type { GroupMember } from "./host.ts";
@@ -16,10 +30,16 @@ import {
   type TransferHead,
 } from "./messages.ts";
 
-/** Long chunks are cut at this length, so that a receiver on a slow link sees that its transfer is moving. */
+/**
+ * The maximum size of the data in one transfer message. Longer chunks are split, so that a receiver on a slow link sees
+ * progress and does not time out.
+ */
 const PART_BYTES = 256 * 1024;
 
-/** Makes the messages of a transfer. It ends early when `isWanted` returns false. The last has what `chunks` returns. */
+/**
+ * Yields the encoded `part` messages of a state transfer: the head, then the chunks, and finally the return value of
+ * the `chunks` generator. Stops early if `isWanted` returns false.
+ */
 function* transferMessages(
   transfer: number,
   head: TransferHead,
@@ -49,13 +69,18 @@ function* transferMessages(
   yield* partsOf(lastBody ?? new Uint8Array(0), ENDS.transfer);
 }
 
-/** Returns the request for what a log lacks of the term `term`. */
+/**
+ * Builds the `fetch` request with which this member asks the transfer's source for the missing part of the log of
+ * `term`.
+ */
 export function fetchRequest(
   { log, appliedIndex, lastWrite }: Copy,
   term: TermEntry,
   transfer: IncomingTransfer,
 ): Fetch {
-  // The election has shown that uncommitted entries of the same epoch were never acknowledged. Of others it has not.
+  // Find the last write that may have been acknowledged. Within one epoch, the election has proved that an uncommitted
+  // entry which the new log lacks was never acknowledged. The election proves nothing about the entries of a different
+  // epoch.
   let index = log.lastTerm?.epoch === term.epoch ? log.commitIndex : log.lastIndex;
   while (index > appliedIndex && !isWrite(log.at(index))) index--;
   return {
@@ -69,7 +94,10 @@ export function fetchRequest(
   };
 }
 
-/** Decides how a log that is in sync answers a request. */
+/**
+ * Decides whether a member that is in sync answers a `fetch` request with log entries or with a snapshot, and whether
+ * the requester's log has diverged.
+ */
 export function transferHead({ log }: Copy, request: Fetch): TransferHead {
   const { index, digest, lastWrite } = request;
   const hasLastWrite = lastWrite === null || log.contains(lastWrite);
@@ -78,7 +106,11 @@ export function transferHead({ log }: Copy, request: Fetch): TransferHead {
   return { holds, hasLastWrite, isFork, commitIndex: log.commitIndex };
 }
 
-/** Makes the messages that answer a request. Entries are those that the log has now; a later snapshot will do. */
+/**
+ * Returns the messages that answer a `fetch` request. Log entries are captured immediately, because they must end
+ * exactly where the request was delivered. A snapshot is read lazily, because a snapshot of a later state is just as
+ * useful.
+ */
 export function answer(
   copy: Copy,
   request: Fetch,
@@ -100,19 +132,28 @@ function* chunksOf(entries: readonly Entry[]): Generator<Uint8Array, undefined, 
   }
 }
 
-/** Collects a snapshot, or the entries after `index`. A snapshot is valid in any term, and entries only in `termId`. */
+/**
+ * The receiving side of a state transfer, which collects either a snapshot or the log entries after `index`. A snapshot
+ * remains valid in later terms, but the entries are valid only in the term `termId`.
+ */
 export class IncomingTransfer {
   head: TransferHead | null = null;
   snapshot: IncomingSnapshot | null = null;
   readonly entries: Entry[] = [];
   isComplete = false;
-  /** The messages that the group delivered after the request. Null until then, and when they cannot be used. */
+  /**
+   * The messages that the ring has delivered since this member's `fetch` request, to be replayed after the transfer.
+   * Null until the request is delivered. Also null if the buffer has overflowed, or if the transfer is a snapshot.
+   */
   held: { readonly sender: GroupMember; readonly message: Message }[] | null = null;
   #heldBytes = 0;
   #nextPart = 0;
   #unfinished: Uint8Array[] = [];
 
-  /** @param movedMs the time of the latest progress: first the request, then each part */
+  /**
+   * @param movedMs the monotonic time of the transfer's latest progress: initially the time of the request, and then
+   *   the arrival of the latest part
+   */
   constructor(
     readonly id: number,
     readonly source: GroupMember,
@@ -121,16 +162,23 @@ export class IncomingTransfer {
     public movedMs: number,
   ) {}
 
-  /** @param maxBytes how much may be held. Beyond that the member has to ask again. */
+  /**
+   * Buffers a message that was delivered during the transfer, so that it can be replayed afterwards.
+   * @param maxBytes the limit for the buffer. If the limit is exceeded, the buffer is dropped, and the member has to
+   *   request another transfer.
+   */
   hold(sender: GroupMember, message: Message, length: number, maxBytes: number): void {
     this.#heldBytes += length;
     if (this.#heldBytes > maxBytes || this.head?.holds === "snapshot") this.held = null;
     this.held?.push({ sender, message });
   }
 
-  /** @throws SyntaxError for a chunk that cannot be read */
+  /**
+   * Processes the next part of the transfer, and sets `isComplete` after the last part.
+   * @throws SyntaxError if a chunk is invalid
+   */
   take({ number, ends, body }: Part, copy: Copy, nowMs: number): void {
-    // Once a partition has lost a part, all later ones are ignored.
+    // If a part was lost in a partition, all later parts are ignored, and the transfer eventually times out.
     if (number !== this.#nextPart || this.isComplete) return;
     this.#nextPart++;
     this.movedMs = nowMs;

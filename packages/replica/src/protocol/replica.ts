@@ -20,39 +20,81 @@ import { SharedClock } from "./shared-clock.ts";
 import { checkFormat, STORE_FORMATS } from "./store-format.ts";
 import { holdsVote, isQuorum, type VoterRequest, type Voters } from "./voters.ts";
 
-/** The interval between calls of `Replica.tick`. */
+/** The interval at which the host must call `Replica.tick`, in milliseconds. */
 export const TICK_MS = 100;
-/** Votes or a transfer that stall for this long are asked for again. */
+/**
+ * The timeout for a state transfer that makes no progress, and the initial timeout for the votes of an election. After
+ * the timeout, the transfer or the election is started again.
+ */
 const RETRY_MS = 3000;
-/** A member that catches up applies this much at a time, so that its thread can send heartbeats in between. */
+/**
+ * The number of bytes of log entries that a member applies in one step. The limit lets a member with a long backlog
+ * send heartbeats between the steps.
+ */
 const APPLY_BYTES = 512 * 1024;
 
 /** The options of a replica. */
 export interface ReplicaOptions {
-  /** Null for a learner. */
+  /**
+   * Whether this member keeps its copy in memory or on disk. Null for a learner, which never votes and does not count
+   * as a copy.
+   */
   readonly mode: Mode | null;
-  /** The nodes that should vote. */
+  /** The ids of the nodes that should vote. */
   readonly nodes: readonly number[];
-  /** How long a member that lost its engine may take to return, before its copy counts as lost. */
+  /**
+   * How long to wait for a member that has lost its connection to the cluster engine, in milliseconds. Only after this
+   * time is the member's copy reported as lost.
+   */
   readonly returnMs: number;
-  /** The size limit that this member asks for if the state is created. The smallest counts. */
+  /**
+   * The size limit that this member proposes for a newly created store, in bytes. The smallest proposal among the
+   * founding members is used.
+   */
   readonly limitBytes: number;
-  /** How much of the log is kept for members that were away. One that has missed more gets a snapshot. */
+  /**
+   * How many bytes of log entries to keep for members that return after an absence. A member that has missed more
+   * receives a snapshot.
+   */
   readonly keptBytes: number;
-  /** Default: those of this release. */
+  /** The range of store format versions that this member supports. Defaults to the versions of this release. */
   readonly formats?: Formats;
 }
 
 /**
- * One member of a replicated state: group events, messages and time go in; messages and outcomes come out. The group's
- * total order does the work of Raft's leader. docs/protocol/replica.md describes the protocol.
+ * One member of a replicated state machine. The class does no I/O: the host passes in group events, messages and timer
+ * ticks, and the replica produces messages and the outcomes of commands.
+ *
+ * The problem: the ring delivers messages in a total order, but that alone does not make a write durable. Both sides of
+ * a partition continue to deliver messages, and members can crash or lose their disks. An acknowledged write must
+ * survive all of that, as long as a majority of the copies does.
+ *
+ * The approach follows Raft and Viewstamped Replication, except that the total order does the work of the leader. Any
+ * member multicasts commands, and all members append them at the same indexes. An entry is committed when a quorum has
+ * acknowledged it. Each ring change starts a new view, and a member then goes through these phases:
+ *
+ * 1. Election: the members exchange statuses, and choose a log that has every committed entry (election.ts).
+ * 2. Recovery: a member that lacks the chosen log fetches it from another member (recovery.ts).
+ * 3. Normal operation: the members append, acknowledge, commit and apply commands (commit.ts).
+ *
+ * Example: nodes 1, 2 and 3 are in term 4 when node 3 is cut off. Nodes 1 and 2 are a quorum, so they begin term 5 and
+ * keep accepting writes. Node 3 stays in its election, and is read-only. When the partition heals, all three begin term
+ * 6 from the log of term 5, and node 3 fetches the entries that it has missed.
+ *
+ * docs/protocol/replica.md specifies the protocol.
  */
 export class Replica {
-  /** What a `LogStorage` needs, in the mode "disk". */
+  /** Tells a `LogStorage` what to write and sync. Null unless this member's mode is "disk". */
   readonly persistence: Persistence | null;
-  /** Whether to go on without a quorum whenever the majority is lost. */
+  /**
+   * If true, this member automatically requests a forced recovery, which continues without a quorum, whenever the
+   * majority is lost.
+   */
   recovers = false;
-  /** Whether this member's disk has no room for the state to grow. The others hear of it at the next `flush`. */
+  /**
+   * Set by the host while this member's disk has no space for the state to grow. The next `flush` reports a change to
+   * the other members.
+   */
   isDiskFull = false;
   readonly #host: ReplicaHost;
   readonly #options: ReplicaOptions;
@@ -65,9 +107,12 @@ export class Replica {
   readonly #reads = new Reads();
 
   #phase: Phase = { name: "disconnected" };
-  /** The name of the current view, or "" while this member waits for one to begin. */
+  /** The name of the current view, or "" while this member is waiting for a view to begin. */
   #view = "";
-  /** The view whose end this member has asked for. */
+  /**
+   * The view that this member has already asked to end, or null. Prevents repeated `viewChange` messages for the same
+   * view.
+   */
   #endedView: string | null = null;
   #ringNodes: readonly number[] = [];
   #nodes: readonly number[];
@@ -77,7 +122,10 @@ export class Replica {
   #knowsOfState = false;
   #isLeaving = false;
   #wantsRecovery = false;
-  /** How long the votes may take. It doubles each time that they do not come, or a slow disk would never be in time. */
+  /**
+   * The timeout for the votes of an election. The timeout doubles each time that it expires, up to 30 seconds, because
+   * otherwise a member with a slow disk might never vote in time.
+   */
   #votingMs = RETRY_MS;
   #ackSentMs = 0;
   #tickMs: number;
@@ -100,66 +148,82 @@ export class Replica {
     this.persistence = options.mode === "disk" ? new Persistence(this.#copy, this.#hardState) : null;
   }
 
-  /** Stays the same for as long as the member keeps its log. */
+  /** This member's id, which stays the same for as long as the member keeps its log. */
   get id(): string {
     return this.#hardState.id;
   }
 
-  /** The first entry of the log's last term, which names the voters. It may not be committed yet. */
+  /**
+   * The first entry of the log's latest term, which lists the voters. The entry may not be committed yet. Null while
+   * the log is empty.
+   */
   get lastTerm(): TermStart | null {
     return this.#copy.log.lastTerm;
   }
 
-  /** Whether this member is in sync, and has applied the first entry of the term. */
+  /** True if this member has the current term's log, and has applied the term's first entry. */
   get isOpen(): boolean {
     return this.#phase.name === "normal" && this.#phase.isOpen;
   }
 
-  /** Changes when the state is created, or goes on without a quorum. It is 0 while this member has no state. */
+  /**
+   * The id of the current epoch. A new epoch begins when the store is created, and when a forced recovery continues
+   * without a quorum. The value is 0 while this member has no log.
+   */
   get epoch(): number {
     return this.#copy.log.lastTerm?.epoch ?? 0;
   }
 
-  /** The shared time, in milliseconds since 1970. */
+  /** The current time on the clock that all members share, in milliseconds since 1970. */
   get timeMs(): number {
     return Math.max(this.#clock.nowMs(), this.#copy.timeMs);
   }
 
-  /** Why commands have to wait, or null if they do not. */
+  /** The reason why this member cannot accept writes at the moment, or null if the member is writable. */
   get readOnlyReason(): ReadOnlyCause | null {
     return this.#availability.readOnlyReason;
   }
 
-  /** The ids of the members that are in the group. */
+  /**
+   * The ids of the members that are currently in the process group. A process is omitted until its first status has
+   * arrived.
+   */
   get members(): string[] {
     return this.#group.members.flatMap(({ lastStatus }) => lastStatus?.id ?? []);
   }
 
-  /** The random number of this run of the member. */
+  /** A random number that identifies this run of the member. Unlike `id`, the number changes at every restart. */
   get session(): number {
     return this.#copy.session;
   }
 
-  /** The nodes that vote. */
+  /** The ids of the nodes that vote in the log's latest term. During a change of the voters, this is the new list. */
   get voters(): number[] {
     return this.#copy.log.lastTerm?.voters.current.map(([nodeId]) => nodeId) ?? [];
   }
 
-  /** Whether this member has the state, and its vote if it should have one. */
+  /**
+   * True if this member has caught up and no change of the voters is due. The member then also holds its node's vote,
+   * if it should.
+   */
   get isReady(): boolean {
     const phase = this.#phase;
     if (phase.name !== "normal" || !phase.isOpen) return false;
     return this.#group.self.status !== null && this.#group.wantedVoters(phase.term) === null;
   }
 
-  /** After `leave`: whether the others can do without this member, or staying would not help them. */
+  /**
+   * Tells the host when this member may stop, after a call of `leave`. True if the other members no longer need this
+   * member, or if staying longer would not help them.
+   */
   get hasLeft(): boolean {
     const phase = this.#phase;
     const { lastTerm } = this.#copy.log;
     if (phase.name === "disconnected" || phase.name === "stopped" || lastTerm === null) return true;
     if (this.#options.mode !== "memory" || !this.#group.hasSuccessor(lastTerm)) return true;
     if (phase.name === "election") {
-      // A member that is merely slow may still make a quorum.
+      // Give up only when all members have reported and the election is still blocked. A member that is merely slow may
+      // yet complete a quorum.
       const isComplete = this.#group.members.every(({ status }) => status !== null);
       return isComplete && phase.result !== null && "reason" in phase.result;
     }
@@ -168,7 +232,9 @@ export class Replica {
     return isKnown && phase.progress.isEstablished && !holdsVote(phase.term.voters, this.id);
   }
 
-  /** Whether the members whose disks have room could not commit by themselves. */
+  /**
+   * True if so many members have reported a full disk that the remaining members could not commit a write on their own.
+   */
   get lacksRoom(): boolean {
     const { members } = this.#group;
     const phase = this.#phase;
@@ -176,39 +242,51 @@ export class Replica {
     return !phase.progress.isEnough(members, ({ isDiskFull }) => !isDiskFull);
   }
 
-  /** Whether no command and no read is waiting. */
+  /** True if this member has no pending commands and no pending reads. */
   get isIdle(): boolean {
     return this.#proposals.isIdle && this.#reads.isIdle;
   }
 
-  /** Whether committed entries wait to be applied. If so, call `flush` again soon. */
+  /** True if some committed entries have not been applied yet. In that case the host should call `flush` again soon. */
   get hasBacklog(): boolean {
     return this.#phase.name === "normal" && this.#copy.appliedIndex < this.#copy.log.commitIndex;
   }
 
-  /** The state has every write that was acknowledged before a call of `read` returned this number, or a lower one. */
+  /**
+   * The number of the latest read that may be served. If a call of `read` returned this number or a lower number, the
+   * local state contains every write that was acknowledged before that call.
+   */
   get servedRead(): number {
     return this.#reads.served;
   }
 
-  /** Begins a read, and returns its number; see `servedRead`. Call `flush` afterwards. */
+  /**
+   * Begins a linearizable read, and returns its number. The local state may be read once `servedRead` has reached that
+   * number. Call `flush` afterwards.
+   */
   read(): number {
     return this.#reads.request();
   }
 
-  /** Queues a command. Call `flush` afterwards. */
+  /** Queues a command for replication. Call `flush` afterwards to send it. */
   propose(proposal: Proposal): void {
     this.#proposals.queued.push(proposal);
   }
 
-  /** @returns false if the proposal has been sent, in which case it may still be applied */
+  /**
+   * Cancels a proposal, so that it is never sent again and its `settle` is not called.
+   * @returns true if the proposal was still queued, and so will not be applied; false if it has been sent, and may
+   *   still be applied
+   */
   cancel(proposal: Proposal): boolean {
     return this.#proposals.cancel(proposal);
   }
 
   /**
-   * Sets the nodes that should vote, and whether they may create the state.
-   * @param request with one, `nodes` counts only for a new epoch. Give one in all calls, or in none.
+   * Sets the ids of the nodes that should vote.
+   * @param mayCreate whether this member may help to create a new store
+   * @param request an explicit request for voters, as embedded nodes use. If a request is given, `nodes` is used only
+   *   to begin a new epoch. Pass a request either in every call or in none.
    */
   setNodes(nodes: readonly number[], mayCreate = true, request: VoterRequest | null = null): void {
     const isForced = request?.isForced === true;
@@ -221,25 +299,31 @@ export class Replica {
     this.#requestView();
   }
 
-  /** Changes the option `keptBytes`. */
+  /** Changes how many bytes of log entries are kept for returning members; see `ReplicaOptions.keptBytes`. */
   setKeptBytes(bytes: number): void {
     this.#copy.log.keptBytes = bytes;
   }
 
-  /** Hands this member's votes to others, since they would be lost with its memory. See `hasLeft`. */
+  /**
+   * Begins a clean shutdown. A member that keeps its copy in memory hands its votes to other members, because the votes
+   * would be lost when it exits. `hasLeft` becomes true when the member may stop.
+   */
   leave(): void {
     this.#isLeaving = true;
     if (this.#options.mode === "memory") this.#requestView();
   }
 
-  /** Starts or stops asking to go on without a quorum. The request ends with the next term. */
+  /**
+   * Starts or cancels this member's request for a forced recovery, which continues without a quorum. The request has an
+   * effect only during an election, and ends when the next term begins.
+   */
   setRecovering(isWanted: boolean): void {
     this.#wantsRecovery = isWanted && this.#phase.name === "election";
   }
 
   // ---- Inputs ----
 
-  /** Takes the new list of the group's processes after a join or a leave. */
+  /** Called with the new member list of the process group, after a process has joined or left. */
   membership(processes: readonly Process[]): void {
     this.#guard(() => {
       this.#group.update(processes);
@@ -251,18 +335,23 @@ export class Replica {
     });
   }
 
-  /** Handles a new ring. The first call after this member has joined describes the ring that it joined. */
+  /**
+   * Called when a new ring has formed, which starts a new view. The first call after this member has joined the group
+   * describes the ring that already existed.
+   */
   configuration(ring: string, nodes: readonly number[]): void {
     this.#guard(() => {
       this.#ringNodes = nodes;
       if (this.#phase.name === "disconnected") return this.#awaitView();
-      // Some of the old ring's last messages may have been left out here and not elsewhere.
+      // This member may have missed some of the old ring's last messages that other members received.
       this.#copy.log.truncateUncertain();
       this.#beginView(ring, null);
     });
   }
 
-  /** Handles the loss of the engine. */
+  /**
+   * Called when this member has lost its connection to the cluster engine, and so is no longer in the process group.
+   */
   disconnected(): void {
     this.#guard(() => {
       this.#phase = { name: "disconnected" };
@@ -274,7 +363,7 @@ export class Replica {
     });
   }
 
-  /** Handles a group message from any member, including this one. */
+  /** Called for each message that the process group delivers, including this member's own messages. */
   message(nodeId: number, pid: number, bytes: Uint8Array): void {
     const sender = this.#group.find(nodeId, pid);
     const message = decodeMessage(bytes);
@@ -284,10 +373,10 @@ export class Replica {
   }
 
   /**
-   * Sends votes, proposals and acknowledgements. Call it after each batch of events, after `propose`, and after a write
-   * to the disk.
-   * @param all whether to send an acknowledgement that is probably not needed
-   * @returns whether such an acknowledgement was held back; if so, call `flush(true)` a few milliseconds later
+   * Sends any pending votes, proposals and acknowledgements. Call this method after each batch of events, after
+   * `propose`, and after a write to the disk.
+   * @param all whether to also send an acknowledgement that is probably not needed
+   * @returns true if such an acknowledgement was held back. In that case, call `flush(true)` a few milliseconds later.
    */
   flush(all = false): boolean {
     let holdsBack = false;
@@ -299,13 +388,17 @@ export class Replica {
     return holdsBack;
   }
 
-  /** Sends heartbeats, and checks for stalls. Call it every `TICK_MS`, and `flush` afterwards. */
+  /**
+   * Sends heartbeats, and checks the timeouts of elections, transfers and other members. Call this method every
+   * `TICK_MS`, and call `flush` afterwards.
+   */
   tick(): void {
     this.#guard(() => {
       const nowMs = this.#host.monotonicMs();
       const busyMs = Math.max(0, nowMs - this.#tickMs - 2 * TICK_MS);
       this.#group.extendTimeouts(busyMs);
-      // A transfer has not stalled merely because this member has waited for its own disk.
+      // Time in which this thread was blocked, for example by its own disk, does not count towards the transfer's
+      // timeout.
       if (this.#transfer !== null) this.#transfer.movedMs = Math.min(this.#transfer.movedMs + busyMs, nowMs);
       this.#tickMs = nowMs;
       this.persistence?.requestCommitIndex();
@@ -338,23 +431,30 @@ export class Replica {
     } else if (phase.name === "normal" || phase.name === "recovery") {
       if (message.termId !== phase.term.id || sender.status === null) return;
       if (message.kind === "disk") sender.isDiskFull = message.isFull;
-      // Heartbeats that go together wake the idle ring once.
+      // If this member's heartbeat is at least half due, send it right after another member's. The members' heartbeats
+      // then coincide, and wake an idle ring only once.
       if (message.kind === "ack" && this.#tickMs - this.#ackSentMs >= HEARTBEAT_MS / 2) this.#sendAck(phase);
       if (phase.name === "normal") this.#receiveInSync(phase, sender, message);
       else this.#receiveBehind(sender, message, length);
     }
   }
 
-  // ---- Elections: which log to go on with ----
+  // ---- Elections: choosing the log that the next term continues ----
 
-  /** Asks for the next view. Of several requests to end the same view, only the first has an effect. */
+  /**
+   * Asks the group to end the current view and hold a new election. If several members ask to end the same view, only
+   * the first request has an effect.
+   */
   #requestView(voters: Voters | null = null): void {
     if (this.#view === "" || (this.#endedView === this.#view && !this.#isLeaving)) return;
     this.#endedView = this.#view;
     this.#send({ kind: "viewChange", view: this.#host.random().toString(36), after: this.#view, voters });
   }
 
-  /** Asks for a view without knowing which one the others are in. */
+  /**
+   * Asks the group for a new view, whichever view the other members are in. This member takes part in no view until a
+   * new view begins.
+   */
   #awaitView(): void {
     this.#enterElection("", null);
     this.#send({ kind: "viewChange", view: this.#host.random().toString(36), after: null, voters: null });
@@ -443,15 +543,20 @@ export class Replica {
       const advice = `The store is kept ${MODES[entry.mode]}, but this program opened it ${MODES[mode]}. Give either all members or no member a storage directory, or pass learner: true.`;
       throw new CsError("CS_ERR_INVALID_PARAM", "replica", { advice });
     }
-    // This member's status came too late to count, and it has already voted for this term or a later one.
+    // This member has already promised this term number or a higher number, but its status arrived too late to be
+    // counted. Another election is needed.
     else if (this.#hardState.promised >= entry.term) this.#awaitView();
-    // Or it has writes of another epoch, which the election has to know of.
+    // Another election is also needed if this member's status was not counted, and the member has writes from a
+    // different epoch.
     else if (this.#group.self.status === null && this.#copy.hasWrites && this.epoch !== entry.epoch)
       this.#awaitView();
     else this.#hardState.promised = entry.term;
   }
 
-  /** A vote promises never to take part in an earlier term, so it waits until that promise is on the disk. */
+  /**
+   * Sends this member's vote for the planned term, if a vote is due. A vote is a promise never to take part in an
+   * earlier term, so a member with a disk votes only after that promise has been synced.
+   */
   #vote(phase: Election): void {
     const entry = planOf(phase)?.entry;
     if (entry === undefined || phase.done.has("vote")) return;
@@ -509,7 +614,7 @@ export class Replica {
     }
   }
 
-  // ---- Normal operation: messages get their indexes ----
+  // ---- Normal operation: appending, committing and applying entries ----
 
   #becomeNormal(term: TermStart): Normal {
     const { log, session } = this.#copy;
@@ -528,7 +633,10 @@ export class Replica {
     return this.#phase;
   }
 
-  /** All members that are in sync do the same with each message, at the same point of the order. */
+  /**
+   * Handles a message of the current term while this member is in sync. Every member that is in sync handles the
+   * message at the same point of the total order, which keeps their logs identical.
+   */
   #receiveInSync(phase: Normal, sender: GroupMember, message: Message): void {
     const { log } = this.#copy;
     const isOwn = sender === this.#group.self;
@@ -585,7 +693,10 @@ export class Replica {
     this.#report();
   }
 
-  /** @returns whether an acknowledgement was held back */
+  /**
+   * Performs `flush` during normal operation: commits and applies entries, and sends the messages that are due.
+   * @returns true if an acknowledgement that is not urgent was held back
+   */
   #flushNormal(phase: Normal, all: boolean): boolean {
     this.#hardState.clockOffsetMs = Math.min(0, Math.round(this.timeMs - this.#host.wallClockMs()));
     this.#commit(phase);
@@ -602,9 +713,11 @@ export class Replica {
   }
 
   #sendProposals(phase: Normal): void {
-    // A command that is held back while there is no majority can still be cancelled.
+    // Keep commands in the queue while there is no majority. A queued command can still be cancelled with a known
+    // outcome.
     if (this.readOnlyReason !== null) return;
-    // A read follows the commands that were proposed before it, so a program sees them without awaiting each.
+    // Send all queued commands before a read, so that a program reads its own earlier writes even if it has not awaited
+    // them.
     const { isDue } = this.#reads;
     for (let batch = this.#proposals.next(isDue); batch !== null; batch = this.#proposals.next(isDue)) {
       const { sequence, proposals } = batch;
@@ -644,7 +757,8 @@ export class Replica {
     const { members, isResponsive } = this.#group;
     this.#considerVoters(phase);
     if (phase.progress.isEnough(members, isResponsive)) return;
-    // Only an election can determine whether the missing voters are lost, or can be done without.
+    // Only an election can determine whether the missing voters are permanently lost, or whether the remaining members
+    // can continue without them.
     const isPresent = (id: string) => members.some(({ lastStatus }) => lastStatus?.id === id);
     if (!isQuorum(phase.term.voters, isPresent)) this.#requestView();
   }
@@ -664,7 +778,8 @@ export class Replica {
     const hasLog = (member: GroupMember) =>
       !phase.failedSources.has(member) && (member.matchIndex > 0 || isSameLog(member.status!, phase.base));
     const sources = members.filter((member) => member !== self && isResponsive(member) && hasLog(member));
-    // If the few members that have the log hang or are gone, a new election lets a quorum go on without them.
+    // All members that have the term's log are unresponsive or gone. A new election lets a quorum continue without
+    // those members.
     if (sources.length === 0) {
       this.#requestView();
       return;
@@ -704,7 +819,11 @@ export class Replica {
     this.#host.stream(answer(copy, request, head, isWanted, reached), request.transfer);
   }
 
-  /** The log changes only in a term, because a status must stay true until its election is over. */
+  /**
+   * Installs the incoming state transfer if it is complete. Does nothing during an election, because the log must match
+   * this member's reported status until the election is over.
+   * @throws CsError CS_ERR_EXIST if this member has a write that the source lacks
+   */
   #considerTransfer(): void {
     const transfer = this.#transfer;
     const phase = this.#phase;
@@ -715,7 +834,8 @@ export class Replica {
     if (!transfer.isComplete) return;
     this.#transfer = null;
     if (snapshot !== null) {
-      // Entries that this member has acknowledged can be kept only if the snapshot reaches its log.
+      // Ignore a snapshot that ends before this member's log starts. Installing that snapshot would discard entries
+      // that this member has acknowledged.
       if (!head.isFork && snapshot.head.index < log.startIndex) return;
       this.#copy.restore(snapshot, head.isFork);
       this.#apply();
@@ -740,7 +860,10 @@ export class Replica {
     this.#availability.update(this.#phase, this.#group);
   }
 
-  /** Runs a step unless the replica has stopped, and stops it if the step throws. */
+  /**
+   * Runs `step` unless the replica has stopped. If `step` throws, the replica stops permanently and reports the error
+   * to its host.
+   */
   #guard(step: () => void): void {
     if (this.#phase.name === "stopped") return;
     try {

@@ -1,29 +1,36 @@
 /**
- * A member's estimate of the time that all members share. It starts from the time in the log and advances with the
- * monotonic clock, so setting a wall clock has no effect on it.
+ * A member's estimate of the shared time, which is the clock that all members of a store use for expiry. The estimate
+ * starts from a timestamp in the log and advances with the local monotonic clock, so changing a wall clock has no
+ * effect on it.
  */
 export class SharedClock {
   #offsetMs: number | null = null;
 
   constructor(readonly monotonicMs: () => number) {}
 
-  /** Whether the clock has been given a time since the program started. */
+  /** True if `observe` has been called since the clock was created or last reset. */
   get isSet(): boolean {
     return this.#offsetMs !== null;
   }
 
-  /** Milliseconds since 1970, or 0 while the clock is not set. */
+  /** Returns the shared time in milliseconds since 1970, or 0 if the clock has not been set. */
   nowMs(): number {
     return this.#offsetMs === null ? 0 : Math.floor(this.monotonicMs() + this.#offsetMs);
   }
 
-  /** Moves the clock forward to a time that another member has already had. */
+  /**
+   * Advances the clock to `timeMs`, a shared time that some member has already reached. Does nothing if the clock is
+   * already later.
+   */
   observe(timeMs: number): void {
     const offsetMs = timeMs - this.monotonicMs();
     if (this.#offsetMs === null || offsetMs > this.#offsetMs) this.#offsetMs = offsetMs;
   }
 
-  /** Forgets the time, which belongs to a history that this member has left. */
+  /**
+   * Unsets the clock. Called when this member switches to the log of another epoch, whose shared time is unrelated and
+   * may be earlier.
+   */
   reset(): void {
     this.#offsetMs = null;
   }
