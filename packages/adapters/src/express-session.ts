@@ -11,9 +11,15 @@ const COOKIE_RESOLUTION_MS = 1000;
 
 /** The options of `sessionStore`. */
 export interface SessionStoreOptions extends StoreOptions {
-  /** How long a session whose cookie has no `maxAge` is kept after its last request, in milliseconds. Default one day. */
+  /**
+   * How long a session is kept after its last request if its cookie has no `maxAge`, in milliseconds. Defaults to one
+   * day.
+   */
   readonly ttlMs?: number;
-  /** Whether a session expires by its last save, however often it is used. This saves a write in each request. */
+  /**
+   * If true, using a session does not extend its lifetime; only saving the session does. This avoids one write per
+   * request. Defaults to false.
+   */
   readonly disableTouch?: boolean;
 }
 
@@ -23,17 +29,20 @@ const OPTIONS: OptionSchemas<SessionStoreOptions> = {
   disableTouch: BOOLEAN,
 };
 
-/** Receives the error of a request, or null and its result. */
+/** A Node-style callback of the session store. It receives either an error, or null and the result. */
 export type Callback<Result> = (error: unknown, result?: Result) => void;
 
-/** A store for express-session. Every read sees the writes that any instance has completed. */
+/**
+ * A session store for express-session whose sessions are replicated to all instances of the cluster. Every read sees
+ * the writes that any instance has completed. Create the store with `sessionStore`.
+ */
 export class SessionStore extends session.Store implements Store {
   /** Sessions as JSON, which is what express-session expects a store to keep of them. */
   readonly #map: StoreMap<string>;
   readonly #ttlMs: number;
   readonly #touches: boolean;
 
-  /** The same as `sessionStore`, for code that cannot await. */
+  /** Creates the store synchronously, for code that cannot use `await`. Equivalent to calling `sessionStore`. */
   constructor(cluster: Cluster, options: SessionStoreOptions = {}) {
     super();
     checkOptions(options, OPTIONS);
@@ -42,14 +51,14 @@ export class SessionStore extends session.Store implements Store {
     this.#map = new StoreMap(cluster, "express-session", options);
   }
 
-  /** Reads a session. The result is null if it does not exist or has expired. */
+  /** Reads a session. The callback's result is null if the session does not exist or has expired. */
   override get(id: string, callback: Callback<SessionData | null>): void {
     // Unlike `sync` and `get`, `read` never misses a session that a touch under way then keeps.
     const reading = this.#map.request(async (map, limit) => sessionOf(map, id, await map.read(id, limit)));
     report(reading, callback);
   }
 
-  /** Saves a session until its cookie expires. */
+  /** Saves a session. The session expires when its cookie does, or after `ttlMs` if the cookie has no expiry date. */
   override set(id: string, data: SessionData, callback?: Callback<void>): void {
     const save = async () => {
       const [text, ttlMs] = [JSON.stringify(data), this.#ttlOf(data)];
@@ -59,8 +68,8 @@ export class SessionStore extends session.Store implements Store {
   }
 
   /**
-   * Keeps a session until its cookie expires, unless `disableTouch` is set. It does not change the data, nor bring back a
-   * destroyed session.
+   * Extends the lifetime of a session to match its cookie. Does nothing if `disableTouch` is set. This method never
+   * changes the session's data, and never restores a destroyed session.
    */
   override touch(id: string, data: SessionData, callback?: Callback<void>): void {
     const touch = async () => {
@@ -77,7 +86,7 @@ export class SessionStore extends session.Store implements Store {
     );
   }
 
-  /** Reads all sessions, by their ids. */
+  /** Reads all sessions. The callback's result is an object that maps each session id to its session. */
   override all(callback: Callback<Record<string, SessionData>>): void {
     const reading = this.#map.read((map) =>
       Object.fromEntries(Array.from(map, ([id, text]) => [id, sessionOf(map, id, text)!])),
@@ -101,12 +110,19 @@ export class SessionStore extends session.Store implements Store {
     );
   }
 
-  /** Resolves when the store has its data and a majority answers. @throws the errors of a request */
+  /**
+   * Resolves when this instance's copy of the sessions is up to date and a majority of the nodes is responding. Calling
+   * this method is optional, because every request waits for the same condition.
+   * @throws NotAppliedError if `waitMs` elapses first; ClosedError if the store has stopped
+   */
   ready(): Promise<void> {
     return this.#map.ready();
   }
 
-  /** Closes this store. Its data stays with the other instances and on disk. */
+  /**
+   * Closes this session store. The sessions are not deleted: they remain on the other instances, and on disk if the
+   * cluster has a state directory.
+   */
   close(): Promise<void> {
     return this.#map.close();
   }
@@ -147,8 +163,21 @@ function warnOfError(error: unknown): void {
 }
 
 /**
- * Opens a store for express-session. It does not wait for other instances.
- * @throws TypeError for an invalid option
+ * Opens a session store for express-session whose sessions are replicated to all instances of the cluster. Resolves
+ * without waiting for the other instances; each request waits for a majority instead.
+ * @throws TypeError if an option is invalid
+ * @example
+ * ```ts
+ * import { sessionStore } from "@corosync/adapters/express-session";
+ * import { openCluster } from "@corosync/embedded";
+ * import express from "express";
+ * import session from "express-session";
+ *
+ * const cluster = await openCluster();
+ * const store = await sessionStore(cluster);
+ * const app = express();
+ * app.use(session({ store, secret: "the same on all instances", resave: false, saveUninitialized: false }));
+ * ```
  */
 export async function sessionStore(cluster: Cluster, options?: SessionStoreOptions): Promise<SessionStore> {
   return new SessionStore(cluster, options);

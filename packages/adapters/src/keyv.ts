@@ -3,7 +3,7 @@ import type { Cluster } from "@corosync/client";
 import { checkOptions } from "@corosync/support";
 import { STORE_OPTIONS, type Store, StoreMap, type StoreOptions } from "./store-map.ts";
 
-/** An entry of `KeyvStore.setMany`. */
+/** A key and its value, as passed to `KeyvStore.setMany`. */
 export interface KeyvEntry {
   readonly key: string;
   readonly value: unknown;
@@ -12,49 +12,58 @@ export interface KeyvEntry {
 }
 
 /**
- * A store for Keyv 5 and 6. Every read sees the writes that any instance has completed. Keyv sets the store's
- * namespace, so each Keyv object needs a store of its own.
+ * A storage adapter for Keyv 5 and 6 whose entries are replicated to all instances of the cluster. Every read sees the
+ * writes that any instance has completed. Keyv sets its namespace on the store, so each Keyv object needs a separate
+ * store.
  *
- * Keyv 5 puts the namespace before each key and Keyv 6 does not. The store keeps keys as it gets them, under a prefix
- * of its own, which is right for both. Keyv 6 leaves namespaces to a store only if it has all these methods as `async`.
+ * Keyv 5 prefixes each key with the namespace, and Keyv 6 does not. This store supports both versions by leaving the
+ * keys as they are and adding its own namespace prefix. The methods are declared `async`, because Keyv 6 otherwise does
+ * not leave the handling of namespaces to the store.
  */
 export class KeyvStore extends EventEmitter implements Store {
-  /** Set by Keyv. */
+  /** The namespace of this store's keys. Keyv sets this property. */
   namespace?: string;
-  /** Keyv 5 offers `iterator` only for the dialects on a list of its own, and does nothing else with this one. */
+  /**
+   * Options that Keyv 5 reads. Keyv 5 provides `iterator` only if the store's dialect is on a built-in list, so this
+   * store claims to be "etcd". The dialect has no other effect.
+   */
   readonly opts = { dialect: "etcd", url: "" };
   readonly #map: StoreMap<unknown>;
 
-  /** The same as `keyvStore`, for code that cannot await. */
+  /** Creates the store synchronously, for code that cannot use `await`. Equivalent to calling `keyvStore`. */
   constructor(cluster: Cluster, options: StoreOptions = {}) {
     super();
     checkOptions(options, STORE_OPTIONS);
     this.#map = new StoreMap(cluster, "keyv", { ...options, evict: options.evict ?? true });
   }
 
-  /** Returns a key's value, or undefined. */
+  /** Returns the value of a key, or undefined if the key does not exist or has expired. */
   async get<Value>(key: string): Promise<Value | undefined> {
     return (await this.getMany<Value>([key]))[0];
   }
 
-  /** Returns the values of several keys. */
+  /** Returns the values of several keys in the same order, with undefined for each key that does not exist. */
   async getMany<Value>(keys: readonly string[]): Promise<(Value | undefined)[]> {
     const prefix = this.#prefix;
     return await this.#map.read((map) => keys.map((key) => map.get(prefix + key) as Value | undefined));
   }
 
-  /** Whether a key exists. */
+  /** Returns true if the key exists. */
   async has(key: string): Promise<boolean> {
     return (await this.hasMany([key]))[0]!;
   }
 
-  /** Whether each of the keys exists. */
+  /** Returns one boolean for each key, which is true if that key exists. */
   async hasMany(keys: readonly string[]): Promise<boolean[]> {
     const prefix = this.#prefix;
     return await this.#map.read((map) => keys.map((key) => map.has(prefix + key)));
   }
 
-  /** Sets a key. @param ttl the time to live in milliseconds @returns true */
+  /**
+   * Sets the value of a key.
+   * @param ttl the time to live, in milliseconds. By default the entry does not expire.
+   * @returns always true; a failure rejects the promise
+   */
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
     const stored = this.#prefix + key;
     const ttlMs = typeof ttl === "number" && ttl !== Number.POSITIVE_INFINITY ? Math.max(0, ttl) : null;
@@ -62,28 +71,34 @@ export class KeyvStore extends EventEmitter implements Store {
     return true;
   }
 
-  /** Sets several keys, not atomically. @returns true for each */
+  /**
+   * Sets several keys. The operation is not atomic.
+   * @returns true for each entry; a failure rejects the promise
+   */
   async setMany(entries: readonly KeyvEntry[]): Promise<boolean[]> {
     return await Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
   }
 
-  /** Deletes a key. @returns whether it existed */
+  /**
+   * Deletes a key.
+   * @returns true if the key existed
+   */
   async delete(key: string): Promise<boolean> {
     const stored = this.#prefix + key;
     return await this.#map.request((map, limit) => map.delete(stored, limit));
   }
 
   /**
-   * Deletes several keys, not atomically.
-   * @returns whether they existed: one answer if it is the same for all, as Keyv 5 expects, and otherwise one for each.
-   *   Keyv 6 understands both.
+   * Deletes several keys. The operation is not atomic.
+   * @returns true if all keys existed, or false if none did, as Keyv 5 expects. If only some keys existed, an array
+   *   with one boolean for each key. Keyv 6 accepts both forms.
    */
   async deleteMany(keys: readonly string[]): Promise<boolean | boolean[]> {
     const existed = await Promise.all(keys.map((key) => this.delete(key)));
     return existed.includes(true) && existed.includes(false) ? existed : !existed.includes(false);
   }
 
-  /** Deletes the keys of this namespace. */
+  /** Deletes all keys in this store's namespace. */
   async clear(): Promise<void> {
     const prefix = this.#prefix;
     await this.#map.request((map, limit) => map.clear({ ...limit, prefix }));
@@ -96,17 +111,24 @@ export class KeyvStore extends EventEmitter implements Store {
       yield [key.slice(prefix.length), value as Value];
   }
 
-  /** The same as `close`, under Keyv's name. */
+  /** Closes this store. This is Keyv's name for `close`. */
   async disconnect(): Promise<void> {
     await this.close();
   }
 
-  /** Resolves when the store has its data and a majority answers. @throws the errors of a request */
+  /**
+   * Resolves when this instance's copy of the entries is up to date and a majority of the nodes is responding. Calling
+   * this method is optional, because every request waits for the same condition.
+   * @throws NotAppliedError if `waitMs` elapses first; ClosedError if the store has stopped
+   */
   ready(): Promise<void> {
     return this.#map.ready();
   }
 
-  /** Closes this store. Its data stays with the other instances and on disk. */
+  /**
+   * Closes this Keyv store. The entries are not deleted: they remain on the other instances, and on disk if the cluster
+   * has a state directory.
+   */
   close(): Promise<void> {
     return this.#map.close();
   }
@@ -118,8 +140,22 @@ export class KeyvStore extends EventEmitter implements Store {
 }
 
 /**
- * Opens a store for Keyv. It does not wait for other instances.
- * @throws TypeError for an invalid option
+ * Opens a storage adapter for Keyv whose entries are replicated to all instances of the cluster. Resolves without
+ * waiting for the other instances; each request waits for a majority instead. When the cluster's store is full, the
+ * least recently written entries are evicted, unless the option `evict` is false.
+ * @throws TypeError if an option is invalid
+ * @example
+ * ```ts
+ * import { keyvStore } from "@corosync/adapters/keyv";
+ * import { openCluster } from "@corosync/embedded";
+ * import Keyv from "keyv";
+ *
+ * const cluster = await openCluster();
+ * const cache = new Keyv({ store: await keyvStore(cluster), namespace: "users" });
+ * await cache.set("ada", { admin: true }, 60_000);
+ * console.log(await cache.get("ada")); // { admin: true }
+ * await cluster.close();
+ * ```
  */
 export async function keyvStore(cluster: Cluster, options?: StoreOptions): Promise<KeyvStore> {
   return new KeyvStore(cluster, options);

@@ -9,7 +9,10 @@ import limiters, {
 import * as v from "valibot";
 import { STORE_OPTIONS, type Store, StoreMap, type StoreOptions } from "./store-map.ts";
 
-/** The options of rate-limiter-flexible's own stores, such as `points` and `duration`, and those of all stores here. */
+/**
+ * The options of `rateLimiter`: the usual options of rate-limiter-flexible, such as `points` and `duration`, together
+ * with the `StoreOptions` that this package's adapters share.
+ */
 export interface RateLimiterOptions
   extends StoreOptions,
     Omit<
@@ -30,7 +33,10 @@ const OPTIONS: OptionSchemas<RateLimiterOptions> = {
   insuranceLimiter: v.message(v.object({ consume: v.function() }), "a rate limiter"),
 };
 
-/** A limiter of rate-limiter-flexible whose counters all instances share. */
+/**
+ * A rate-limiter-flexible limiter whose counters are shared by all instances of the cluster. `rateLimiter` returns this
+ * type.
+ */
 export type RateLimiter = RateLimiterStoreAbstract & Store;
 
 /** The state of a key. `ttlMs` is -1 if it never expires. */
@@ -124,9 +130,21 @@ function counterOf(map: ReplicatedMap<number>, key: string): Counter | null {
 }
 
 /**
- * Opens a limiter that counts exactly across all instances. It does not wait for them. When the store is full, the
- * counters that were changed longest ago are evicted, unless `evict` is false.
- * @throws TypeError, or the Error of rate-limiter-flexible, for an invalid option
+ * Opens a rate-limiter-flexible limiter that keeps one exact count per key across all instances of the cluster.
+ * Resolves without waiting for the other instances; each request waits for a majority instead. When the cluster's store
+ * is full, the least recently changed counters are evicted, unless the option `evict` is false.
+ * @throws TypeError, or an Error from rate-limiter-flexible, if an option is invalid
+ * @example
+ * ```ts
+ * import { rateLimiter } from "@corosync/adapters/rate-limiter-flexible";
+ * import { openCluster } from "@corosync/embedded";
+ *
+ * const cluster = await openCluster();
+ * const limiter = await rateLimiter(cluster, { keyPrefix: "login", points: 5, duration: 60 });
+ * const result = await limiter.consume("ada"); // rejects from the sixth call within 60 seconds
+ * console.log(result.remainingPoints); // 4
+ * await cluster.close();
+ * ```
  */
 export async function rateLimiter(cluster: Cluster, options: RateLimiterOptions): Promise<RateLimiter> {
   return new ClusterRateLimiter(cluster, options);

@@ -16,11 +16,17 @@ import { MAP_OPTIONS } from "@corosync/replica/internal";
 import { type OptionSchemas, STRING } from "@corosync/support";
 import { WAIT_MS, WAIT_MS_SCHEMA } from "./wait-ms.ts";
 
-/** The options that all stores have. All but `name` and `waitMs` are those of `replicatedMap`. */
+/**
+ * The options that the session store, the Keyv store and the rate limiter have in common. All options except `name` and
+ * `waitMs` are passed on to `replicatedMap`.
+ */
 export interface StoreOptions extends Omit<AllOptions, keyof WaitOptions | "create"> {
-  /** Stores of one kind share their data if they have the same name, in any instance. Default "default". */
+  /**
+   * The name of the data set. Adapters for the same framework share their data if they use the same name, on any
+   * instance. Defaults to "default".
+   */
   readonly name?: string;
-  /** How long a request may wait for a majority before it fails, in milliseconds. Default 5000. */
+  /** How long a request may wait for a majority of the nodes before it fails, in milliseconds. Defaults to 5000. */
   readonly waitMs?: number;
 }
 
@@ -31,14 +37,21 @@ export const STORE_OPTIONS: OptionSchemas<StoreOptions> = {
   ...PASSED_ON,
 };
 
-/** What all stores have beside the methods that their framework calls. */
+/**
+ * The methods that the session store, the Keyv store and the rate limiter provide in addition to the methods that their
+ * framework calls.
+ */
 export interface Store {
   /**
-   * Resolves when the store has its data and a majority answers. Requests wait for that by themselves.
-   * @throws NotAppliedError when `waitMs` is over; ClosedError when the store has stopped
+   * Resolves when this instance's copy of the data is up to date and a majority of the nodes is responding. Calling
+   * this method is optional, because every request waits for the same condition.
+   * @throws NotAppliedError if `waitMs` elapses first; ClosedError if the store has stopped
    */
   ready(): Promise<void>;
-  /** Closes this store; its data stays with the other instances and on disk. Closing the cluster does the same. */
+  /**
+   * Closes this store. The data is not deleted: it remains on the other instances, and on disk if the cluster has a
+   * state directory. Closing the cluster also closes this store.
+   */
   close(): Promise<void>;
 }
 

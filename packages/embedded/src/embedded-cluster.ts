@@ -14,25 +14,37 @@ import { parsePeers } from "./peer-list.ts";
 import { PeersClient } from "./peers-client.ts";
 import { PROBLEM_PREFIX } from "./problems.ts";
 
-/** The cluster, as seen by a node inside this program. `openCluster` returns it. */
+/** A connection to the cluster through a node that runs inside this program. `openCluster` returns this object. */
 export interface EmbeddedCluster extends Cluster {
-  /** The absolute path of the option `stateDirectory`; undefined if the node was opened without that option. */
+  /**
+   * The absolute path of the directory given in the option `stateDirectory`, or undefined if the node was opened
+   * without that option.
+   */
   readonly stateDirectory: string | undefined;
   /**
-   * Changes the voters, as `corosync-peers set` does; one call on any instance is enough. It waits for the new voters
-   * to catch up, and for a majority of both lists. When it resolves, the instances that are not listed may be stopped.
-   * @param options `signal` ends the wait, but not a change that has begun
-   * @throws TypeError or RangeError as for the option `peers`; CsError CS_ERR_INTERRUPT when another call replaces the
-   *   list first, CS_ERR_NOT_SUPPORTED when the node was opened without `peers`, CS_ERR_LIBRARY when it has stopped; the
-   *   signal's reason
+   * Replaces the list of voters, which are the instances that count towards a majority. This is equivalent to
+   * `corosync-peers set`, and one call on any instance is enough.
+   *
+   * The call waits until the new voters have caught up, and needs a majority of both the old and the new list. Once the
+   * promise resolves, instances that are not in the new list may be stopped.
+   * @param peers the new voters, spelled as in the option `peers`
+   * @param options aborting `signal` ends the wait, but does not undo a change that has already begun
+   * @throws TypeError or RangeError if the list is invalid; CsError with CS_ERR_INTERRUPT if another call replaces the
+   *   list first, CS_ERR_NOT_SUPPORTED if the node was opened without `peers`, or CS_ERR_LIBRARY if the node has
+   *   stopped; the signal's reason if the signal aborts
    */
   setPeers(peers: readonly string[], options?: { readonly signal?: AbortSignal }): Promise<void>;
   /**
-   * Adds the metrics of `corosync-exporter` to a prom-client registry. Returns a function that removes them.
-   * @throws the registry's error if it has these metrics already
+   * Adds the metrics that `corosync-exporter` provides, and gauges for the size of the store, to a prom-client
+   * registry.
+   * @returns a function that removes the metrics again
+   * @throws the registry's error if the registry already has these metrics
    */
   registerMetrics(registry: MetricsRegistry): () => void;
-  /** Leaves the cluster. @throws Error, once the node has stopped, if the state of a service was not saved */
+  /**
+   * Leaves the cluster, and stops this program's node.
+   * @throws Error if the state of a service could not be saved. The node has stopped even in that case.
+   */
   close(): Promise<void>;
 }
 

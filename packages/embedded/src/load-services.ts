@@ -7,7 +7,10 @@ import { loadServiceModule } from "@corosync/service/internal/load";
 /** The URL or absolute path of a module that exports `service`, such as `import.meta.resolve("./votes.js")`. */
 export type ServiceModule = string | URL;
 
-/** An element of the option `services`. `settings` stands for the keys of a `service` section of corosync.conf. */
+/**
+ * An element of the option `services`: either a service alone, or a service with its settings. `settings` holds the
+ * keys that a daemon would read from the `service` section of corosync.conf.
+ */
 export type ServiceOption<Source = ServiceModule | ServicePackage> =
   | Source
   | { readonly service: Source; readonly settings: Readonly<Record<string, string>> };

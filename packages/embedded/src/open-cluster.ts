@@ -16,57 +16,100 @@ import { refusal } from "./state-directory.ts";
 import { portWaitMs } from "./wait-for-port.ts";
 import { watchLoop } from "./watch-loop.ts";
 
-/** The options of one instance of a service. */
+/**
+ * The options of `openCluster` for one instance of an application that forms a cluster with its other instances, the
+ * peers.
+ */
 export interface PeerOptions {
-  /** This instance, spelled as in `peers`. The node listens on its address and UDP port. */
+  /**
+   * The host name or address of this instance, with an optional port, spelled as in `peers`. The node listens on that
+   * address and UDP port.
+   */
   readonly self: string;
   /**
-   * The instances to contact, and the voters of a new cluster; afterwards only `setPeers` changes those. Each is a
-   * host name or an address, with an optional port (default 5405):
-   * `web-0.web`, `10.0.0.1:5406`, `[fd00::1]:5405`. An entry identifies its node, so another spelling is another node.
+   * The instances to contact. When a new cluster is created, these instances also become its voters, which count
+   * towards a majority. After that, only `setPeers` or `corosync-peers` changes the voters.
+   *
+   * Each entry is a host name or an address, with an optional port that defaults to 5405: `web-0.web`, `10.0.0.1:5406`,
+   * `[fd00::1]:5405`. The entry is the node's identity, so a different name for the same host counts as a different
+   * node.
    */
   readonly peers: readonly string[];
   /**
-   * At least 32 random characters, the same for all instances; `openssl rand -hex 32` makes one. Packets are encrypted
-   * and authenticated with a key that is derived from it. Undefined is refused, unless `insecure` is set.
-   * To change it, restart the instances one by one with `[new, old]`, and then again with `new` alone. The files
-   * of `services` are named after a digest of the secret, and only that procedure renames them.
+   * The cluster's shared secret: at least 32 random characters, the same on all instances. `openssl rand -hex 32`
+   * generates a suitable value. Packets are encrypted and authenticated with a key that is derived from the secret. The
+   * secret is required unless `insecure` is set.
+   *
+   * To change the secret, restart the instances one at a time with `[new, old]`, and then again with only `new`. Always
+   * follow this procedure if you use `services`: their files are named after a digest of the secret, and only this
+   * procedure renames the files.
    */
   readonly secret?: string | readonly string[] | undefined;
-  /** Runs without a secret. Anyone who can reach the port can then read and change everything. */
+  /**
+   * If true, the node runs without a secret. Anyone who can reach its port can then read and change all data. Defaults
+   * to false.
+   */
   readonly insecure?: boolean;
-  /** An existing directory for this instance alone, which persists across restarts. Replicated states are kept in it. */
+  /**
+   * The directory in which this instance keeps its replicated data. The directory must already exist, must persist
+   * across restarts, and must not be shared with another instance.
+   */
   readonly stateDirectory: string;
   /**
-   * The bytes on disk that the maps of a new cluster may take, at least 1 MiB; afterwards only `setLimit` changes it. The
-   * volume needs a little more than twice as much. Default: 1 GiB, or as much as the volume allows.
+   * The size limit for all maps together, in bytes on disk; at least 1 MiB. The option applies only when the cluster is
+   * created; after that, use `setLimit`. The volume needs a little more than twice the limit. Defaults to 1 GiB, or
+   * less if the volume is too small for that.
    */
   readonly maxStoreBytes?: number;
-  /** The TCP port on which other instances fetch a store of more than 1 MB; `false` for none. Default: that of `self`. */
+  /**
+   * The TCP port on which this instance sends its store to an instance that is catching up, if more than 1 MiB has to
+   * be sent. With `false`, the data goes through the ring instead, which is slower. Defaults to the port number of
+   * `self`.
+   */
   readonly tcpPort?: number | false;
   /**
-   * The length of the lease of this program's locks, in milliseconds. A holder may compute for about two thirds of it,
-   * and the successor of one that hangs waits for all of it. Default: 2200 with the default `settings`.
+   * The lease duration of this program's locks, in milliseconds. A lock holder may block its event loop for about two
+   * thirds of the lease without losing the lock. If a holder hangs, the next holder waits for the whole lease. Defaults
+   * to 2200 with the default `settings`.
    */
   readonly leaseMs?: number;
-  /** Your own services. Each runs in a child process, which imports its module; that must be JavaScript. */
+  /**
+   * The modules of your own services. Each service runs in a child process that imports the module, so the module must
+   * be JavaScript.
+   */
   readonly services?: readonly ServiceOption<ServiceModule>[];
-  /** Timeouts and other ring settings, as in `NodeOptions`. By default `netMtuBytes` is 1280, and `windowScale` is 3. */
+  /**
+   * Timeouts and other settings of the ring; see `NodeOptions.settings`. Here `netMtuBytes` defaults to 1280, and
+   * `windowScale` defaults to 3.
+   */
   readonly settings?: TotemSettings;
-  /** A pino logger. Each subsystem logs to a child, such as `{ subsys: "TOTEM" }`. */
+  /**
+   * A pino logger for the node's log messages. Each subsystem logs to a child logger, with bindings such as
+   * `{ subsys: "TOTEM" }`.
+   */
   readonly logger?: Logger;
-  /** A directory in which the node listens for the tools, as in `NodeOptions`. Default: none. */
+  /**
+   * A directory in which the node creates sockets for the command-line tools; see `NodeOptions.socketDirectory`. By
+   * default the node creates no such sockets.
+   */
   readonly socketDirectory?: string | undefined;
   /**
-   * How long to wait while another process has the port of `self`, as the old worker does during a reload. Default:
-   * 30 s in a worker of node:cluster or pm2's cluster mode, and otherwise 0.
+   * How long to wait for another process to release the port of `self`, in milliseconds. During a reload, for example,
+   * the old worker still has the port. Defaults to 30,000 in a worker of node:cluster or of pm2's cluster mode, and to
+   * 0 otherwise.
    */
   readonly waitForPortMs?: number;
-  /** Aborts the wait for the node, which may last until this host has the address of `self`. */
+  /**
+   * Aborts `openCluster` while the node is starting. Without a signal, the call waits indefinitely for this host to get
+   * the address of `self`.
+   */
   readonly signal?: AbortSignal;
 }
 
-/** The options of a node with an id, members and a transport of your choice, and a signal that aborts the wait for it. */
+/**
+ * The options of `openCluster` for a node whose id, member list and transport you choose yourself. `signal` aborts the
+ * call while the node is starting.
+ */
 export interface OpenClusterOptions extends NodeOptions {
   readonly signal?: AbortSignal;
 }
@@ -121,17 +164,33 @@ const WITH_MEMBERS: OptionSchemas<OpenClusterOptions> = {
 };
 
 /**
- * Makes this program a node of a cluster, without a daemon. Resolves when the node is in a ring, perhaps alone. `close`
- * leaves the cluster. The argument is one of:
+ * Starts a cluster node inside this program, so that no daemon is needed. Resolves when the node is a member of a ring,
+ * which may not include any other node yet. Call `close` on the result to leave the cluster.
  *
- * - `PeerOptions`: the node runs in its own thread, with encryption and the lock service.
- * - nothing, or only options that every node has (`services`, `settings`, `logger`, `socketDirectory`, `signal`): a
- *   cluster of one for development, with the lock service. It uses no port, and stores nothing unless it is also given
- *   a `stateDirectory`.
- * - `OpenClusterOptions`: the node shares the program's thread. When the program blocks it for longer than the failure
- *   timeout (0.8 s by default), the other nodes consider it dead, and a process warning is emitted.
- * @throws TypeError or RangeError naming an invalid option; RingIdFileError; the transport's error when it cannot be
- *   opened; the signal's reason
+ * The options select one of three kinds of node:
+ *
+ * - With `PeerOptions`, the node runs in its own thread, with encryption and the lock service.
+ * - With no options, or only `services`, `settings`, `logger`, `socketDirectory` and `signal`, the node is a
+ *   single-node cluster for development, with the lock service. This node uses no port, and keeps no data after it
+ *   exits unless it is also given a `stateDirectory`.
+ * - With `OpenClusterOptions`, the node shares the program's thread. If the program blocks that thread for longer than
+ *   the failure timeout (0.8 s by default), the other nodes consider this node dead, and a process warning is emitted.
+ * @throws TypeError or RangeError if an option is invalid; RingIdFileError if the file with the last ring id cannot be
+ *   used; the transport's error if the transport cannot be opened; the signal's reason if the signal aborts
+ * @example
+ * ```ts
+ * import { hostname } from "node:os";
+ * import { openCluster } from "@corosync/embedded";
+ *
+ * const cluster = await openCluster({
+ *   self: `${hostname()}.web`,
+ *   peers: ["web-0.web", "web-1.web", "web-2.web"],
+ *   secret: process.env["CLUSTER_SECRET"],
+ *   stateDirectory: "/var/lib/web",
+ * });
+ * process.once("SIGTERM", () => cluster.close());
+ * console.log(await cluster.health());
+ * ```
  */
 export async function openCluster(
   options:

@@ -21,13 +21,14 @@ const POLL_MS = 2;
 
 /** The options of `openTestCluster`. */
 export interface TestClusterOptions {
-  /** Ring settings. By default a node that is cut off or killed is excluded after 200 ms. */
+  /** Timeouts and other settings of the ring. By default, a node that is cut off or killed is excluded after 200 ms. */
   readonly settings?: TotemSettings;
   /** Your own services, which every node runs. */
   readonly services?: readonly ServiceOption[];
   /**
-   * A directory in which each node gets its own `stateDirectory`, so that replicated states are kept on disk and
-   * survive the loss of a majority. Remove it after the test. By default they are in memory.
+   * A directory in which each node gets a subdirectory as its `stateDirectory`. Replicated maps are then kept on disk,
+   * and survive when a majority of the nodes is killed. Remove the directory after the test. By default, a node's data
+   * is lost when the node stops.
    */
   readonly stateDirectory?: string;
 }
@@ -38,32 +39,41 @@ const OPTIONS: OptionSchemas<TestClusterOptions> = {
   stateDirectory: STRING,
 };
 
-/** A node of a test cluster. Pass it to your code in place of the result of `openCluster`. */
+/** One node of a test cluster. Pass the node to your code in place of the result of `openCluster`. */
 export interface TestNode extends EmbeddedCluster {
-  /** The node's id, which is its position in `nodes` plus 1. */
+  /** The node's id, which is its index in `TestCluster.nodes` plus 1. */
   readonly nodeId: number;
 }
 
 /**
- * A cluster in memory, which `openTestCluster` returns. Each fault begins at the call. Its promise resolves when the
- * nodes that still reach each other have formed a ring, and know whether they are quorate. The methods throw a
- * RangeError for an object that is not in `nodes`.
+ * A cluster on an in-memory network, with methods that inject faults. `openTestCluster` returns this object.
+ *
+ * Each fault takes effect when its method is called. The method's promise resolves when the nodes that can still reach
+ * each other have formed a ring, and know whether they have quorum. A method rejects with a RangeError if it is given a
+ * node that is not in `nodes`.
  */
 export interface TestCluster extends AsyncDisposable {
-  /** The nodes by position, including those that have stopped. `restart` replaces an element. */
+  /**
+   * All nodes in the order of their ids, including nodes that have stopped. `restart` replaces the element of the
+   * restarted node.
+   */
   readonly nodes: readonly TestNode[];
-  /** Cuts these nodes off from all others. They still reach each other. */
+  /** Partitions the network, so that the given nodes can reach each other but no other node. */
   cut(...nodes: readonly TestNode[]): Promise<void>;
-  /** Ends all cuts. */
+  /** Removes all network partitions that `cut` has created. */
   heal(): Promise<void>;
-  /** Stops a node as if its process had been killed. Everything that was opened on it ends with CS_ERR_LIBRARY. */
+  /**
+   * Stops a node as if its process had been killed. Everything that was opened on the node ends with CS_ERR_LIBRARY,
+   * except that maps end with a `ClosedError`.
+   */
   kill(node: TestNode): Promise<void>;
   /**
-   * Starts a node again, on the side of a cut where it was. If it still runs it is closed first, as in a deployment.
+   * Restarts a node. If the node is still running, it is first closed cleanly, as in a deployment. If the network is
+   * partitioned, the node stays on the same side.
    * @returns the new node, on which the program has to open its maps, groups and locks again
    */
   restart(node: TestNode): Promise<TestNode>;
-  /** Stops all nodes. Afterwards nothing of the cluster keeps the process alive. */
+  /** Stops all nodes. Afterwards the test cluster no longer keeps the process alive. */
   close(): Promise<void>;
 }
 
@@ -242,11 +252,24 @@ async function kill({ incarnation }: Host): Promise<void> {
 }
 
 /**
- * Starts a cluster in this thread, for tests of your own code. Its nodes are real ones with the lock service, on a
- * network in memory. They use no sockets and no files, but real timers.
- * @param nodeCount from 1 to 32
- * @returns the cluster, when all nodes are in one ring
- * @throws RangeError for an invalid count or setting; TypeError for an invalid option
+ * Starts a cluster inside the current thread, for testing your own code. The nodes run the real protocol and the lock
+ * service, and communicate over an in-memory network instead of sockets. The nodes use real timers, so do not use fake
+ * timers in the test.
+ * @param nodeCount the number of nodes, from 1 to 32
+ * @returns the cluster, once all nodes have joined one ring
+ * @throws RangeError if the count or a setting is invalid; TypeError if an option is invalid
+ * @example
+ * ```ts
+ * import { openTestCluster } from "@corosync/embedded/testing";
+ * import { replicatedMap } from "@corosync/replica";
+ *
+ * const cluster = await openTestCluster(3);
+ * const maps = await Promise.all(cluster.nodes.map((node) => replicatedMap<number>(node, "stock")));
+ * await cluster.kill(cluster.nodes[2]!);
+ * await maps[0]!.set("tea", 5); // two of three nodes are still a majority
+ * console.log(await maps[1]!.read("tea")); // 5
+ * await cluster.close();
+ * ```
  */
 export async function openTestCluster(
   nodeCount: number,

@@ -12,13 +12,25 @@ const EVENT = 2;
 
 /** The options of `socketIoAdapter`. */
 export interface SocketIoAdapterOptions {
-  /** Servers reach each other if they have the same name. Default "default". */
+  /**
+   * The name of the group of Socket.IO servers to join. Only servers that use the same name exchange messages. Defaults
+   * to "default".
+   */
   readonly name?: string;
-  /** How long `fetchSockets` and `serverSideEmit` wait for a server that is alive, in milliseconds. Default 5000. */
+  /**
+   * How long `fetchSockets` and `serverSideEmit` wait for a response from a server that is still in the cluster, in
+   * milliseconds. Defaults to 5000.
+   */
   readonly waitMs?: number;
-  /** While this many bytes wait for the ring, further messages reach only this server's clients. Default 16 MiB. */
+  /**
+   * The limit for messages that are waiting to be sent to the other servers, in bytes. While the queue is at this
+   * limit, further messages reach only this server's own clients. Defaults to 16 MiB.
+   */
   readonly maxQueuedBytes?: number;
-  /** How much of the recent events and sessions each server keeps for connection state recovery. Default 16 MiB. */
+  /**
+   * How many bytes of recent events and sessions each server keeps for Socket.IO's connection state recovery. Defaults
+   * to 16 MiB.
+   */
   readonly maxHistoryBytes?: number;
 }
 
@@ -29,9 +41,11 @@ const OPTIONS: OptionSchemas<SocketIoAdapterOptions> = {
   maxHistoryBytes: POSITIVE,
 };
 
-/** The argument of `io.adapter`, for one server. */
+/** The adapter class that `socketIoAdapter` returns. Pass the class to `io.adapter` of exactly one Socket.IO server. */
 export type SocketIoAdapter = typeof Adapter & {
-  /** Leaves the other servers. Closing the cluster does the same. */
+  /**
+   * Disconnects this Socket.IO server from the other servers in the cluster. Closing the cluster has the same effect.
+   */
   close(): Promise<void>;
 };
 
@@ -261,9 +275,23 @@ function detailsOf({ id, handshake, rooms, data }: SocketDetails): SocketDetails
 }
 
 /**
- * Joins the Socket.IO servers of the cluster. It needs no majority, and does not wait for other instances.
- * @returns the argument of `io.adapter`, for one server
- * @throws TypeError for an invalid option; CsError if the group cannot be joined
+ * Creates a Socket.IO adapter that connects one server to the other Socket.IO servers in the cluster, so that
+ * broadcasts and rooms work across instances. The adapter needs no majority, and this function does not wait for other
+ * instances.
+ * @returns the adapter class to pass to `io.adapter`. Call this function once for each server.
+ * @throws TypeError if an option is invalid; CsError if the servers' process group cannot be joined
+ * @example
+ * ```ts
+ * import { socketIoAdapter } from "@corosync/adapters/socket.io";
+ * import { openCluster } from "@corosync/embedded";
+ * import { Server } from "socket.io";
+ *
+ * const cluster = await openCluster();
+ * const io = new Server(3000, { adapter: await socketIoAdapter(cluster) });
+ * io.on("connection", (socket) => {
+ *   socket.on("chat", (text) => io.emit("chat", text)); // reaches the clients of all instances
+ * });
+ * ```
  */
 export async function socketIoAdapter(
   cluster: Cluster,

@@ -12,11 +12,12 @@ import { ClosedError, LockLostError, OutcomeUnknownError } from "./store-errors.
 import type { StoreReader } from "./store-reader.ts";
 import { onLimit, WAIT_OPTIONS, type WaitOptions } from "./wait-limit.ts";
 
-/** The options of calls that write. */
+/** The options of the `ReplicatedMap` methods that write. */
 export interface WriteOptions extends WaitOptions {
   /**
-   * A lock or a leadership of `@corosync/lock`. The write is refused with a `LockLostError` if the lock is no longer held,
-   * or if a later holder of it has written to the store with this option.
+   * A lock or leadership from `@corosync/lock` with which to fence the write. The write is refused with a
+   * `LockLostError` if the lock is no longer held, or if a later holder of the same lock has already written to the
+   * store with this option.
    */
   readonly lock?: {
     readonly name: string;
@@ -26,57 +27,87 @@ export interface WriteOptions extends WaitOptions {
   };
 }
 
-/** A map's member of the store, and its events. */
+/**
+ * The replication status, events and administration of the store that contains a map. The store holds all maps of a
+ * cluster, and each program that opens it is a member with its own copy. Available as `ReplicatedMap.replicated`.
+ */
 export interface Replication extends AsyncDisposable {
-  /** The shared time, in milliseconds since 1970, as a command would get it now. */
+  /**
+   * The current time on the clock that all members of the store share, in milliseconds since 1970. The expiry times of
+   * entries refer to this clock.
+   */
   readonly timeMs: number;
-  /** Whether commands can be applied now. It turns false within about 2 seconds when a majority stops answering. */
+  /**
+   * True if the store can currently apply writes from this member. The value becomes false within about 2 seconds after
+   * a majority of the nodes stops responding.
+   */
   readonly writable: boolean;
-  /** Why commands have to wait, with the nodes that are missing; null while `writable`. */
+  /**
+   * The reason why writes currently have to wait, including the ids of any missing nodes. Null while `writable` is
+   * true.
+   */
   readonly readOnlyReason: ReadOnlyReason | null;
-  /** Whether the store did not have the map yet when this program opened it. */
+  /** True if the map did not exist yet when this program opened it. */
   readonly created: boolean;
-  /** The ids of the store's members that are here. Each program is a member, and its id begins with its node's. */
+  /**
+   * The ids of the store's members that are currently connected, including this member. Each program that has opened
+   * the store is one member. A member's id begins with the id of its node.
+   */
   readonly members: readonly string[];
-  /** The ids of the nodes that vote. */
+  /** The ids of the voting nodes. A write is acknowledged once a majority of these nodes has it. */
   readonly voters: readonly number[];
-  /** The id of this member, as it appears in `members`. */
+  /** This program's member id, as it appears in `members`. */
   readonly id: string;
-  /** How full the store is. It is up to 100 ms old. */
+  /** The store's current size and limits. The figures may be up to 100 ms old. */
   readonly usage: StoreUsage;
-  /** Resolves with the reason when the map stops for good. After `close` its code is CS_ERR_BAD_HANDLE. */
+  /**
+   * A promise that resolves with the reason when the map has stopped permanently. After `close`, the error's code is
+   * CS_ERR_BAD_HANDLE.
+   */
   readonly ended: Promise<ClosedError>;
   /**
-   * Changes the limit of the store on all members, for good. Below `usage.bytes`, caches give up entries; other entries
-   * stay, and writes that add data are refused.
-   * @param bytes on disk, at least 1 MiB. Each member's volume needs a little more than twice as much.
-   * @throws the errors of a write
+   * Permanently changes the store's size limit on all members. If the new limit is below `usage.bytes`, entries of
+   * caches are evicted. Other entries are kept, and writes that add data are refused while the store is over the limit.
+   * @param bytes the new limit in bytes on disk, at least 1 MiB. Each member's volume needs a little more than twice
+   *   the limit.
+   * @throws the same errors as any write; see `ReplicatedMap`
    */
   setLimit(bytes: number, options?: WaitOptions): Promise<void>;
   /**
-   * Resolves when the local copy has every write that any member had acknowledged before this call. Concurrent calls
-   * share one round through the ring, which needs a majority but no disk.
-   * @throws NotAppliedError when `waitMs` is over; the signal's reason when it aborts
+   * Brings the local copy up to date. Resolves when the local copy has every write that any member had acknowledged
+   * before this call. The call needs a majority of the nodes, but does not wait for a disk. Concurrent calls share one
+   * exchange of messages.
+   * @throws NotAppliedError if `waitMs` elapses; the signal's reason if the signal aborts
    */
   sync(options?: WaitOptions): Promise<void>;
   /**
-   * Goes on with the newest copy of the store that is here, although the majority is lost. Writes that only the lost
-   * copies had are given up, in all its maps. It still needs programs on a majority of `nodes`, and does nothing while
-   * there is a quorum.
-   * @throws NotAppliedError when `waitMs` is over; the signal's reason when it aborts
+   * Forces the store to continue after the copies of a majority have been lost, using the newest copy among the
+   * connected members. Writes that only the lost copies had are discarded, in all maps of the store.
+   *
+   * Programs must still be running on a majority of the nodes in the option `nodes`, although their copies may be
+   * empty. The call does nothing while the store has a quorum.
+   * @throws NotAppliedError if `waitMs` elapses; the signal's reason if the signal aborts
    */
   recover(options?: WaitOptions): Promise<void>;
-  /** Calls `listener` with each event of that type, until the function it returns is called. */
+  /**
+   * Adds a listener for the store's events of the given type; see `ReplicaEvent`.
+   * @returns a function that removes the listener
+   */
   on<T extends EventType<ReplicaEvent>>(
     type: T,
     listener: (event: EventOf<ReplicaEvent, T>) => void,
     options?: ListenOptions,
   ): () => void;
   /**
-   * Closes the map; its data stays in the store. With its last map a program leaves the store, unless that belongs to
-   * an embedded node with `peers`. A member without a directory first hands its node's vote to another one, and waits for that one
-   * to have the data; one with a directory waits for its last writes. When `waitMs` is over, 30 seconds by default, or the
-   * signal aborts, it leaves regardless. A directory on a disk that hangs stays in use until the disk answers.
+   * Closes the map. The map's data stays in the store.
+   *
+   * Closing a program's last map also makes the program leave the store, unless the store belongs to an embedded node
+   * that was opened with `peers`. Before leaving, a member without a storage directory hands its node's vote to another
+   * member, and waits until that member has the data. A member with a storage directory waits for its last writes.
+   *
+   * The member leaves regardless when `waitMs` elapses or the signal aborts. `waitMs` defaults to the value given to
+   * `replicatedMap`, or else to 30 seconds. If the disk hangs, the storage directory remains locked until the disk
+   * responds.
    */
   close(options?: WaitOptions): Promise<void>;
 }

@@ -20,35 +20,57 @@ const UNREAD_BYTES = 16 * 1024 * 1024;
 /** `restore` waits for its writes after this many characters. */
 const RESTORE_CHARACTERS = 1024 * 1024;
 
-/** A value with what the map knows about it. */
+/** A value in a replicated map, together with its revision and expiry time. */
 export interface MapEntry<Value> {
   readonly value: Value;
-  /** Grows with every value that is set in the store, so it is never the same again for a key. */
+  /**
+   * The revision of the value. Revisions come from one counter that increases whenever any value in the store is set,
+   * so a key never has the same revision twice.
+   */
   readonly revision: number;
-  /** The shared time at which the entry expires, in milliseconds since 1970, or null if it never does. */
+  /**
+   * The time at which the entry expires, in milliseconds since 1970 on the store's shared clock (`Replication.timeMs`).
+   * Null if the entry never expires.
+   */
   readonly expiresAtMs: number | null;
 }
 
-/** An atomic update: either all of its changes are made, or none. */
+/**
+ * The argument of `ReplicatedMap.update`: conditions, and the changes to make if all conditions hold. Either all
+ * changes are made, or none.
+ */
 export interface MapUpdate<Value> {
-  /** The values that keys must have, compared in their serialized form. Undefined means that the key must be absent. */
+  /**
+   * The value that each listed key must have for the update to be applied. Values are compared in their serialized
+   * form. Undefined means that the key must be absent.
+   */
   readonly expect?: Readonly<Record<string, Value | undefined>>;
-  /** The revisions that keys must have. 0 means that the key must be absent. */
+  /**
+   * The revision that each listed key must have for the update to be applied. A revision of 0 means that the key must
+   * be absent.
+   */
   readonly expectRevision?: Readonly<Record<string, number>>;
   readonly set?: Readonly<Record<string, Value>>;
   readonly delete?: readonly string[];
-  /** The time to live of the keys in `set`, in milliseconds; null for no limit. By default each keeps its own. */
+  /**
+   * The time to live of the keys in `set`, in milliseconds, or null if they should never expire. By default, each key
+   * keeps its current expiry time.
+   */
   readonly ttlMs?: number | null;
 }
 
-/** The options of `replicatedMap`. Its `waitMs` is also the default for all later calls. */
+/** The options of `replicatedMap`. The `waitMs` given here is also the default for all later calls on the map. */
 export interface MapOptions extends StoreOptions, WaitOptions {
   /**
-   * Makes the map a cache: when the store is full, a write evicts the entries that were set or touched longest ago, the
-   * same on all members. The map stays a cache until it is opened with `false`.
+   * If true, the map becomes a cache: when the store is full, a write evicts the cache entries that were least recently
+   * set or touched. All members evict the same entries. The map remains a cache until a program opens it with
+   * `evict: false`.
    */
   readonly evict?: boolean;
-  /** With `false`, a map that the store does not have is not created: the call fails with CS_ERR_NOT_EXIST. */
+  /**
+   * Whether to create the map if it does not exist. If false, opening a missing map fails with CS_ERR_NOT_EXIST.
+   * Defaults to true.
+   */
   readonly create?: boolean;
 }
 
@@ -60,9 +82,12 @@ export interface ChangesOptions {
   readonly signal?: AbortSignal;
 }
 
-/** The options of calls that set a key. */
+/** The options of the `ReplicatedMap` methods that set the value of a key. */
 export interface SetOptions extends WriteOptions {
-  /** The entry expires after this many milliseconds; null for never. */
+  /**
+   * The entry's time to live, in milliseconds, or null if the entry should never expire. The default depends on the
+   * method.
+   */
   readonly ttlMs?: number | null;
 }
 
@@ -99,15 +124,18 @@ type DumpEntry = [key: string, value: string, ttl: Ttl];
 type Watch = EventStream<MapChange<string>>;
 
 /**
- * A map that every member has a copy of. Create one with `replicatedMap`. Each read returns a new copy of the value, and
- * none returns an expired entry. Keys are strings.
+ * A key-value map that is replicated to every program that opens its store. Open a map with `replicatedMap`. Keys are
+ * strings. Each read returns a new copy of the value, and no read returns an expired entry.
  *
- * Methods that write throw `NotAppliedError`, `OutcomeUnknownError`, `StoreFullError`, `TooLargeError`, `LockLostError` or
- * `ClosedError`, or the signal's reason when it aborts before the write is sent. All throw a TypeError for an unknown
- * option or a wrong type.
+ * Methods that write can throw `NotAppliedError`, `OutcomeUnknownError`, `StoreFullError`, `TooLargeError`,
+ * `LockLostError` or `ClosedError`. They throw the signal's reason if the signal aborts before the write is sent. All
+ * methods throw a TypeError for an unknown option or an argument of the wrong type.
  */
 export class ReplicatedMap<Value> implements AsyncDisposable {
-  /** The map's member of the store, which emits the events and reports whether the map is writable. */
+  /**
+   * The replication status and events of the store that contains this map, such as whether the map is currently
+   * writable.
+   */
   readonly replicated: Replication;
   readonly #namespace: Namespace;
   readonly #name: string;
@@ -129,7 +157,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     });
   }
 
-  /** Opens the map; called by `replicatedMap`. */
+  /** Opens a map. This is the implementation of `replicatedMap`, which programs should call instead. */
   static async open<Value>(
     cluster: Cluster,
     name: string,
@@ -145,21 +173,26 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     return map;
   }
 
-  /** The number of entries in the local copy. */
+  /** The number of entries in this program's local copy of the map, not counting expired entries. */
   get size(): number {
     return this.#namespace.query((reader, map) => reader.size(map, this.replicated.timeMs));
   }
 
   /**
-   * Returns a key's value from the local copy, or undefined if there is none. It does not use the network, so it may be
-   * behind a write that another member has acknowledged, by any time while this node is cut off. `read` never is. The
-   * copy is updated by another thread, so it can change between two calls.
+   * Returns a key's value from the local copy, or undefined if the key does not exist.
+   *
+   * This method does not use the network, so the value may be stale: it may lack a write that another member has
+   * already acknowledged. While this node is cut off, there is no limit on how stale the value is. Use `read` to get
+   * the latest value. Another thread updates the local copy, so even two consecutive calls can return different values.
    */
   get(key: string): Value | undefined {
     return this.getEntry(key)?.value;
   }
 
-  /** Like `get`, with the revision and the expiry time. */
+  /**
+   * Returns a key's value with its revision and expiry time, or undefined if the key does not exist. Like `get`, this
+   * method reads the local copy, which may be stale.
+   */
   getEntry(key: string): MapEntry<Value> | undefined {
     const entry = this.#live(key);
     return (
@@ -167,12 +200,16 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     );
   }
 
-  /** Whether the local copy has the key. It may be behind, as with `get`. */
+  /** Returns true if the key exists. Like `get`, this method reads the local copy, which may be stale. */
   has(key: string): boolean {
     return this.#live(key) !== undefined;
   }
 
-  /** Returns the latest acknowledged value of a key, whoever wrote it. @throws the errors of `Replication.sync` */
+  /**
+   * Returns the latest value of a key, or undefined if the key does not exist. The read is linearizable: it sees every
+   * write that any member had acknowledged before the call. Unlike `get`, this method needs a majority of the nodes.
+   * @throws NotAppliedError if `waitMs` elapses; the signal's reason if the signal aborts
+   */
   async read(key: string, options?: WaitOptions): Promise<Value | undefined> {
     checkArgument("key", key, STRING);
     const namespace = this.#namespace;
@@ -187,12 +224,19 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     }
   }
 
-  /** Brings the local copy up to date, as `read` does. @throws the errors of `Replication.sync` */
+  /**
+   * Brings the local copy up to date, so that `get` and iteration see every write that any member had acknowledged
+   * before this call. Needs a majority of the nodes.
+   * @throws NotAppliedError if `waitMs` elapses; the signal's reason if the signal aborts
+   */
   sync(options?: WaitOptions): Promise<void> {
     return this.replicated.sync(options);
   }
 
-  /** Iterates over the local copy's keys that begin with `prefix`, as `entries` does. */
+  /**
+   * Iterates over the keys in the local copy that begin with `prefix`, in sorted order. The keys are read in batches,
+   * as with `entries`.
+   */
   *keys(prefix = ""): Generator<string, void, undefined> {
     checkArgument("prefix", prefix, STRING);
     const namespace = this.#namespace;
@@ -207,23 +251,25 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   /**
-   * Iterates over the local copy's entries whose keys begin with `prefix`, in the order of their keys, which is that of
-   * `Array.sort`. Up to 1,000 entries or 16 MiB are read at one moment, and more in parts of that size.
+   * Iterates over the entries in the local copy whose keys begin with `prefix`. The keys are in the order that
+   * `Array.sort` gives. Entries are read in batches of up to 1,000 entries or 16 MiB. Each batch is consistent, but the
+   * map may change between batches.
    */
   *entries(prefix = ""): Generator<[string, Value], void, undefined> {
     checkArgument("prefix", prefix, STRING);
     for (const { key, value } of this.#entries(prefix)) yield [decodeKey(key), parse(`${value}`)!];
   }
 
-  /** The same as `entries()`. */
+  /** Iterates over all entries in the local copy, like `entries()`. */
   [Symbol.iterator](): Generator<[string, Value], void, undefined> {
     return this.entries();
   }
 
   /**
-   * Sets a key. Without `ttlMs` the entry does not expire, even if the one before it did.
-   * @returns the entry's revision, when a majority of the nodes has it
-   * @throws TypeError for a value that would not survive serialization, such as undefined or an instance of your own class
+   * Sets the value of a key, and resolves when a majority of the nodes has the write. Without `ttlMs`, the entry never
+   * expires, even if the previous value had a time to live.
+   * @returns the entry's new revision
+   * @throws TypeError if the value would not survive serialization, such as undefined or an instance of your own class
    */
   async set(key: string, value: Value, options?: SetOptions): Promise<number> {
     checkArgument("key", key, STRING);
@@ -231,7 +277,10 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     return await this.#set(key, serialize(key, value), options?.ttlMs ?? null, options);
   }
 
-  /** Deletes a key. @returns whether it was there */
+  /**
+   * Deletes a key.
+   * @returns true if the key existed
+   */
   async delete(key: string, options?: WriteOptions): Promise<boolean> {
     checkArgument("key", key, STRING);
     checkOptions(options, WRITE_OPTIONS);
@@ -239,9 +288,12 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   /**
-   * Deletes all keys, or those that begin with `prefix`. It proceeds in steps of 1,000 keys or 1 MiB, between which other
-   * writes go on; keys that they set stay. If a step other than the first fails, the error is an `OutcomeUnknownError`.
-   * @returns how many there were
+   * Deletes all keys, or only the keys that begin with `prefix`.
+   *
+   * The operation is not atomic. It deletes batches of up to 1,000 keys or 1 MiB, and other writes can run between the
+   * batches. Keys that those writes set are kept. If any batch after the first fails, the error is an
+   * `OutcomeUnknownError`.
+   * @returns the number of deleted keys
    */
   async clear(options?: WriteOptions & { readonly prefix?: string }): Promise<number> {
     checkOptions(options, { ...WRITE_OPTIONS, prefix: STRING });
@@ -257,8 +309,8 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   /**
-   * Deletes all keys, in steps as `clear` does, removes the map from the store, and closes it. Programs that still have it
-   * open see an empty map, which their next write creates again.
+   * Deletes all keys in batches, as `clear` does, then removes the map from the store and closes it. Other programs
+   * that still have the map open see an empty map, and their next write creates the map again.
    */
   async drop(options?: WriteOptions): Promise<void> {
     checkOptions(options, WRITE_OPTIONS);
@@ -268,9 +320,10 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   /**
-   * Adds to a number atomically. An absent key counts as 0, and only then does `ttlMs` apply.
-   * @returns the sum
-   * @throws TypeError when the key's value or `by` is not a number
+   * Atomically adds `by` to the number stored under a key. A missing key counts as 0. `ttlMs` applies only if the key
+   * was missing; an existing key keeps its expiry time.
+   * @returns the new value
+   * @throws TypeError if `by` or the key's current value is not a number
    */
   async increment(key: string, by = 1, options?: SetOptions): Promise<number> {
     checkArgument("key", key, STRING);
@@ -279,7 +332,11 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     return await this.#namespace.write(["increment", [key, by, ttlOf(options?.ttlMs)]], [], "grows", options);
   }
 
-  /** Gives a key a new time to live, or none with null. Its value and revision stay. @returns whether it was there */
+  /**
+   * Changes the time to live of a key, without changing its value or revision.
+   * @param ttlMs the new time to live in milliseconds, or null if the key should never expire
+   * @returns true if the key existed
+   */
   async touch(key: string, ttlMs: number | null, options?: WriteOptions): Promise<boolean> {
     checkArgument("key", key, STRING);
     checkArgument("ttlMs", ttlMs, TTL);
@@ -288,9 +345,10 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   /**
-   * Sets a key if it has the value `expected`, or is absent for undefined. Values are compared in their serialized form,
-   * in which the order of properties matters. Without `ttlMs` the entry keeps its expiry time.
-   * @returns whether the key was set
+   * Atomically sets a key to `value` if its current value equals `expected`. Pass undefined as `expected` to require
+   * that the key is absent. Values are compared in their serialized form, so the order of an object's properties
+   * matters. Without `ttlMs`, the entry keeps its expiry time.
+   * @returns true if the key was set
    */
   async compareAndSet(
     key: string,
@@ -306,8 +364,9 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   /**
-   * Changes up to 10,000 keys atomically. If any expectation is not met, nothing changes.
-   * @returns whether the update was made
+   * Atomically sets and deletes several keys, up to 10,000 in one update. If any condition in `expect` or
+   * `expectRevision` does not hold, nothing changes.
+   * @returns true if the update was applied
    */
   async update(update: MapUpdate<Value>, options?: WriteOptions): Promise<boolean> {
     checkOptions(update ?? null, UPDATE_FIELDS);
@@ -342,10 +401,11 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   /**
-   * Yields all entries as they are at one moment after its start, as lines for `restore`, without line ends. It reads
-   * them as they are needed, so the map may be larger than the memory.
-   * @throws the errors of `Replication.sync`; NotAppliedError when 32 MiB of entries have changed before it could read
-   *   them, or the member has taken a snapshot
+   * Yields a consistent backup of the map, as lines of text without line endings, which `restore` accepts. The backup
+   * shows the map at a single moment after the iteration has begun. Entries are read on demand, so the map may be
+   * larger than the available memory.
+   * @throws the errors of `sync`; NotAppliedError if 32 MiB of entries change before the dump has read them, or if this
+   *   member's copy is replaced by a snapshot during the dump
    */
   async *dump(options?: WaitOptions): AsyncGenerator<string, void, undefined> {
     await this.replicated.sync(options);
@@ -354,7 +414,10 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     yield DUMP_END;
   }
 
-  /** Like `dump`, but from the local copy, which it reads as `entries` does. It needs no majority, and works after this member has stopped. */
+  /**
+   * Yields a backup of the local copy, in the same format as `dump`. This method needs no majority, and works even
+   * after this member has stopped. The local copy may be stale, and is read in batches, as with `entries`.
+   */
   *dumpLocal(): Iterable<string> {
     yield DUMP_START;
     yield* dumpLines(this.#entries(""), this.replicated.timeMs);
@@ -362,11 +425,12 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   /**
-   * Sets the entries of a dump, each with the time to live that it had left. Other keys stay. This is not atomic: if a
-   * write fails after others have succeeded, the error is an `OutcomeUnknownError`.
-   * @returns the number of entries
-   * @throws SyntaxError for a line that is not from a dump, an unknown format, or a dump that was cut short. Earlier
-   *   entries may have been set.
+   * Sets the entries from the lines of a dump. Each entry gets the time to live that it had left when it was dumped.
+   * Keys that are not in the dump are kept. The operation is not atomic: if a write fails after other writes have
+   * succeeded, the error is an `OutcomeUnknownError`.
+   * @returns the number of entries in the dump
+   * @throws SyntaxError if a line is invalid, the format is unknown, or the dump is truncated. Earlier entries may
+   *   already have been set.
    */
   async restore(lines: Iterable<string> | AsyncIterable<string>, options?: WriteOptions): Promise<number> {
     checkOptions(options, WRITE_OPTIONS);
@@ -397,10 +461,11 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   /**
-   * Iterates over all changes from this call on, in the same order at every member. A key that is touched so late that
-   * this member may have taken it for expired is reported as set again.
-   * @throws ChangesLostError when more than 16 MiB of changes stay unread, or this member was so far behind that it has
-   *   taken a snapshot; ClosedError
+   * Iterates over all changes to the map from this call onwards. Every member sees the changes in the same order. A
+   * `touch` is normally not reported. But if a key is touched so late that this member may already have treated it as
+   * expired, the key is reported as set again.
+   * @throws ChangesLostError if more than 16 MiB of changes are left unread, or if this member fell so far behind that
+   *   its copy was replaced by a snapshot; ClosedError if the map is closed or has stopped
    */
   changes(options: ChangesOptions = {}): AsyncGenerator<MapChange<Value>, void, undefined> {
     checkOptions(options, { prefix: STRING, signal: SIGNAL });
@@ -424,7 +489,10 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     return this.#iterate(watch, signal);
   }
 
-  /** Closes the map, as `Replication.close` does. */
+  /**
+   * Closes the map. The map's data stays in the store. See `Replication.close` for what happens when a program closes
+   * its last map.
+   */
   close(options?: WaitOptions): Promise<void> {
     return this.replicated.close(options);
   }
@@ -503,12 +571,30 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
 }
 
 /**
- * Shares a map with all programs of the cluster that call this with the same name.
- * @throws NotAppliedError when `waitMs` is over; ClosedError with CS_ERR_NOT_EXIST when the store was lost meanwhile,
- *   CS_ERR_EXIST when `storage` holds writes that the others lack, CS_ERR_INVALID_PARAM when the others differ in
- *   `storage` or the directory is not this member's, CS_ERR_BUSY when it is in use, CS_ERR_FAILED_OPERATION when it is
- *   damaged; StoreFullError when the map is new and the store is full; TypeError for an invalid option; the signal's
- *   reason when it aborts
+ * Opens a key-value map that is shared by all programs in the cluster that open the same name. By default, the map is
+ * created if it does not exist. Resolves when this program's copy is up to date, which needs a majority of the nodes.
+ *
+ * If the store cannot be opened, the call throws a `ClosedError` with one of these codes:
+ *
+ * - CS_ERR_NOT_EXIST: the store was lost while the call was waiting.
+ * - CS_ERR_EXIST: the `storage` directory holds writes that the other members lack.
+ * - CS_ERR_INVALID_PARAM: this member uses a `storage` directory and the other members do not, or the reverse; or the
+ *   directory does not belong to this member.
+ * - CS_ERR_BUSY: the directory is in use.
+ * - CS_ERR_FAILED_OPERATION: the directory is damaged.
+ * @throws ClosedError as listed above; NotAppliedError if `waitMs` elapses; StoreFullError if the map is new and the
+ *   store is full; TypeError if an option is invalid; the signal's reason if the signal aborts
+ * @example
+ * ```ts
+ * import { openCluster } from "@corosync/embedded";
+ * import { replicatedMap } from "@corosync/replica";
+ *
+ * const cluster = await openCluster(); // with a daemon, use connect() from @corosync/client
+ * const orders = await replicatedMap<{ paid: boolean }>(cluster, "orders");
+ * await orders.set("42", { paid: true }); // resolves when a majority of the nodes has the write
+ * console.log(await orders.read("42")); // { paid: true }
+ * await cluster.close();
+ * ```
  */
 export function replicatedMap<Value>(
   cluster: Cluster,

@@ -4,7 +4,10 @@ import { brandError } from "@corosync/support";
 
 export { NotAppliedError, OutcomeUnknownError, TooLargeError } from "@corosync/service";
 
-/** The store has reached its limit, or a disk is full. Reads and deletes go on. */
+/**
+ * Thrown when a write is refused because the store has reached its size limit, or because a disk is full. The write was
+ * not applied. Reads and deletes still work.
+ */
 export class StoreFullError extends CsError {
   override readonly name = "StoreFullError";
 
@@ -14,7 +17,10 @@ export class StoreFullError extends CsError {
 }
 brandError(StoreFullError, "StoreFullError");
 
-/** The lock in the option `lock` is no longer held, or a later holder has written. */
+/**
+ * Thrown when a write with the option `lock` is refused, because the lock is no longer held or a later holder of the
+ * lock has already written. The write was not applied.
+ */
 export class LockLostError extends CsError {
   override readonly name = "LockLostError";
 
@@ -24,7 +30,10 @@ export class LockLostError extends CsError {
 }
 brandError(LockLostError, "LockLostError");
 
-/** A watcher has missed changes. Call `changes()` again, and then read the map again. */
+/**
+ * Thrown by the iterator of `ReplicatedMap.changes` when it has missed changes. To recover, call `changes()` again, and
+ * then read the map again.
+ */
 export class ChangesLostError extends CsError {
   override readonly name = "ChangesLostError";
 
@@ -35,8 +44,14 @@ export class ChangesLostError extends CsError {
 brandError(ChangesLostError, "ChangesLostError");
 
 /**
- * The map is closed, or its member has stopped for good or could not start. `code` says why: CS_ERR_BAD_HANDLE after
- * `close` or the loss of the engine, CS_ERR_FAILED_OPERATION for a disk that has failed, CS_ERR_EXIST for a conflict.
+ * Thrown when a map is closed, or when this program's member of the store has stopped permanently or could not start.
+ * `code` gives the reason:
+ *
+ * - CS_ERR_BAD_HANDLE: the map was closed, or the connection to the cluster engine was lost.
+ * - CS_ERR_FAILED_OPERATION: the disk has failed.
+ * - CS_ERR_EXIST: this member's copy has writes that the other members lack.
+ *
+ * `replicatedMap` lists further codes that occur when a map is opened.
  */
 export class ClosedError extends CsError {
   override readonly name = "ClosedError";

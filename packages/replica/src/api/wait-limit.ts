@@ -5,14 +5,15 @@ import type { Clock } from "../store/clock.ts";
 /** The longest delay of a Node timer, about 24 days. A timer with a longer one expires at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
-/** Ways to end a wait. */
+/** The options that limit how long a call on a replicated map waits. */
 export interface WaitOptions {
   /**
-   * How long the call may wait without progress, in milliseconds. The time begins anew with each of its steps, and
-   * whenever an earlier write of this program is applied. By default there is no limit. For a fixed one, use `signal`.
+   * How long the call may wait without making progress, in milliseconds. The timeout restarts with each step of a call
+   * that has several steps, and whenever an earlier write of this program is applied. Defaults to the `waitMs` given to
+   * `replicatedMap`, or else to no limit. For a fixed deadline, use `signal`.
    */
   readonly waitMs?: number;
-  /** Ends the wait when it aborts. */
+  /** A signal that ends the call's wait when it is aborted. A write that has already been sent may still be applied. */
   readonly signal?: AbortSignal;
 }
 

@@ -123,7 +123,10 @@ export type FromStore =
 
 // ---- Between the program and the store ----
 
-/** A change to a map. `was` is the previous value, if there was one. */
+/**
+ * A change to one key of a map, as yielded by `ReplicatedMap.changes`. `was` is the key's previous value, or undefined
+ * if the key was absent.
+ */
 export type MapChange<Value> =
   | {
       readonly type: "set";
@@ -185,20 +188,33 @@ export interface StoreStatus {
   readonly diskWarning: string | null;
 }
 
-/** How full a store is. */
+/** The current size and the limits of a store, which holds all maps of a cluster. */
 export interface StoreUsage {
-  /** The room on disk that all entries take. It is computed from their lengths, and is the same on all members. */
+  /**
+   * The disk space that all entries of the store use, in bytes. The figure is computed from the entries' lengths, and
+   * is the same on all members.
+   */
   readonly bytes: number;
-  /** The same without the entries of caches, which are evicted to make room. */
+  /**
+   * The disk space used by the entries that cannot be evicted, in bytes. This is `bytes` without the maps that are
+   * caches.
+   */
   readonly permanentBytes: number;
-  /** The cluster's limit for `bytes`. */
+  /** The store's size limit, which applies to `bytes` and is the same on all members. */
   readonly limitBytes: number;
-  /** The largest write: 4 MiB, or an eighth of the limit if that is less. */
+  /** The maximum size of one write, in bytes: 4 MiB, or an eighth of `limitBytes` if that is less. */
   readonly maxWriteBytes: number;
-  /** Whether this member's disk has little room for the store to grow, or too few of the others have. */
+  /**
+   * True if this member's disk has little space left for the store to grow, or if the members that still have space are
+   * not a majority.
+   */
   readonly isDiskFull: boolean;
-  /** The size of this member's volume, and the size that the limit needs. With less the member is not ready. */
+  /** The total size of the volume that holds this member's copy, in bytes. */
   readonly volumeBytes: number;
+  /**
+   * The volume size that the store's limit requires, in bytes. If `volumeBytes` is smaller, the health check reports
+   * this member as not ready.
+   */
   readonly neededVolumeBytes: number;
 }
 

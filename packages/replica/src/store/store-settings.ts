@@ -3,46 +3,56 @@ import * as v from "valibot";
 import { LIMIT_BYTES } from "./store-limits.ts";
 
 /**
- * The options of a store. The first map that a program opens sets them, or `openCluster` does. Later maps may leave them
- * out, or repeat them.
+ * The options of the store, which holds all maps that a program opens on one cluster object. The program's first map
+ * sets these options, unless `openCluster` has already set them. Later maps may omit the options or repeat the same
+ * values.
  */
 export interface StoreOptions {
   /**
-   * The name of the store. Default "default". A cluster object has one store; beside a daemon, a name keeps it apart from
-   * the stores of other applications.
+   * The name of the store. A cluster object can have only one store. On a host that runs a daemon, different names keep
+   * the stores of different applications apart. Defaults to "default".
    */
   readonly store?: string;
   /**
-   * A directory for this member alone, which is created if necessary. A write is acknowledged once a majority has it on
-   * disk, so it survives even if all members lose power at once. All members but learners must have a directory, or
-   * none. With `false` the store is in a temporary file, and is lost when its last member ends, unless it has a directory
-   * already. Default: a directory under the `stateDirectory` of `openCluster` if the cluster has one, and otherwise `false`.
+   * The directory in which this program keeps its copy of the store. The directory is created if necessary, and must
+   * not be shared with another program. A write is acknowledged once a majority has it on disk, so the write survives
+   * even if all members lose power at once. Either all members have a directory or none has, not counting learners.
+   *
+   * With `false`, the copy is kept in a temporary file, and the store is lost when its last member ends. `false` has no
+   * effect if this program has already opened the store with a directory.
+   *
+   * Defaults to a directory under the `stateDirectory` of `openCluster` if the cluster has one, and otherwise to
+   * `false`.
    */
   readonly storage?: string | false;
   /**
-   * The ids of the nodes that vote. A write is acknowledged when it is on a majority of them, so a short list risks the
-   * store on few machines. All programs should name the same ones. Default: those of the cluster's configuration.
+   * The ids of the voting nodes. A write is acknowledged once a majority of these nodes has it, so a short list makes
+   * the data depend on few machines. All programs should give the same list. Defaults to the nodes in the cluster's
+   * configuration.
    */
   readonly nodes?: readonly number[];
   /**
-   * Makes this program a learner, unless it is a member already: it reads and writes like any other, but never votes,
-   * counts as a copy or creates the store. It can end at any time at no cost, which suits tools and scripts.
+   * If true, this program joins the store as a learner. A learner reads and writes like any other member, but never
+   * votes, never counts as a copy, and never creates the store. A learner can therefore exit at any time without
+   * affecting the other members, which suits tools and scripts. The option has no effect if this program is already a
+   * full member. Defaults to false.
    */
   readonly learner?: boolean;
   /**
-   * Calls `recover` whenever the majority is lost. This risks the acknowledged writes that only the lost copies had, in
-   * all maps of the store.
+   * If true, the store calls `Replication.recover` automatically whenever the copies of a majority are lost.
+   * Acknowledged writes that only the lost copies had are then discarded, in all maps of the store. Defaults to false.
    */
   readonly recover?: boolean;
   /**
-   * The TCP port on which other members connect to this one, to get a store of more than 1 MB. The port is open only
-   * until they have connected. With `false`, or when no connection can be made, the store goes through the ring, which
-   * is slower. Default: any free port. Bun and Deno always use the ring.
+   * The TCP port on which this member sends the store to a member that is catching up, if more than 1 MiB has to be
+   * sent. The port is open only until that member has connected. With `false`, or if no connection can be made, the
+   * data goes through the ring, which is slower. Bun and Deno always use the ring. Defaults to any free port.
    */
   readonly tcpPort?: number | false;
   /**
-   * The bytes on disk that the entries of a new store may take, at least 1 MiB. The smallest value among the members that
-   * create the store counts; afterwards only `setLimit` changes it. Default: 1 GiB, or as much as the volume allows.
+   * The size limit of a newly created store, in bytes on disk; at least 1 MiB. If the members that create the store
+   * give different values, the smallest is used. After that, only `setLimit` changes the limit. Defaults to 1 GiB, or
+   * less if the volume is too small for that.
    */
   readonly maxStoreBytes?: number;
 }
