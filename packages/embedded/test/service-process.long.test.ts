@@ -30,7 +30,7 @@ it("a rejection that nothing awaits is logged with the service's name, and the s
   await node.service(service).leaveRejection();
   await waitFor(() => errors.length > 0);
   expect(errors[0]).toMatch(
-    /Service faulty: An error was not caught: the webhook is down at .*faulty-service.mjs:/,
+    /Service faulty threw an uncaught error: the webhook is down at .*faulty-service.mjs:/,
   );
   expect(await node.service(service).next()).toBe(2);
 });
@@ -135,7 +135,7 @@ it("a restart waits while the module has another definition", async () => {
   install(2);
   process.kill(pid, "SIGKILL");
   await waitFor(async () =>
-    expect((await node.health()).reasons.join()).toContain("its definition has changed"),
+    expect((await node.health()).reasons.join()).toContain("the service's definition has changed"),
   );
   install(1);
   expect(await node.service(service).next()).toBe(1);
@@ -208,7 +208,7 @@ it("a cluster of one keeps its state over clean stops", async () => {
 });
 
 it.each<[string, (newest: Buffer, older: Buffer) => Buffer, string, number]>([
-  ["damaged in its header", (newest) => newest.fill(0, 10, 11), "Its header is damaged", 1],
+  ["damaged in its header", (newest) => newest.fill(0, 10, 11), "The file's header is damaged", 1],
   [
     "damaged in its state",
     (newest) => newest.fill(0, newest.length - 40, newest.length - 39),

@@ -97,7 +97,7 @@ describe("the option services", () => {
     await using moved = await openCluster({ ...options, secret: unrelated });
     expect(await moved.service(service).open(1)).toBe(1);
     expect((await moved.health()).services[0]?.problem).toMatch(
-      /The files are: service_ledger_\d+@[0-9a-f]{16}, /,
+      /The unused files in the state directory are: service_ledger_\d+@[0-9a-f]{16}, /,
     );
   });
 
@@ -164,7 +164,7 @@ describe("the option services", () => {
       "services[0]: file:///no/such/module.js: Cannot find module '/no/such/module.js'",
     ],
     [["node:os"], 'services[0]: node:os exports no "service"'],
-    [[MODULE, MODULE], "services[1]: its id 20 is already used by ledger"],
+    [[MODULE, MODULE], "services[1]: the service id 20 is already used by ledger"],
   ])("refuses %o", async (services, text) => {
     const peers = await freePeers(1);
     await expect(openPeer(peers[0]!, peers, services as string[])).rejects.toThrow(text);

@@ -128,7 +128,7 @@ it("counts a service's votes by the list that setMemberList has set", async () =
   });
   const status = (key: string) => map.string(`runtime.defined_services.counter.${key}`);
   await ring.setMemberList([...members, { nodeId: 3, addresses: ["127.0.0.3"] }]);
-  await waitFor(() => expect(status("reason")).toContain("waits for nodes 2, 3"));
+  await waitFor(() => expect(status("reason")).toContain("is waiting for nodes 2, 3"));
   await ring.setMemberList(members.slice(0, 1));
   await waitFor(() => expect(status("state")).toBe("serving"));
 });
@@ -142,7 +142,7 @@ it("runs a service that requires quorum, with the ring's members as its nodes", 
     });
   const { map } = await start(1);
   await waitFor(() =>
-    expect(map.string("runtime.defined_services.counter.reason")).toContain("waits for node 2"),
+    expect(map.string("runtime.defined_services.counter.reason")).toContain("is waiting for node 2"),
   );
   await start(2);
   await waitFor(() => expect(map.string("runtime.defined_services.counter.state")).toBe("serving"));

@@ -44,7 +44,7 @@ export async function leader(
     const isAbsent = cause instanceof CsError && ["CS_ERR_LIBRARY", "CS_ERR_NOT_EXIST"].includes(cause.code);
     if (!isAbsent || !cluster.connected) throw cause;
     const advice =
-      "The lock service does not answer. Load it on all nodes: service { name: @corosync/lock }.";
+      "The lock service is not answering. Load it on all nodes: service { name: @corosync/lock }.";
     throw new CsError("CS_ERR_NOT_SUPPORTED", `leader ${name}`, { advice, cause });
   });
 }

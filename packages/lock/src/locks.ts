@@ -192,7 +192,7 @@ export class Locks {
   }
 
   #expire(): void {
-    const advice = `Its lease of ${this.#lease.durationMs} ms was not renewed in time: this program, its engine or the ring hung.`;
+    const advice = `The lock's lease of ${this.#lease.durationMs} ms was not renewed in time, because this program, its Corosync node or the ring hung.`;
     for (const { name, loss, isGranted } of this.#requests.values())
       if (isGranted) loss.abort(new CsError("CS_ERR_TIMEOUT", `lock ${name}`, { advice }));
   }

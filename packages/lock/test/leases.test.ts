@@ -148,7 +148,7 @@ describe("a lease", () => {
     await pass(STEP_MS);
     expect(holder.lock!.signal.reason).toMatchObject({
       code: "CS_ERR_TIMEOUT",
-      message: expect.stringMatching(/^lock a.*Its lease of 13750 ms was not renewed/s),
+      message: expect.stringMatching(/^lock a.*The lock's lease of 13750 ms was not renewed/s),
     });
     await expectGrantAfter(candidate, 1250);
     expect(candidate.lock!.token).toBeGreaterThan(holder.lock!.token);

@@ -172,6 +172,6 @@ describe("the load test (spec services-cpg-sam 9)", () => {
     one.receive(2, 0, bytes);
     one.receive(2, 1, new Uint8Array(16));
     ring.settle();
-    expect(one.log).toEqual([expect.stringMatching(/^warning from node 2: pload start/)]);
+    expect(one.log).toEqual([expect.stringMatching(/^warning Ignoring a message from node 2: pload start/)]);
   });
 });

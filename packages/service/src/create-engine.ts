@@ -57,10 +57,11 @@ function engineFault(engine: unknown): string | null {
 
 function refuseTaken(engine: ServiceEngine, others: readonly ServiceEngine[]): void {
   for (const other of others) {
-    if (other.id === engine.id) throw new Error(`its id ${engine.id} is already used by ${other.name}`);
+    if (other.id === engine.id)
+      throw new Error(`the service id ${engine.id} is already used by ${other.name}`);
     if (other.name === engine.name) throw new Error(`a service named ${other.name} is already loaded`);
     if (engine.ipcName !== null && other.ipcName === engine.ipcName)
-      throw new Error(`its ipcName ${engine.ipcName} is already used by ${other.name}`);
+      throw new Error(`the ipcName ${engine.ipcName} is already used by ${other.name}`);
   }
 }
 

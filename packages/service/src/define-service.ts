@@ -88,15 +88,21 @@ function checkDefinition(definition: ServiceDefinition): void {
   if (onLoss !== undefined && onLoss !== "continue" && onLoss !== "wait")
     throw new TypeError(`onLoss must be "continue" or "wait", but is ${JSON.stringify(onLoss)}`);
   if (onLoss === "wait" && !requireQuorum)
-    throw new TypeError('onLoss: "wait" needs requireQuorum, because without it every ring serves');
+    throw new TypeError(
+      'onLoss: "wait" needs requireQuorum, because without requireQuorum the service runs in every partition',
+    );
   if (typeof commands !== "object" || commands === null)
     throw new TypeError("commands must be an object of functions");
 
   const { initial, merge, callerLeft, membersChanged, upgrades = {}, timerCommands = {} } = definition;
   if (requireQuorum && merge !== undefined)
-    throw new TypeError("merge is never called with requireQuorum, because there is one history; remove it");
+    throw new TypeError(
+      "merge is never called with requireQuorum, because the state never diverges; remove merge",
+    );
   if (!requireQuorum && merge === undefined)
-    throw new TypeError("set requireQuorum, or define merge for the states of partitions that meet");
+    throw new TypeError(
+      "set requireQuorum, or define merge to combine the states of partitions when they reconnect",
+    );
   for (const key of Object.keys(upgrades))
     if (!/^\d+$/.test(key) || Number(key) < 2 || Number(key) > version)
       throw new RangeError(`upgrades.${key} must be above 1 and at most the version, which is ${version}`);
@@ -112,7 +118,9 @@ function checkDefinition(definition: ServiceDefinition): void {
   const taken = new Set(["subscribe", "then"]);
   for (const [key] of withTimerCommands) {
     if (taken.has(key) || key.includes(" "))
-      throw new TypeError(`"${key}" cannot name a command or query: it is in use, or has a space`);
+      throw new TypeError(
+        `"${key}" cannot name a command or query: the name is reserved, is already in use, or contains a space`,
+      );
     taken.add(key);
   }
   for (const [key, schema] of Object.entries(schemas)) {

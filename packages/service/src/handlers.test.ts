@@ -97,7 +97,7 @@ describe("messageHandler", () => {
     handler(3, new ByteSpan(new Uint8Array(30), ODD_OFFSET, 17));
     handler(4, new ByteSpan(new Uint8Array(16)));
     expect(heard).toEqual(["3: 17"]);
-    expect(logged).toEqual(["warning node 4: from node 4: x.size: too short"]);
+    expect(logged).toEqual(["warning node 4: Ignoring a message from node 4: x.size: too short"]);
   });
 });
 

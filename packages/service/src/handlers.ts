@@ -66,7 +66,12 @@ export function messageHandler(
   return (nodeId, message) => {
     decoded(
       () => handle(nodeId, message.subarray()),
-      (reason) => engine.host.logRarely("warning", `node ${nodeId}`, `from node ${nodeId}: ${reason}`),
+      (reason) =>
+        engine.host.logRarely(
+          "warning",
+          `node ${nodeId}`,
+          `Ignoring a message from node ${nodeId}: ${reason}`,
+        ),
     );
   };
 }

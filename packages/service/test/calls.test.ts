@@ -106,7 +106,7 @@ describe("commands and queries", () => {
   it("say so when their result is too large", async () => {
     const client = JournalRing.formed().on(1);
     await expect(client.huge()).rejects.toThrow(
-      "It has run, but its result cannot be sent. It is larger than 1 MiB when serialized.",
+      "The call has run, but its result cannot be sent. The value is larger than 1 MiB when serialized.",
     );
   });
 
@@ -214,7 +214,7 @@ it.each(Object.values(MESSAGE))(
     const ring = JournalRing.formed();
     for (let length = requestHeader.size; length < 64; length++)
       ring.node(1).receive(2, fn, new Uint8Array(length));
-    expect(ring.errors(1)).toContain("error Service journal: A message of node 2 is malformed.");
+    expect(ring.errors(1)).toContain("error Service journal ignored a malformed message from node 2.");
     expect(await ring.on(1).add("line")).toBe(1);
   },
 );

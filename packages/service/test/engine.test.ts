@@ -113,7 +113,7 @@ describe("an administrator's request to continue", () => {
     start();
     node.map.setString("runtime.force_service.jobs", "yes");
     node.pass(0);
-    expect(node.log).toEqual([expect.stringContaining("The request to continue")]);
+    expect(node.log).toEqual([expect.stringContaining("The administrator's request to continue")]);
   });
 
   it("is not kept for the time when its ring becomes quorate", () => {
@@ -124,7 +124,7 @@ describe("an administrator's request to continue", () => {
     expect(ring.node(2).log.at(-1)).toContain("is ignored");
     for (const nodeId of [2, 3]) ring.node(nodeId).quorum.report([2, 3], true, ring.ringOf(nodeId).id);
     ring.settle();
-    expect(ring.status(2, "reason")).toContain("It waits for node 1");
+    expect(ring.status(2, "reason")).toContain("is waiting for node 1");
   });
 
   it("is suggested by a warning, but a ring without quorum logs none", () => {

@@ -241,7 +241,7 @@ export class JournalRing extends TestRing<TestNode> {
 
   /** Kills the process of the service on a node. */
   killProcess(nodeId: number): void {
-    this.#runners.get(nodeId)?.fail("Its process was killed.");
+    this.#runners.get(nodeId)?.fail("The service's process was killed.");
     this.settle();
   }
 

@@ -17,5 +17,5 @@ it("a state of more than 256 MiB is refused", () => {
   const state = Array.from({ length: 257 }, () => line);
   const timers = { byKey: new Map(), inOrder: [] };
   const pieces = writePieces({ state, version: 1, nowMs: 0, callers: new Set(), timers });
-  expect(() => [...pieces]).toThrow("It is larger than 256 MiB");
+  expect(() => [...pieces]).toThrow("The serialized state is larger than 256 MiB");
 });

@@ -18,7 +18,7 @@ describe("a node whose process has ended", () => {
     ring.killProcess(1);
     ring.form(1, 2, 3);
     expect(ring.states).toEqual(["joining", "serving", "serving"]);
-    expect(ring.status(1, "reason")).toContain("Its process was killed.");
+    expect(ring.status(1, "reason")).toContain("The service's process was killed.");
   });
 
   it("restarts it before it has ever recorded a state", () => {
@@ -279,7 +279,7 @@ describe("a node that sends no introduction", () => {
     for (const _ of ring.change(1, 2, 3))
       for (const reason of ["Node 2 is too new.", "It still is."]) engine.messageUnreadable?.(2, reason);
     expect(ring.status(1, "problem")).toBe("Node 2 is too new.");
-    expect(ring.status(1, "reason")).toContain("It waits for node 2");
+    expect(ring.status(1, "reason")).toContain("is waiting for node 2");
   });
 
   it("does not become a member by an introduction after the synchronization", () => {

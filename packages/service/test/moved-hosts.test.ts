@@ -40,7 +40,7 @@ describe.each(KINDS)("$kind, a host from another cluster", ({ service }) => {
     await ring.formWithDisks(1, 2, 3);
     expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
     expect(ring.status(3, "problem")).toMatch(
-      /right only if they hold this cluster's data.* to journal and journal\.snapshot.*: service_journal_3@staging\.snapshot\.$/,
+      /Rename the files only if they hold this cluster's data.* to journal and journal\.snapshot.*: service_journal_3@staging\.snapshot\.$/,
     );
     expect([...ring.errors(1), ...ring.errors(2)]).toEqual([]);
     const logged = ring.errors(3).map((line) => line.replace(/^.*?Service journal: /, ""));
@@ -94,9 +94,11 @@ it("the report of foreign files is logged in lines that the daemon's log does no
   ring.start(1);
   const visible = ring.errors(1).map((line) => line.slice(0, DAEMON_LINE_BYTES - TIME_AND_SUBSYSTEM_BYTES));
   expect(visible).toEqual([
-    expect.stringMatching(/right only if they hold this cluster's data.*unless another node uses them\.$/),
+    expect.stringMatching(
+      /Rename the files only if they hold this cluster's data.*unless another node uses them\.$/,
+    ),
     expect.stringContaining(`${recordOf("b")} and ${recordOf("b")}.snapshot.`),
-    expect.stringContaining(`The files are: ${file.name}.`),
+    expect.stringContaining(`The unused files in the state directory are: ${file.name}.`),
   ]);
 });
 
@@ -105,7 +107,7 @@ it("with requireQuorum, a cluster that has only files of another identity waits 
   await moveIn(ring, 1, 2, 3);
   ring.form(1, 2, 3);
   expect(ring.status(1, "reason")).toMatch(
-    /nodes 1, 2, 3 has files .* Only if they hold this cluster's data/,
+    /nodes 1, 2, 3 has files .* Only if the files hold this cluster's data/,
   );
   force(ring, 1);
   expect(await linesOf(ring)).toEqual(onAll(ring));
@@ -219,7 +221,7 @@ describe("a state whose start was forced", () => {
     await ring.on(1).add("new");
     await ring.formWithDisks(1, 2);
     expect(await linesOf(ring)).toEqual(onAll(ring, "new"));
-    expect(ring.status(2, "problem")).toContain("an administrator told it not to wait for node 2");
+    expect(ring.status(2, "problem")).toContain("an administrator told the service not to wait for node 2");
   });
 });
 
@@ -261,7 +263,7 @@ describe("a state directory with the files of another node id", () => {
     ring.form(1, 2, 3);
     expect([ring.status(1, "state"), ring.status(1, "problem")]).toEqual([
       "serving",
-      expect.stringContaining("The files are: service_journal_7.snapshot."),
+      expect.stringContaining("The unused files in the state directory are: service_journal_7.snapshot."),
     ]);
   });
 
@@ -276,7 +278,7 @@ describe("a state directory with the files of another node id", () => {
     force(ring, 3);
     expect(await ring.on(1).all()).toEqual([]);
     expect(ring.status(1, "problem")).toContain(
-      "may be lost: its only files are those of another cluster or node id",
+      "may be lost: the service's only files belong to another cluster or node id",
     );
   });
 
@@ -295,20 +297,26 @@ describe("a state directory with the files of another node id", () => {
     for (const nodeId of [2, 3]) startWithFilesOf(ring, nodeId, 1);
     ring.form(1, 2, 3);
     expect([await ring.on(3).all(), ring.errors(3)]).toEqual([["production"], []]);
-    expect(ring.node(3).log.join()).toContain("The files are: service_journal_1");
+    expect(ring.node(3).log.join()).toContain(
+      "The unused files in the state directory are: service_journal_1",
+    );
   });
 
   it("is a problem without requireQuorum if the node begins anew", () => {
     const ring = new JournalRing(KINDS[1]!.service);
     startWithFilesOf(ring, 1, 2);
-    expect(ring.status(1, "problem")).toContain("The files are: service_journal_2");
+    expect(ring.status(1, "problem")).toContain(
+      "The unused files in the state directory are: service_journal_2",
+    );
   });
 
   it("is only logged if a listed node has saved nothing there, as when the two share a new directory", () => {
     const ring = new JournalRing(KINDS[1]!.service);
     startWithFilesOf(ring, 1, 2, { hasSnapshot: false });
     expect(ring.errors(1)).toEqual([]);
-    expect(ring.node(1).log.join()).toContain("The files are: service_journal_2");
+    expect(ring.node(1).log.join()).toContain(
+      "The unused files in the state directory are: service_journal_2",
+    );
   });
 
   it("is none for a node that has its own record", () => {

@@ -106,7 +106,7 @@ describe("a quorate ring that may lack the newest state", () => {
     const ring = await withStaleNode3();
     for (const nodeId of restarted) ring.start(nodeId, { hasLostDisk });
     ring.form(2, 3);
-    expect(ring.status(2, "reason")).toContain("It waits for node 1, which may have a newer state.");
+    expect(ring.status(2, "reason")).toContain("is waiting for node 1, which may have a newer state.");
     const calls = Promise.all([ring.on(2).count(), ring.on(2).add("third")]);
     await ring.requests(3);
     ring.form(1, 2, 3);
@@ -168,7 +168,7 @@ it("with two_node, only the lower node serves while both are quorate alone", asy
   ring.form(1);
   ring.form(2);
   expect(await ring.on(1).add("line")).toBe(1);
-  expect(ring.status(2, "reason")).toContain("It waits for node 1");
+  expect(ring.status(2, "reason")).toContain("is waiting for node 1");
 });
 
 it("a stale node does not serve when a quorum device changes to its side", async () => {
@@ -177,7 +177,7 @@ it("a stale node does not serve when a quorum device changes to its side", async
   await ring.on(2).add("line");
   ring.isQuorate = (members) => members.includes(1);
   ring.form(1);
-  expect(ring.status(1, "reason")).toContain("It waits for nodes 2, 3");
+  expect(ring.status(1, "reason")).toContain("is waiting for nodes 2, 3");
 });
 
 it("a service that runs on too few nodes of a quorate ring does not serve", () => {
@@ -187,7 +187,7 @@ it("a service that runs on too few nodes of a quorate ring does not serve", () =
   const silent = { sync: null, messages: [ignore, ignore], synchronized: ignore };
   for (const nodeId of [2, 3]) Object.assign(ring.node(nodeId).engines[0]!, silent);
   ring.form(1, 2, 3);
-  expect(ring.status(1, "reason")).toContain("does not run on a majority of the cluster's nodes");
+  expect(ring.status(1, "reason")).toContain("is not running on a majority of the cluster's nodes");
   expect(ring.status(1, "state")).toBe("inactive");
 });
 
@@ -199,7 +199,7 @@ it("a node that cannot save the epoch stays out, and the others serve", async ()
   });
   ring.start(3);
   ring.form(1, 2, 3);
-  await expect(ring.on(3).count()).rejects.toThrow("It cannot write to the state directory: ENOSPC.");
+  await expect(ring.on(3).count()).rejects.toThrow("This node cannot write to the state directory: ENOSPC.");
   expect(await ring.on(1).add("line")).toBe(1);
 });
 
@@ -228,7 +228,7 @@ describe("when nodes are removed from the nodelist", () => {
 
   it("a minority of the former list waits for them", async () => {
     const ring = await withStaleNodeAlone();
-    expect(ring.status(3, "reason")).toContain("It waits for nodes 1, 2");
+    expect(ring.status(3, "reason")).toContain("is waiting for nodes 1, 2");
   });
 
   it("an administrator has to accept the loss only once", async () => {
@@ -265,5 +265,5 @@ it("without a nodelist, a stale node does not serve when expected_votes is lower
   ring.isQuorate = () => true;
   ring.node(2).map.setNumber("quorum.expected_votes", "u32", 1);
   ring.form(2);
-  expect(ring.status(2, "reason")).toContain("It waits for nodes 1, 3");
+  expect(ring.status(2, "reason")).toContain("is waiting for nodes 1, 3");
 });

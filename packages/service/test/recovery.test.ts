@@ -34,7 +34,7 @@ describe("a service whose process is killed", () => {
     await ring.requests(2);
     ring.pass(FIRST_DELAY_MS);
     expect(await waiting).toEqual(["before", "meanwhile"]);
-    expect(ring.status(1, "problem")).toContain("Its process was killed.");
+    expect(ring.status(1, "problem")).toContain("The service's process was killed.");
     expect(losses(ring, 1)).toEqual([]);
   });
 
@@ -90,7 +90,7 @@ describe("a service whose process is killed", () => {
     ring.killProcess(2);
     ring.form(2, 3);
     ring.pass(FIRST_DELAY_MS);
-    expect(ring.status(2, "reason")).toContain("It waits for node 1");
+    expect(ring.status(2, "reason")).toContain("is waiting for node 1");
   });
 });
 
@@ -211,7 +211,7 @@ describe("an interrupted command", () => {
 
   it("makes a majority wait for the node that may have acknowledged it", async () => {
     const ring = await acknowledgedByNode3();
-    expect(ring.status(1, "reason")).toContain("It waits for node 3");
+    expect(ring.status(1, "reason")).toContain("is waiting for node 3");
     ring.form(1, 2, 3);
     expect(await ring.on(1).all()).toEqual(["slow"]);
   });
@@ -333,8 +333,8 @@ describe("after a clean stop of all nodes", () => {
     const real = ring.node(2).storage("journal");
     ring.node(2).storage = () => ({ ...real, readSnapshot: unreadable });
     await startAgain(ring, [1, 2], "waiting");
-    expect(ring.status(2, "problem")).toContain("Its saved copy is not used");
-    expect(ring.status(1, "reason")).toContain("It waits for node 3");
+    expect(ring.status(2, "problem")).toContain("cannot use the copy of its state that this node has saved");
+    expect(ring.status(1, "reason")).toContain("is waiting for node 3");
   });
 
   it("a node that stops while it still writes the record of its first round keeps its state", async () => {
@@ -407,7 +407,7 @@ describe("after a clean stop of all nodes", () => {
     const engine = ring.node(1).engines[0];
     const preparing = engine?.prepareStop?.();
     engine?.stop?.();
-    await expect(preparing).rejects.toThrow("the node did not wait for it");
+    await expect(preparing).rejects.toThrow("the node did not wait for the service to finish saving");
     expect(ring.hasSavedCopy(1)).toBe(false);
   });
 
@@ -515,7 +515,7 @@ describe("a loss", () => {
     for (const count of [1, 2]) {
       expect(await ring.on(1).add("line")).toBe(1);
       loseAll(ring);
-      expect(ring.status(1, "reason")).toContain("It waits for an administrator");
+      expect(ring.status(1, "reason")).toContain("is waiting for an administrator");
       force(ring, 2);
       expect(losses(ring, 1)).toHaveLength(count);
     }
@@ -560,7 +560,9 @@ describe("without requireQuorum, an outdated saved copy", () => {
       await restart(ring, [1, 2, 3], rings);
       expect(await ring.on(2).all()).toEqual(["first"]);
       expect(lossCounts(ring)).toEqual([1, 1, 1]);
-      expect(ring.status(1, "problem")).toContain("It continues with the newest state that is left.");
+      expect(ring.status(1, "problem")).toContain(
+        "The service is continuing with the newest state that is left.",
+      );
     },
   );
 

@@ -204,7 +204,7 @@ describe("a state transfer", () => {
     ring.forge(1, { type: "piece", text: "damaged\n" });
     ring.resume(1);
     expect(ring.states).toEqual(["serving", "serving", "stopped"]);
-    expect(ring.status(3, "reason")).toContain("It cannot take the state");
+    expect(ring.status(3, "reason")).toContain("This node cannot load the state that it received");
   });
 
   it("gives merge the members of each part", async () => {
@@ -239,7 +239,7 @@ it("a new state whose upgrade fails stays at the first version", async () => {
   const ring = new JournalRing(journal({ version: 2, upgrades: { 2: upgrade } }));
   ring.pass(1);
   ring.form(1, 2, 3);
-  expect(ring.status(1, "problem")).toContain("It stays at version 1.");
+  expect(ring.status(1, "problem")).toContain("The service is staying at version 1.");
 });
 
 it.each([

@@ -123,8 +123,8 @@ describe("a saved copy", () => {
   }
 
   it.each<[string, (texts: string[]) => string[], string]>([
-    ["is empty", () => [], "it is incomplete"],
-    ["lacks the state", (texts) => texts.slice(0, 1), "it is incomplete"],
+    ["is empty", () => [], "the data is incomplete"],
+    ["lacks the state", (texts) => texts.slice(0, 1), "the data is incomplete"],
     ["has been replaced", (texts) => texts.with(0, '{"copy":{"epoch":{"id":"other"}}}'), "has been replaced"],
   ])("is not used if it %s, and the state is reported as lost", async (_, damage, cause) => {
     const ring = await stopped();
@@ -143,7 +143,7 @@ describe("a saved copy", () => {
   it("is reported if its header is damaged", async () => {
     const ring = await stopped();
     changeStorage(ring, 1, () => ({ inspect: () => ({ isCopied: false, snapshotHeader: "{" }) }));
-    expect(ring.status(1, "problem")).toContain("Its header is damaged.");
+    expect(ring.status(1, "problem")).toContain("The file's header is damaged.");
   });
 
   it("is read again, and not reported as unusable, if the process ends while it is read", async () => {
@@ -156,7 +156,7 @@ describe("a saved copy", () => {
     await new Promise(setImmediate);
     ring.pass(LONGEST_DELAY_MS);
     await ring.settleUntil(() => ring.status(1, "state") === "serving");
-    expect(ring.errors(1)).toEqual([expect.stringContaining("Its process was killed.")]);
+    expect(ring.errors(1)).toEqual([expect.stringContaining("The service's process was killed.")]);
     expect(await ring.on(1).all()).toEqual(["line"]);
   });
 
@@ -323,7 +323,7 @@ describe.each(KINDS)("$kind, the last saved copy", ({ service }) => {
     const { storage } = ring.node(1);
     changeStorage(ring, 1, () => ({ readSnapshot: unreadable }));
     await ring.settleWithDisks();
-    expect(ring.status(1, "problem")).toMatch(/may be lost.*is not used. EIO/);
+    expect(ring.status(1, "problem")).toMatch(/may be lost.*cannot use the copy .* has saved. EIO/);
     if (end === "clean stop") await ring.stop(1);
     ring.node(1).storage = storage;
     await startAgain(ring, [1]);
@@ -528,7 +528,9 @@ describe("a state directory from a backup", () => {
     await ring.formWithDisks(2);
     expect(ring.status(2, "problem")).not.toContain("backup");
     await ring.formWithDisks(1, 2, 3);
-    expect(ring.status(2, "problem")).toContain("comes from a backup and is not used");
+    expect(ring.status(2, "problem")).toContain(
+      "is not using the saved copy that was restored from a backup",
+    );
     expect(await keptAtStop(ring, 2)).not.toBeNull();
   });
 

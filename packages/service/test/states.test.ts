@@ -61,8 +61,10 @@ describe("when the members change", () => {
     await ring.on(1).add("alone");
     await ring.on(2).add("pair");
     ring.form(1, 2, 3);
-    await expect(ring.on(1).all()).rejects.toThrow("The states cannot be merged: no rule.");
-    expect(ring.errors(1)[0]).toMatch(/The merge failed: no rule at .*states\.test\.ts:\d+/);
+    await expect(ring.on(1).all()).rejects.toThrow("The partitions' states cannot be merged: no rule.");
+    expect(ring.errors(1)[0]).toMatch(
+      /Merging the partitions' states failed: no rule at .*states\.test\.ts:\d+/,
+    );
     expect(await ring.on(2).all()).toEqual(["pair"]);
     ring.form(1);
     expect(await ring.on(1).all()).toEqual(["alone"]);
@@ -72,7 +74,9 @@ describe("when the members change", () => {
     const ring = JournalRing.formed();
     ring.start(3, { service: journal({ name: "other" }) });
     ring.form(1, 2, 3);
-    expect(ring.status(1, "problem")).toContain("Node 3 has the service other with the same id.");
+    expect(ring.status(1, "problem")).toContain(
+      "Node 3 runs the service other with the same id as the service journal.",
+    );
     expect(await ring.on(1).add("line")).toBe(1);
   });
 });
@@ -307,7 +311,7 @@ describe("the comparison of states", () => {
 
   it("finds a difference that arises behind the walk in the next one", async () => {
     const ring = await walking();
-    await expect(ring.on(2).sortInPlace()).rejects.toThrow("It has run");
+    await expect(ring.on(2).sortInPlace()).rejects.toThrow("The call has run");
     while (ring.status(3, "problem") === undefined && ring.node(1).nowMs < 10_000) ring.pass(300);
     expect(ring.status(3, "problem")).toContain("The state on node 2 differed from that on nodes 1, 3");
   });

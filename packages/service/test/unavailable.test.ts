@@ -61,7 +61,7 @@ describe("a subscriber gets unavailable", () => {
     const ring = JournalRing.formed();
     const heard = await listen(ring, 1);
     ring.killProcess(1);
-    expect(await heard()).toEqual([unavailable("Its process was killed.")]);
+    expect(await heard()).toEqual([unavailable("The service's process was killed.")]);
     ring.pass(250);
     expect(await heard()).toEqual([SYNCHRONIZED]);
   });
@@ -96,7 +96,7 @@ describe("a subscriber gets unavailable", () => {
     await ring.on(1).add("line");
     ring.stall(3, "prepare");
     ring.form(1, 2, 3);
-    expect(await heard()).toEqual([unavailable("does not have the state")]);
+    expect(await heard()).toEqual([unavailable("does not have the service's state")]);
   });
 
   it("when its node stops cleanly", async () => {
@@ -111,7 +111,7 @@ describe("a subscriber gets unavailable", () => {
     ring.form(1);
     ring.killProcess(1);
     const heard = await listen(ring, 1);
-    const event = unavailable("Its process was killed.");
+    const event = unavailable("The service's process was killed.");
     expect(await heard()).toEqual([event]);
     await ring.disconnect(1);
     expect(await heard()).toMatchObject([{ type: "disconnected" }, { type: "reconnected" }, event]);

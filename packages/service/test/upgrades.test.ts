@@ -46,7 +46,7 @@ it("a new command is refused until all nodes have it, absent ones included", asy
     "CS_ERR_NOT_SUPPORTED. Not all nodes have this operation",
   );
   ring.form(1, 2);
-  await expect(ring.on(1).removeLast()).rejects.toThrow("the service runs at version 1");
+  await expect(ring.on(1).removeLast()).rejects.toThrow("the service is running at version 1");
   install(3);
   await expect(ring.on(1).removeLast()).resolves.toBeUndefined();
 });
@@ -69,7 +69,7 @@ it("a node whose version is below that of the state stays out", async () => {
   for (const nodeId of ring.nodeIds) install(nodeId);
   install(3, old);
   await expect(ring.on(3).all()).rejects.toThrow(
-    "The state has version 2, and cannot be downgraded. Reinstall that version of the service on node 3.",
+    "The service's state has version 2, and cannot be downgraded. Reinstall that version of the service on node 3.",
   );
   expect(await ring.on(1).add("line")).toBe(1);
 });
@@ -108,7 +108,9 @@ it("an upgrade that throws leaves the state and its version as they were", async
   await ring.on(1).add("line");
   for (const nodeId of ring.nodeIds) install(nodeId);
   expect(ring.status(1, "problem")).toContain("The upgrade to version 2 failed: unexpected line.");
-  expect(ring.errors(1)[0]).toMatch(/An upgrade failed: unexpected line at .*upgrades\.test\.ts:\d+/);
+  expect(ring.errors(1)[0]).toMatch(
+    /Upgrading the state failed: unexpected line at .*upgrades\.test\.ts:\d+/,
+  );
   expect(await ring.on(1).context()).toMatchObject({ version: 1 });
   expect(await ring.on(1).all()).toEqual(["line"]);
 });

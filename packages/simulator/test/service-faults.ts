@@ -36,7 +36,7 @@ export class ServiceFaults {
       host.setTimer(this.#random.exponential(MEAN_PROCESS_LIFE_MS), () => {
         if (this.#hasEnded) return;
         this.counts.kills++;
-        runner.fail("Its process was killed.");
+        runner.fail("The service's process was killed.");
         killLater(host);
       });
     runner.start = (listener, host) => {

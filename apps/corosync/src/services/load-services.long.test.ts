@@ -119,7 +119,7 @@ describe("loadServices", () => {
       source("sync: { init() {} }"),
       "must set sync to null or to an object with the functions init, process, activate, abort",
     ],
-    [source('ipcName: "cpg"'), "its ipcName cpg is already used by corosync_cpg"],
+    [source('ipcName: "cpg"'), "the ipcName cpg is already used by corosync_cpg"],
     [source('name: "corosync_cpg"'), "a service named corosync_cpg is already loaded"],
     ["export const service = { createEngine() { throw new Error('no room') } };", "no room"],
     ["throw new Error('broken');", "bad.mjs: broken"],
@@ -135,7 +135,7 @@ describe("loadServices", () => {
     try {
       const loading = load(file);
       vi.advanceTimersByTime(30_000);
-      await expect(loading).rejects.toThrow(`corosync.conf:3: ${file}: it did not load within 30 s`);
+      await expect(loading).rejects.toThrow(`corosync.conf:3: ${file}: the module did not load within 30 s`);
     } finally {
       vi.useRealTimers();
     }
@@ -148,7 +148,9 @@ describe("loadServices", () => {
 
   it("refuses an id that another package has", async () => {
     const names = [moduleFile("a.mjs"), moduleFile("b.mjs", source('name: "b"'))];
-    await expect(load(...names)).rejects.toThrow("corosync.conf:4: its id 9 is already used by my_count");
+    await expect(load(...names)).rejects.toThrow(
+      "corosync.conf:4: the service id 9 is already used by my_count",
+    );
   });
 
   it.each(["./near.mjs", "../up.mjs", "/nowhere/at/all.mjs"])("finds nothing under %s", async (name) => {

@@ -217,7 +217,8 @@ export class CallQueue {
 
   /** Ends a call whose signal has aborted, or whose connection is lost. */
   #giveUp(call: Call, cause: unknown): void {
-    const advice = "The command was sent, but the wait for its answer has ended. It may have been applied.";
+    const advice =
+      "The command was sent, but the wait for its answer has ended. The command may have been applied.";
     this.#reject(
       call,
       mayBeApplied(call) ? new OutcomeUnknownError(call.request.operation, advice, { cause }) : cause,

@@ -15,7 +15,7 @@ const MAX_QUERIES = 64;
 export const SUCCESS: Reply = { kind: "result", text: "" };
 const TOO_LARGE: Reply = {
   kind: "unsendable",
-  text: "It has run, but its result cannot be sent. It is larger than 1 MiB when serialized.",
+  text: "The call has run, but its result cannot be sent. The value is larger than 1 MiB when serialized.",
 };
 
 export interface Client {
@@ -172,7 +172,11 @@ export class Calls {
 
 /** The reply to a call that is not run. */
 export function refusalOf(availability: Availability): Reply {
-  if (availability.state === "serving") return { kind: "deferred", text: "An earlier call was deferred." };
+  if (availability.state === "serving")
+    return {
+      kind: "deferred",
+      text: "This call was deferred, because an earlier call on its connection was deferred.",
+    };
   if (availability.state !== "stopped") return { kind: "deferred", text: availability.reason };
   return { kind: "stopped", text: `The service has stopped on this node. ${availability.reason}` };
 }

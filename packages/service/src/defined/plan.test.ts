@@ -189,18 +189,18 @@ describe("with requireQuorum, a round waits", () => {
     ["it is the first start", [blank(1), blank(2)]],
     ["the copies were interrupted", [member(1, interruptedAt(3, 1)), member(2, interruptedAt(3, 2))]],
   ])("for the absent node if %s", (_, members) => {
-    expect(decision(members)).toMatchObject({ ...waiting("It waits for node 3,"), isInactive: false });
+    expect(decision(members)).toMatchObject({ ...waiting("is waiting for node 3,"), isInactive: false });
   });
 
   it("for the absent members of a former nodelist", () => {
     expect(decision([member(3, {}, { voters: votersOf(3) })])).toMatchObject(
-      waiting("It waits for nodes 1, 2,"),
+      waiting("is waiting for nodes 1, 2,"),
     );
   });
 
   it("for an administrator after a loss, if one member's code says so", () => {
     const members = [member(1, null), member(2, null, { waitsAfterLoss: true }), member(3, null)];
-    expect(decision(members)).toMatchObject(waiting("It waits for an administrator"));
+    expect(decision(members)).toMatchObject(waiting("is waiting for an administrator"));
     expect(plan(members.with(0, member(1, null, { isForced: true }))).copy.loss).not.toBeNull();
   });
 
@@ -238,11 +238,11 @@ describe("a loss", () => {
 
   it.each<[string, Announced[], Partial<RoundFacts>?]>([
     [
-      "stopped without saving it. It continues with its initial state",
+      "stopped without saving it. The service is continuing with its initial state",
       [1, 2, 3].map((nodeId) => member(nodeId, null)),
     ],
     [
-      "It continues with the newest state that is left",
+      "The service is continuing with the newest state that is left",
       [member(1), member(2, null, later), member(3, null, later)],
     ],
     ["not to wait for node 3", [member(1), blank(2, { isForced: true })]],
@@ -332,7 +332,7 @@ describe("without requireQuorum, a round whose members have lost their copies", 
     ],
   ])("is a loss by %s", (_, members, remainder) => {
     const { loss, lostCopies } = plan(members, MERGING).copy;
-    expect(loss?.text).toContain(`without saving it. It continues with ${remainder}.`);
+    expect(loss?.text).toContain(`without saving it. The service is continuing with ${remainder}.`);
     expect(lostCopies).not.toContainEqual(lacking()[0]);
   });
 

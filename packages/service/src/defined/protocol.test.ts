@@ -37,7 +37,7 @@ it("one entry may emit a hundred events of the largest size", () => {
 
 it.each<[string, unknown, object]>([
   ["a string", "closed", { message: "closed" }],
-  ["another value", { message: "closed", code: "CLOSED" }, { message: "a value was thrown" }],
+  ["another value", { message: "closed", code: "CLOSED" }, { message: "the thrown value is not an Error" }],
   [
     "an error",
     Object.assign(new Error("closed"), { code: "CLOSED" }),

@@ -65,7 +65,7 @@ export interface ThrownError {
 export function describeThrown(error: unknown): ThrownError {
   if (!(error instanceof Error))
     return {
-      message: typeof error === "string" ? error : "a value was thrown",
+      message: typeof error === "string" ? error : "the thrown value is not an Error",
       code: undefined,
       stack: undefined,
     };

@@ -48,12 +48,18 @@ export class ServiceStatus {
   }
 
   log(level: LogLevel, text: Text): void {
-    for (const line of [text].flat()) this.host.log(level, `Service ${this.outline.name}: ${line}`);
+    for (const line of [text].flat()) this.host.log(level, this.#withName(line));
   }
 
   /** Logs an error that may repeat with every command. */
   logRarely(text: string): void {
-    this.host.logRarely("error", this.outline.name, `Service ${this.outline.name}: ${text}`);
+    this.host.logRarely("error", this.outline.name, this.#withName(text));
+  }
+
+  /** Puts the service's name before a log line, unless the line already begins with that name. */
+  #withName(line: string): string {
+    const subject = `Service ${this.outline.name}`;
+    return line.startsWith(`${subject} `) ? line : `${subject}: ${line}`;
   }
 
   setNumber(key: "declared_version" | "version" | "bytes", value: number): void {

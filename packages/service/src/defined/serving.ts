@@ -136,7 +136,7 @@ export class Serving {
       // A command that is not in this state may be in that of another partition.
       return isOrdered;
     };
-    calls.abandon(mayBeApplied, "The members changed before this node had the result.");
+    calls.abandon(mayBeApplied, "The membership changed before this node had the result.");
   }
 
   #applyCommand(sender: Member, { number, nowMs, connection, text }: CommandMessage, isSafe: boolean): void {
@@ -169,7 +169,7 @@ export class Serving {
   #apply(entry: Entry, isSafe: boolean, own?: SentCommand): void {
     const { replica, calls } = this.round;
     if (replica.copy !== this.copy)
-      invariantViolated(`an entry of ${this.copy.epoch.id} meets another state`);
+      invariantViolated(`an entry of epoch ${this.copy.epoch.id} is applied to another copy of the state`);
     const position = ++this.copy.applied;
     this.#comparison.stateUsed();
     replica.observeTime(entry.nowMs);
@@ -213,7 +213,7 @@ export class Serving {
   /** Marks the copy as this node's own, and asks for a round that chooses one copy for all. */
   #interrupted(position: number, cause: string, own: SentCommand | undefined): void {
     const { self, calls, status, send } = this.round;
-    const text = `${cause} What it had changed by then may stay changed.`;
+    const text = `${cause} The changes that the function had already made may remain in the state.`;
     status.reportIncident("interruption", `${text} Correct the service, or raise command_timeout.`);
     if (own !== undefined) calls.answer(own.call, { kind: "outcomeUnknown", text });
     if (this.copy.interruption !== null) return;

@@ -40,8 +40,8 @@ it("a state that repeats itself takes little room", () => {
 });
 
 it.each<[string, Piece[], string]>([
-  ["nothing", [], "it is incomplete"],
-  ["another value", [pieceOf(compress(`${serialize({})}\n`))], "it is incomplete"],
+  ["nothing", [], "the data is incomplete"],
+  ["another value", [pieceOf(compress(`${serialize({})}\n`))], "the data is incomplete"],
   ["a damaged piece, and then a state", [pieceOf(compress("{\n")), ...writePieces(snapshotOf([]))], "JSON"],
   [
     "a state, and then a damaged piece",

@@ -28,7 +28,8 @@ export const LAST_PIECE: Piece = { type: "piece", text: "" };
 
 /** @throws RangeError if a state of this serialized length is too large */
 export function checkLength(characters: number): void {
-  if (characters > MAX_CHARACTERS) throw new RangeError(`It is larger than ${MAX_CHARACTERS / 2 ** 20} MiB`);
+  if (characters > MAX_CHARACTERS)
+    throw new RangeError(`The serialized state is larger than ${MAX_CHARACTERS / 2 ** 20} MiB`);
 }
 
 /**
@@ -68,7 +69,7 @@ export class PieceReader {
   finish(): Snapshot {
     const snapshot = this.#slices.finish() as Snapshot | undefined;
     if (this.#failure === null && snapshot?.callers instanceof Set) return snapshot;
-    throw new Error(`a state cannot be read: ${this.#failure ?? "it is incomplete"}`);
+    throw new Error(`a state cannot be read: ${this.#failure ?? "the data is incomplete"}`);
   }
 }
 

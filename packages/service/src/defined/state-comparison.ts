@@ -10,7 +10,7 @@ const STEP_PAUSE_MS = 300;
  * Compares the members' states from time to time, while the service is in use. The members walk over the state in short
  * steps, so that no call waits for a whole walk. Each takes a step where `compare` stands in the order, so all see the
  * same values although commands change them between the steps. The walk also measures the state, and shows whether it
- * could be sent to a node that joins.
+ * could be sent to a joining node.
  */
 export class StateComparison {
   /** The number of steps that have begun. Several members may ask for the same one. */
@@ -53,7 +53,7 @@ export class StateComparison {
         const advice = "Correct the state with a command before you restart any node.";
         status.setProblem(
           "serialization",
-          `The state cannot be sent to a node that joins. ${result.failure}. ${advice}`,
+          `The state cannot be sent to a joining node. ${result.failure}. ${advice}`,
         );
         send({ type: "digest", digest: null });
         return;
@@ -94,7 +94,7 @@ export class StateComparison {
     const replaced = nodeIds.filter((nodeId) => !kept.includes(nodeId));
     status.setProblem(
       "difference",
-      `The state on ${describeNodes(replaced)} differed from that on ${describeNodes(kept)}, which replaced it; callers may have got wrong answers. A query changes the state, a command depends on more than its arguments or stores a large constant of its module, or the nodes run different code under one version. Correct the service, and restart the nodes one by one.`,
+      `The state on ${describeNodes(replaced)} differed from that on ${describeNodes(kept)}, which replaced it. Callers may have received wrong answers. Possible causes: a query changes the state; a command depends on more than its arguments, or stores a large module constant; the nodes run different code under one version. Correct the service, and restart the nodes one by one.`,
     );
     if (replaced.includes(self.nodeId)) replica.copy = null;
     this.differed();

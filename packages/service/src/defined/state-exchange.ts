@@ -179,19 +179,23 @@ export class StateExchange {
       { type: "prepare", parts, version: release.version, view, startMs: this.plan.nowMs },
       (result) => {
         if (result.withStack !== undefined)
-          status.log("error", `${parts.length > 1 ? "The merge" : "An upgrade"} failed: ${result.withStack}`);
+          status.log(
+            "error",
+            `${parts.length > 1 ? "Merging the partitions' states" : "Upgrading the state"} failed: ${result.withStack}`,
+          );
         if (this.#hasEnded) return;
         if (!("failure" in result)) this.#accept(result.upgradeFailure);
         else if (parts.length > 1)
-          send({ type: "failure", reason: `The states cannot be merged: ${result.failure}.` });
-        else if (this.#ownSavedPart) this.#continueWithoutSavedCopy(`It is invalid: ${result.failure}.`);
-        else this.listener.failed(`It cannot take the state: ${result.failure}.`);
+          send({ type: "failure", reason: `The partitions' states cannot be merged: ${result.failure}.` });
+        else if (this.#ownSavedPart)
+          this.#continueWithoutSavedCopy(`The saved copy is invalid: ${result.failure}.`);
+        else this.listener.failed(`This node cannot load the state that it received: ${result.failure}.`);
       },
     );
   }
 
   #accept(upgradeFailure: string | null): void {
-    const { replica, status, send } = this.round;
+    const { replica, status, send, outline } = this.round;
     const { parts } = this.plan;
     const copy = { ...this.plan.copy };
     const before = parts[0].copy?.release ?? { ...copy.release, version: FIRST_VERSION };
@@ -200,16 +204,17 @@ export class StateExchange {
       const failed = `The upgrade to version ${copy.release.version} failed: ${upgradeFailure}.`;
       status.setProblem(
         "upgrade",
-        `${failed} It stays at version ${before.version}. Correct the upgrade, and restart the nodes one by one.`,
+        `${failed} The service is staying at version ${before.version}. Correct the upgrade, and restart the nodes one by one.`,
       );
       copy.release = commonRelease(copy.release, before);
     }
     const loss = this.#newLoss();
     this.round.subscribers.stateAccepted(copy.loss, loss !== null);
     if (loss !== null) status.reportIncident("loss", loss);
-    else if (parts[0].copy === null) status.log("notice", "It starts with its initial state.");
+    else if (parts[0].copy === null)
+      status.log("notice", `Service ${outline.name} is starting with its initial state.`);
     else if (copy.release.version > before.version)
-      status.log("notice", `It now runs at version ${copy.release.version}.`);
+      status.log("notice", `Service ${outline.name} is now running at version ${copy.release.version}.`);
     status.setNumber("version", copy.release.version);
     status.setProblem("postponement", this.plan.postponement);
     compareWithSavedCopy(this.round, copy);
@@ -233,7 +238,8 @@ export class StateExchange {
       invariantViolated(
         `an epoch is recorded when ${this.#accepted.size} of ${members.size} have accepted it`,
       );
-    const fail = (cause: string) => this.listener.failed(`It cannot write to the state directory: ${cause}.`);
+    const fail = (cause: string) =>
+      this.listener.failed(`This node cannot write to the state directory: ${cause}.`);
     if (members.size > 1)
       this.#cancelRecordTimer = host.setTimer(RECORD_TIMEOUT_MS, () =>
         fail(`the write has not finished after ${RECORD_TIMEOUT_MS / 1000} s`),

@@ -128,7 +128,7 @@ describe("a command", () => {
       () => {
         throw 1;
       },
-      { message: "a value was thrown" },
+      { message: "the thrown value is not an Error" },
     ],
     [
       "an error with other types",
@@ -155,7 +155,7 @@ describe("a command", () => {
 
   it("fails if it is interrupted", () => {
     expect(thrownBy(new Machine({}, () => undefined).do(refuse))).toMatchObject({
-      message: "it was interrupted",
+      message: "the command was interrupted",
     });
   });
 

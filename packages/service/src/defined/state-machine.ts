@@ -24,7 +24,7 @@ import { cancelTimer, setTimer, takeDueTimer } from "./timer-queue.ts";
 const TIMERS_PER_ENTRY = 1000;
 const BEFORE_FIRST_ROUND: RoundView = { epochId: "", members: [], operations: [] };
 
-const INTERRUPTED: Outcome = { thrown: "it was interrupted" };
+const INTERRUPTED: Outcome = { thrown: "the command was interrupted" };
 
 type Outcome = { readonly result: unknown } | { readonly thrown: unknown } | Reply;
 
@@ -155,7 +155,7 @@ export class StateMachine {
     if (operation === undefined) {
       if (operations !== this.#allCommands && Object.hasOwn(this.definition.timerCommands ?? {}, name))
         return { kind: "unsupported", text: "Only a timer can run this command." };
-      const cause = `Not all nodes have this operation: the service runs at version ${this.snapshot.version}.`;
+      const cause = `Not all nodes have this operation: the service is running at version ${this.snapshot.version}.`;
       return { kind: "unsupported", text: `${cause} Upgrade all nodes before the programs that call it.` };
     }
     try {
@@ -357,7 +357,7 @@ function orFailure<Result>(work: () => Result): Result | Failure {
 /** Refuses a huge text here, so that the ring's thread never gets it. The exact limit is in bytes, and is checked there. */
 function serializeBounded(value: unknown): string {
   const text = serialize(value);
-  if (text.length > MAX_BYTES) throw new RangeError("It is larger than 1 MiB when serialized.");
+  if (text.length > MAX_BYTES) throw new RangeError("The value is larger than 1 MiB when serialized.");
   return text;
 }
 
@@ -373,7 +373,7 @@ function replyOf(outcome: Outcome): Reply {
   } catch (error) {
     return {
       kind: "unsendable",
-      text: `It has run, but its result cannot be sent. ${describeThrown(error).message}`,
+      text: `The call has run, but its result cannot be sent. ${describeThrown(error).message}`,
     };
   }
 }
@@ -381,7 +381,8 @@ function replyOf(outcome: Outcome): Reply {
 /** Adds an event to the effects. It never throws, because the command has usually changed the state by then. */
 function emit(effects: Effects, event: TypedEvent): void {
   try {
-    if (typeof event?.type !== "string") throw new TypeError("It must be an object whose type is a string.");
+    if (typeof event?.type !== "string")
+      throw new TypeError("An event must be an object whose type is a string.");
     effects.events ??= [];
     effects.events.push(serializeBounded(event));
   } catch (error) {

@@ -93,7 +93,7 @@ export class Subscribers {
   emit(events: readonly string[]): void {
     if (this.#connections.length === 0 || events.length === 0) return;
     if (this.#queuedBytes > QUEUE_BYTES_MAX) {
-      this.lose("The service emits events faster than they can be written.");
+      this.lose("The service is emitting events faster than they can be written to the subscribers.");
       return;
     }
     const bytes = events.reduce((sum, text) => sum + eventBytesOf(text), 0);
@@ -130,7 +130,7 @@ export class Subscribers {
     const text = events[Math.floor(batch.written / receivers.length)]!;
     const bytes = encodeReply(REQUEST.subscribe, { kind: "result", text });
     if (bytes === null) {
-      this.lose("It is larger than 1 MiB when serialized.");
+      this.lose("The event is larger than 1 MiB when serialized.");
       return;
     }
     do {

@@ -80,7 +80,7 @@ export class ProcessRunner implements Runner {
         this.#failWhenEnded();
         this.#node?.listener.restarted();
       },
-      (error) => this.#fail(`Its module cannot be loaded again: ${describeThrown(error).message}`),
+      (error) => this.#fail(`The service's module cannot be loaded again: ${describeThrown(error).message}`),
     );
   }
 
@@ -93,7 +93,7 @@ export class ProcessRunner implements Runner {
     const outline = await this.#startProcess().loaded;
     // The other nodes have been told the name, the version and the operations.
     if (JSON.stringify(outline) !== JSON.stringify(this.#outline))
-      throw new Error("its definition has changed. Restart this node to run the new one.");
+      throw new Error("the service's definition has changed. Restart this node to run the new definition.");
   }
 
   #startProcess(): ServiceProcess {
@@ -162,7 +162,7 @@ export class ProcessRunner implements Runner {
       if (this.#silentMs <= 2 * limitMs + KILL_GRACE_MS) this.#watch();
       else
         this.#fail(
-          `Its code did not return within ${limitMs} ms (command_timeout), and could not be interrupted.`,
+          `The service's code did not return within ${limitMs} ms (command_timeout), and could not be interrupted.`,
         );
     });
   }

@@ -18,7 +18,7 @@ export function* reportsOf(results: readonly TaskResult[]): Generator<Report> {
       collectedBytes = 0;
     }
     if (eventBytes > ENTRY_EVENT_BYTES_MAX) {
-      const lostEvent = `One command has emitted more than ${ENTRY_EVENT_BYTES_MAX / 2 ** 20} MiB of events.`;
+      const lostEvent = `A single command emitted more than ${ENTRY_EVENT_BYTES_MAX / 2 ** 20} MiB of events.`;
       result = { ...result, events: [], lostEvent };
     } else if (eventBytes > REPORT_BYTES) {
       yield* eventReports(events);

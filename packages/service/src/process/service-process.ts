@@ -35,13 +35,13 @@ export class ServiceProcess {
     });
     this.#child = child;
     this.ended = new Promise((resolve) => {
-      child.on("error", ({ message }) => resolve(`Its process has failed: ${message}.`));
+      child.on("error", ({ message }) => resolve(`The service's process has failed: ${message}.`));
       child.on("exit", (code, signal) => resolve(describeExit(code, signal, heapMb)));
     });
     let timer: NodeJS.Timeout | undefined;
     this.loaded = new Promise<ServiceOutline | null>((resolve, reject) => {
       const fail = (reason: string) => reject(new Error(reason));
-      timer = setTimeout(fail, LOAD_TIMEOUT_MS, `it did not load within ${LOAD_TIMEOUT_MS / 1000} s`);
+      timer = setTimeout(fail, LOAD_TIMEOUT_MS, `the module did not load within ${LOAD_TIMEOUT_MS / 1000} s`);
       void this.ended.then(fail);
       child.on("message", (message: FromProcess) => {
         if (message.type === "loaded") resolve(message.outline);
@@ -65,8 +65,8 @@ export class ServiceProcess {
 function describeExit(code: number | null, signal: NodeJS.Signals | null, heapMb: number): string {
   // V8 ends with one of these when it cannot allocate.
   if (signal === "SIGABRT" || signal === "SIGTRAP")
-    return `Its process has aborted, probably because it has exhausted its heap of ${heapMb} MB (max_heap_mb).`;
+    return `The service's process has aborted, probably because it has exhausted its heap of ${heapMb} MB (max_heap_mb).`;
   return signal === null
-    ? `Its process has exited with code ${code}.`
-    : `Its process was killed by ${signal}.`;
+    ? `The service's process has exited with code ${code}.`
+    : `The service's process was killed by ${signal}.`;
 }

@@ -58,7 +58,8 @@ export class TestClient implements ServerConnection {
   /** Sends a request that must be answered at once. */
   responseTo(bytes: Uint8Array): Uint8Array {
     const response = this.ask(bytes);
-    if (!(response instanceof Uint8Array)) throw new Error(`${response} instead of a response`);
+    if (!(response instanceof Uint8Array))
+      throw new Error(`expected an immediate response from the engine, but got ${response}`);
     return response;
   }
 
