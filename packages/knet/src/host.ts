@@ -14,21 +14,30 @@ const REQUESTED_PINGS_KEPT = 3;
 /** How much round trips vary within a local network. */
 const LOCAL_RTT_MS = 2;
 
-/** Which links carry messages: the best one, all of them, or one after the other (spec knet 5.6). */
+/**
+ * Determines which of the working links to a host carry messages (spec knet 5.6):
+ *
+ * - "passive": only the best link, which is normally the link with the highest priority.
+ * - "active": all links at once, so each message is sent several times.
+ * - "rr": each link in turn (round robin).
+ */
 export type LinkPolicy = "passive" | "active" | "rr";
 
-/** A remote host, with the links to it and a record of the messages received from it. */
+/** The state of one remote host: the links to that host, and a record of the messages received from it. */
 export class Host {
-  /** The links, indexed by link number. Unused numbers are gaps. */
+  /** The links to this host, indexed by link number. The entry for an unused number is undefined. */
   readonly links: (Link | undefined)[] = [];
   /** The links that currently carry messages. The list is empty while the host is unreachable. */
   active: readonly Link[] = [];
   readonly window = new ReceiveWindow();
-  /** The number of the compression format that the host was seen to use, or 0 for none. */
+  /** The number of the compression format that this host has been seen to use, or 0 if it uses no compression. */
   compression = 0;
-  /** The counter with which the policy "rr" picks the next link. */
+  /** The counter that the round-robin policy "rr" uses to pick the next link. */
   turn = 0;
-  /** Whether a new process has pinged, replacing the one that sent messages, and has sent none itself yet. */
+  /**
+   * True if the host has restarted and its new process has not sent a message yet. The flag is set only if the previous
+   * process had sent messages.
+   */
   hasRestarted = false;
   /** When the latest pings of `KnetCore.ping` were sent, and whether one has been answered since. */
   #requestedMs: readonly (readonly number[])[] = [];
@@ -52,7 +61,10 @@ export class Host {
     return this.links.filter((link): link is Link => link?.connected === true);
   }
 
-  /** Selects the active links again, and returns whether they have changed. */
+  /**
+   * Recomputes `active`, the links that carry messages under the given policy. Returns true if the selection has
+   * changed.
+   */
   choose(policy: LinkPolicy): boolean {
     const chosen = linksFor(policy, this.#connectedLinks);
     const same = chosen.length === this.active.length && chosen.every((link, i) => link === this.active[i]);
@@ -65,21 +77,28 @@ export class Host {
   }
 
   /**
-   * Whether the host says "port unreachable" on every link that is up. A link that is down does not count: a firewall
-   * may have rejected it for a long time, which says nothing about why the others are silent now.
+   * True if the host answers with ICMP "port unreachable" on every link that is up. Links that are down are not
+   * considered. A firewall may have been rejecting such a link for a long time, which does not explain why the other
+   * links are silent now.
    */
   get refuses(): boolean {
     return this.reachable && this.#connectedLinks.every((link) => link.isRefused);
   }
 
-  /** Whether to ask for additional pings now. Those of one burst would all meet the same fate. */
+  /**
+   * Returns true if additional pings may be sent to the host now, and then records the time. Additional pings are
+   * limited to one round every 10 ms, because the pings of a single burst would all be lost or all arrive together.
+   */
   takeCheck(nowMs: number): boolean {
     if (nowMs - this.#checkedMs < CHECK_MS) return false;
     this.#checkedMs = nowMs;
     return true;
   }
 
-  /** Records the pings of `KnetCore.ping`, and returns whether an earlier one has been answered since the last call. */
+  /**
+   * Records the send times of the pings that `KnetCore.ping` has just requested. Returns true if a ping from an earlier
+   * request has been answered since the previous call.
+   */
   takeRequestedAnswer(sentMs: readonly number[]): boolean {
     const hasAnswer = this.#hasRequestedAnswer;
     this.#hasRequestedAnswer = false;
@@ -87,12 +106,18 @@ export class Host {
     return hasAnswer;
   }
 
-  /** Whether messages to the host have recently seemed to be lost. */
+  /**
+   * Returns true if `KnetCore.checkLinks` has tested this host within the last second, which means that messages to the
+   * host seem to be getting lost.
+   */
   isBeingChecked(nowMs: number): boolean {
     return nowMs - this.#checkedMs < CHECKED_FOR_MS;
   }
 
-  /** Records that the host has answered the ping of `sentMs`. It is alive, so its other links must now answer theirs. */
+  /**
+   * Records that the host has answered the ping that was sent at `sentMs`. The answer proves that the host is alive, so
+   * pings that were sent no later on any link count as lost unless they are answered soon.
+   */
   answered(sentMs: number, nowMs: number): void {
     if (this.#requestedMs.flat().includes(sentMs)) this.#hasRequestedAnswer = true;
     for (const link of this.links) {
@@ -104,14 +129,15 @@ export class Host {
     }
   }
 
-  /** The other links that are up. */
+  /** Returns all links to this host that are up, except `link`. */
   otherLinks(link: Link): readonly Link[] {
     return this.#connectedLinks.filter((other) => other !== link);
   }
 
   /**
-   * Decides which of the links that are up to avoid. A longer link is no alternative: a loss or a passing queue delays
-   * some messages, but a longer link delays all.
+   * Compares the links that are up, and decides for each link whether messages should avoid it. A link is compared only
+   * with the links whose round trip is about as short or shorter. Packet loss or a temporary queue delays some
+   * messages, but a link with a longer round trip would delay all messages.
    */
   compareLinks(nowMs: number): void {
     const links = this.#connectedLinks;
@@ -129,7 +155,10 @@ export class Host {
       link.judge(links.filter(({ queue }) => isAsFast(queue.shortestRttMs, rttMs)));
   }
 
-  /** The link that a message came on: the first with that address. */
+  /**
+   * Returns the link on which a message from `address` is taken to have arrived: the first link on which the host has
+   * that address. Returns undefined if there is no such link.
+   */
   linkFrom(address: string): Link | undefined {
     for (const link of this.links) {
       if (link?.address === address) return link;
@@ -137,7 +166,10 @@ export class Host {
     return undefined;
   }
 
-  /** Records that a message or a fragment has arrived. Call it before the window takes the number. */
+  /**
+   * Records that a message or a fragment has arrived from the host. Call this method before passing the sequence number
+   * to `window`.
+   */
   heard(sequence: number, nowMs: number): void {
     this.#noteNumber(sequence, nowMs);
     this.#heard = true;
@@ -146,9 +178,13 @@ export class Host {
   }
 
   /**
-   * Handles the sequence number in a timed ping, from which a restart has to be guessed (spec knet 6.3). The number 0
-   * means that the host has sent no message since it started, unless its first message has just overtaken the ping.
-   * That ping may be lost, or never sent, so a number that has gone back shows a restart too.
+   * Handles the message sequence number in a regular (timed) ping from the host, and infers from the number whether the
+   * host has restarted (spec knet 6.3). Two observations indicate a restart:
+   *
+   * - The number is 0, which means that the host has sent no message since it started. This is ignored if the host's
+   *   first message has only just overtaken the ping.
+   * - The number has gone backwards. This check is needed because the ping with the number 0 may be lost, or never be
+   *   sent.
    */
   pinged(link: Link, sequence: number, nowMs: number): void {
     const isLate = this.#timedSequence === 0 && nowMs - this.#heardMs <= OVERTAKEN_MS;
@@ -158,8 +194,10 @@ export class Host {
   }
 
   /**
-   * Handles the number in a timed ping of a host whose restarts are proven by replay protection. It goes back only on a
-   * machine that is restored from a snapshot, which may overtake its old counters before it learns of them.
+   * Handles the message sequence number in a regular (timed) ping from a host whose restarts are detected by replay
+   * protection. If the number has gone backwards, the receive window is cleared. That happens only when the host's
+   * machine was restored from a snapshot. Such a host may exceed its old packet counters before it learns of them, so
+   * replay protection would not reveal the restore.
    */
   provenPinged(link: Link, sequence: number, nowMs: number): void {
     if (sequence !== 0 && this.#hasGoneBack(link, sequence, nowMs)) this.window.clear();
@@ -172,8 +210,9 @@ export class Host {
   }
 
   /**
-   * Handles the number in an untimed ping, which keeps the window in step while no messages arrive. It arrives on every
-   * link but counts only once.
+   * Handles the message sequence number in an untimed ping, which a host sends outside its ping schedule. The number
+   * keeps the receive window in step with the sender while no messages arrive. The same ping arrives on every link, but
+   * is counted only once.
    */
   forcePinged(sequence: number, nowMs: number): void {
     const isNew = sequence !== this.#untimedSequence;
@@ -188,7 +227,10 @@ export class Host {
     if (!this.window.isBehind(sequence)) this.#currentMs = nowMs;
   }
 
-  /** Forgets what was known about the host's previous process. */
+  /**
+   * Called when the host has restarted. Clears the receive window and the compression format of the host's previous
+   * process.
+   */
   restarted(): void {
     this.window.clear();
     this.compression = 0;

@@ -13,13 +13,18 @@ import type { MessageCompression } from "./message-compression.ts";
 import { ReplayReport } from "./replay-report.ts";
 
 /**
- * Carries messages of up to 64 KiB between known hosts, over up to eight links each, as libknet 1.25 does (spec knet).
- * It has no socket and no clock: it takes datagrams and the time, and produces datagrams, messages and log lines.
- * Messages may be lost but are never duplicated. A user that needs reliability, such as the ring, has to retransmit.
+ * The kronosnet (knet) protocol as a state machine. The protocol carries messages of up to 64 KiB between known hosts,
+ * over up to eight links to each host, as libknet 1.25 does (spec knet).
+ *
+ * This class has no sockets and no clock. It takes datagrams and the time as input, and produces datagrams, messages
+ * and log lines. Use `openKnet` to get an instance with real sockets.
+ *
+ * Messages may be lost, but are never duplicated. An application that needs reliable delivery, such as the Totem ring,
+ * must retransmit lost messages itself.
  */
 export class KnetCore {
   readonly counters = new KnetCounters();
-  /** Counts the packets that replay protection has refused. */
+  /** Counts and logs the packets that replay protection has rejected. */
   readonly replays: ReplayReport;
   readonly #guard: ReplayGuard;
   readonly #environment: KnetEnvironment;
@@ -28,7 +33,10 @@ export class KnetCore {
   readonly #monitor: LinkMonitor;
   readonly #receiver: FrameReceiver;
 
-  /** @param envelope an envelope in the format "knet"; a `ChangingEnvelope` may be changed while in use */
+  /**
+   * @param envelope the envelope that encrypts and authenticates datagrams, in the format "knet". A `ChangingEnvelope`
+   *   may be changed while it is in use.
+   */
   constructor(
     topology: KnetTopology,
     envelope: PacketEnvelope,
@@ -51,24 +59,30 @@ export class KnetCore {
     this.#receiver = new FrameReceiver(parts, compression, this.#monitor);
   }
 
-  /** The other hosts, by id. */
+  /** The state of each remote host, by host id. The local host is not included. */
   get hosts(): ReadonlyMap<number, Host> {
     return this.#table.hosts;
   }
 
-  /** The senders whose datagrams were refused most recently, and why. */
+  /** The most recent senders of rejected datagrams, each with the reason for the rejection. */
   get refusals(): readonly PeerError[] {
     return this.#receiver.refusals;
   }
 
-  /** Whether we currently hear a host that does not hear us on any link. */
+  /**
+   * Returns true if the path to a host is one-way: the host is unreachable on all links, although its pings are still
+   * arriving on at least one link.
+   */
   isOneWay(hostId: number): boolean {
     const host = this.#table.hosts.get(hostId);
     const nowMs = this.#environment.now();
     return host?.reachable === false && host.links.some((link) => link?.isOneWay(nowMs));
   }
 
-  /** Whether several hosts reach this one on a link, and none hears it there. */
+  /**
+   * Returns true if, on the link with the given number, pings are arriving from at least two hosts but no host seems to
+   * be receiving this host's packets. That suggests a fault on this host.
+   */
   isUnheard(number: number): boolean {
     const nowMs = this.#environment.now();
     const links = [...this.#table.hosts.values()].flatMap((host) => host.links[number] ?? []);
@@ -76,12 +90,12 @@ export class KnetCore {
     return live.length > 1 && live.every((link) => link.seemsOneWay(nowMs));
   }
 
-  /** The number of message bytes that currently fit in one datagram. */
+  /** The number of message bytes that currently fit into one datagram. Longer messages are fragmented. */
   get dataMtuBytes(): number {
     return this.#table.dataMtuBytes;
   }
 
-  /** The number of message bytes that fit in one datagram on this link. */
+  /** Returns the number of message bytes that fit into one datagram on the given link. */
   linkMtuBytes(link: Link): number {
     return this.#table.linkMtuBytes(link);
   }
@@ -98,18 +112,19 @@ export class KnetCore {
   }
 
   /**
-   * Sends a message of 1 to 65536 bytes to every host that can be reached.
-   * @throws RangeError for another length
+   * Sends a message to every reachable host. The message must be 1 to 65536 bytes long.
+   * @throws RangeError if the message is empty or too long
    */
   multicast(message: Uint8Array, offset = 0, length = message.length - offset): void {
     this.#sender.multicast(message, offset, length);
   }
 
   /**
-   * Sends a message to one host, and returns whether the host is reachable.
-   * @param fragmentCopies how often to send each datagram if the message needs several, all of which must arrive. Use
-   *   more than 1 for a message that keeps getting lost; that also suspends segmentation offload for ten minutes.
-   * @throws RangeError as `multicast` does
+   * Sends a message of 1 to 65536 bytes to one host. Returns true if the host is reachable.
+   * @param fragmentCopies the number of copies to send of each datagram if the message needs several datagrams, all of
+   *   which must arrive. Use more than 1 for a message that keeps getting lost. Doing so also suspends UDP segmentation
+   *   offload for ten minutes.
+   * @throws RangeError if the message is empty or too long
    */
   send(
     hostId: number,
@@ -121,43 +136,60 @@ export class KnetCore {
     return this.#sender.send(hostId, message, offset, length, fragmentCopies);
   }
 
-  /** Handles a datagram from the numeric address `from`. The bytes need to stay valid only during the call. */
+  /**
+   * Handles a datagram that was received from the numeric IP address `from`. The bytes have to stay valid only during
+   * the call.
+   */
   receive(bytes: Uint8Array, offset: number, length: number, from: string): void {
     this.#receiver.receive(bytes, offset, length, from);
   }
 
   /**
-   * Refuses from now on the encrypted messages that have not arrived although a later packet of their sender has. Call
-   * it when those can only do harm.
+   * Makes replay protection reject every encrypted message that is still in flight although a later packet from the
+   * same sender has already arrived. Call this method when such delayed messages could only do harm.
    */
   dropOvertaken(): void {
     this.#guard.dropOvertaken();
   }
 
-  /** Whether replay protection knows the process of a host, so that `suspect` reports its restart for certain. */
+  /**
+   * Returns true if replay protection has identified the process that currently runs on the host. A restart of that
+   * process is then guaranteed to be reported to the `suspect` callback.
+   */
   isProven(hostId: number): boolean {
     return this.#guard.isProven(hostId);
   }
 
-  /** Handles an ICMP "port unreachable" for a datagram that was sent to this numeric address on a link. */
+  /**
+   * Handles an ICMP "port unreachable" error for a datagram that was sent to the IP address `address` on the link with
+   * the given number.
+   */
   portUnreachable(number: number, address: string): void {
     this.#monitor.portUnreachable(number, address);
   }
 
-  /** Pings the hosts and detects links that no longer answer. Call it every `TICK_MS`. */
+  /**
+   * Sends the pings that are due, and detects the links that no longer answer. Call this method every `TICK_MS` (200)
+   * milliseconds.
+   */
   tick(): void {
     this.#monitor.tick();
   }
 
   /**
-   * Pings a host on all links whose window is open, at most every 10 ms. Call it while messages to the host seem to be
-   * lost: a few such calls show which link loses them, and messages then take another.
+   * Tests the links to a host with additional pings. Call this method while messages to the host seem to be getting
+   * lost. A few calls reveal which link is losing packets, and messages then take another link.
+   *
+   * The pings are sent at most every 10 ms, and a link is skipped while it has too many unanswered pings.
    */
   checkLinks(hostId: number): void {
     this.#monitor.checkLinks(hostId);
   }
 
-  /** Asks for a ping on each link to a host. Returns whether one of these was answered since the last call. */
+  /**
+   * Pings a host on each link, except on links that have too many unanswered pings. Returns true if a ping from an
+   * earlier call has been answered since the previous call.
+   */
   ping(hostId: number): boolean {
     return this.#monitor.ping(hostId);
   }

@@ -9,27 +9,48 @@ import { QueueDelay } from "./queue-delay.ts";
 /** The interval at which `KnetCore.tick` must be called to check the links. */
 export const TICK_MS = 200;
 
-/** The number of a link's failures whose times are kept. */
+/** The number of recent failure times that are kept for each link. */
 const FAILURES_KEPT = 32;
-/** A link becomes lossy when it has lost this many of its recent pings. */
+/** A link becomes lossy when at least this many of its recent pings were lost. */
 const LOSSY_PINGS = 4;
-/** A lossy link is clean again when it has lost at most this many. */
+/** A lossy link stops being lossy when at most this many of its recent pings were lost. */
 const CLEAN_PINGS = 1;
-/** A link that has failed must answer so many pings in a row. Each return of a lossy link starts a merge that stalls. */
+/**
+ * The number of consecutive pings that must be answered before a failed link comes up again. Without this test, each
+ * return of a lossy link would start a ring merge that then stalls.
+ */
 const PROOF_ANSWERS = 6;
 
-/** The priority of a link and the settings for monitoring it. They are the same for all hosts (spec knet 4.2). */
+/**
+ * The priority of a link, and the settings for monitoring the link with pings. The same values apply to all remote
+ * hosts on that link (spec knet 4.2).
+ */
 export interface LinkTimes {
-  /** The policy "passive" uses the link with the highest priority, 0 to 255. */
+  /**
+   * The link's priority, from 0 to 255. The policy "passive" uses the working link with the highest priority.
+   * `openKnet` defaults to 1.
+   */
   readonly priority: number;
+  /** The interval between two pings on the link, in milliseconds. `openKnet` defaults to 750. */
   readonly pingIntervalMs: number;
-  /** The ping interval while the link is not up, unless it flaps. It decides how soon the link returns. Default: `pingIntervalMs`. */
+  /**
+   * The interval between pings while the link is not up, in milliseconds. A shorter interval lets a repaired link
+   * return sooner. The value is ignored for a flapping link, which has failed again soon after its last return.
+   * Defaults to `pingIntervalMs`.
+   */
   readonly downPingIntervalMs?: number;
-  /** The link goes down after this time (at least two ticks) plus twice the mean latency without an answer. */
+  /**
+   * The timeout for answers to pings (pongs), in milliseconds. The link goes down if no answer arrives for this time
+   * plus twice the mean round-trip time. A value below 400 ms (two ticks) counts as 400 ms. `openKnet` defaults to
+   * 1500.
+   */
   readonly pongTimeoutMs: number;
-  /** The link comes up when more than this number of answers have arrived. */
+  /** The link comes up when more than this number of pings have been answered. `openKnet` defaults to 2. */
   readonly pongCount: number;
-  /** The approximate number of recent answers over which the latency is averaged. */
+  /**
+   * The approximate number of recent pings over which the link's round-trip time is averaged. `openKnet` defaults to
+   * 2048.
+   */
   readonly latencySamples: number;
 }
 
@@ -42,30 +63,44 @@ export interface Traffic {
 type Direction = Readonly<Record<"data" | "ping" | "pong" | "pmtu", Traffic>>;
 
 /**
- * Counts the traffic of a link since its creation or the last `clear`. Sent bytes are counted after sealing, and
- * received bytes after opening.
+ * The statistics of one link since its creation, or since the last call of `clear`. Sent bytes are counted after
+ * encryption, and received bytes are counted after decryption.
  */
 export class LinkCounters {
   readonly tx: Direction = direction();
   readonly rx: Direction = direction();
-  /** The datagrams of `tx` that this machine refused to send. */
+  /**
+   * The number of datagrams of each kind that this machine failed to send. These datagrams are also counted in `tx`.
+   */
   txErrors = { data: 0, ping: 0, pong: 0, pmtu: 0 };
-  /** Why it refused the latest ping, such as `EPERM`, or null. */
+  /** The system's error code, such as `EPERM`, if this machine failed to send the latest ping. Otherwise null. */
   pingError: string | null = null;
-  /** 1 until the counters are cleared. C counts the configuration of a link among its `downs`. */
+  /**
+   * The number of times that the link has been configured: 1 until the counters are cleared, and 0 afterwards. The
+   * field exists because libknet counts the configuration of a link as one of the link's `downs`.
+   */
   configurations = 1;
   ups = 0;
   downs = 0;
-  /** As in C, these are the extremes of the average, not of the round trips. */
+  /**
+   * The lowest value that `latencyMeanUs` has had, in microseconds. As in libknet, this field and `latencyMaxUs` are
+   * the extremes of the mean, and not of individual round trips.
+   */
   latencyMinUs = Number.POSITIVE_INFINITY;
   latencyMaxUs = 0;
-  /** The link has an average of its own for its timeouts, which `clear` must not change. */
+  /**
+   * The mean round-trip time of the link's pings, in microseconds. `Link` keeps a separate mean for its timeouts,
+   * because `clear` must not affect the timeouts.
+   */
   latencyMeanUs = 0;
   latencySamples = 0;
-  /** The round trip of the latest answer, even if it came too late to count for the average. */
+  /**
+   * The round-trip time of the most recently answered ping, in microseconds, even if the answer came too late to count
+   * towards the mean.
+   */
   latencyLastUs = 0;
 
-  /** Records a round trip. The average has the weight of at most `samplesMax` of them. */
+  /** Adds a round-trip time to the moving average. The average covers about the last `samplesMax` samples. */
   addLatency(latencyUs: number, samplesMax: number): void {
     this.latencySamples = Math.min(this.latencySamples + 1, samplesMax);
     this.latencyMeanUs += (latencyUs - this.latencyMeanUs) / this.latencySamples;
@@ -101,27 +136,32 @@ export function count(traffic: Traffic, bytes: number): void {
   traffic.bytes += bytes;
 }
 
-/** Hosts that the same datagrams reach on one link. */
+/** A group of remote hosts to which the same datagrams are sent on one link number. */
 export interface Route {
   readonly link: number;
   readonly links: readonly Link[];
   readonly hostIds: readonly number[];
 }
 
-/** A link is probing from the host's first answer until enough have come. `answeredMs` is the time of the last one. */
+/**
+ * The state of a link. A link is "probing" from the host's first answer to a ping until enough answers have arrived to
+ * bring the link up. `answeredMs` is the time of the latest answer.
+ */
 type LinkState =
   | { readonly name: "down" }
   | { readonly name: "probing"; answeredMs: number; answers: number }
   | { readonly name: "up"; readonly sinceMs: number; answeredMs: number };
 
 /**
- * One path to one host (spec knet 5). Pings are sent at an interval. Several answers in a row bring the link up, and it
- * goes down when none arrives within the timeout. The timeout is the same from the start. C multiplies it by ten in the
- * first seconds of a link, so a link that fails during that time causes a token loss.
+ * The state of one network path to one remote host (spec knet 5). The link is monitored with periodic pings. It comes
+ * up after several answers in a row, and goes down when no answer arrives within the timeout.
+ *
+ * The same timeout applies from the start. libknet multiplies the timeout by ten during the first seconds of a link, so
+ * a link that fails during that time causes a token loss in C Corosync.
  */
 export class Link {
   readonly counters = new LinkCounters();
-  /** The route that reaches only this host. */
+  /** The route for unicasts on this link. Its only recipient is this link's remote host. */
   readonly route: Route;
   readonly loss = new PingLoss();
   readonly pings = new PingWindow();
@@ -130,31 +170,33 @@ export class Link {
   readonly #oneWay = new OneWayWatch();
   readonly #failuresMs: number[] = [];
   #state: LinkState = { name: "down" };
-  /** Set from a failure until the link is up again. */
+  /**
+   * The test that a failed link must pass. The field is set when the link fails, and is null again once the link is up.
+   */
   #probation: Probation | null = null;
   #latencyUs = 0;
   #samples = 0;
-  /** When the last round trip ended that the counters include. */
+  /** The time at which the latest round trip that was added to `counters` ended. */
   #sampledMs = Number.NEGATIVE_INFINITY;
   #lossPercent = 0;
   #isLossy = false;
   #isBehind = false;
   #isAvoided = false;
   #isRefused = false;
-  /** Whether the link failed again soon after its last return. */
+  /** True if the link failed again soon after it last came up. */
   #isFlapping = false;
   #acceptsConnected = false;
   #pingedMs = Number.NEGATIVE_INFINITY;
   #unanswered = false;
-  /** When the last ping was sent whose answer counted towards bringing the link up. */
+  /** The send time of the latest ping whose answer counted towards bringing the link up. */
   #countedMs = Number.NEGATIVE_INFINITY;
-  /** When the host last pinged us. */
+  /** The time at which a ping from the remote host last arrived on this link. */
   #heardMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     readonly hostId: number,
     readonly number: number,
-    /** Numeric address of the host on this link. */
+    /** The remote host's numeric IP address on this link. */
     readonly address: string,
     public mtu: PathMtu,
     public times: LinkTimes,
@@ -166,57 +208,82 @@ export class Link {
     return this.#state.name === "up";
   }
 
-  /** Whether the host has answered recently. The path can be probed only if it has. */
+  /**
+   * True if the remote host has recently answered a ping on this link, even if the link is not up yet. MTU probes are
+   * sent only while this is true.
+   */
   get answers(): boolean {
     return this.#state.name !== "down";
   }
 
-  /** Whether the link has failed, and has not yet answered enough pings in a row. */
+  /**
+   * True if the link has failed, and not enough consecutive pings have been answered since then for the link to come up
+   * again.
+   */
   get isOnProbation(): boolean {
     return this.#probation?.isPassed === false;
   }
 
-  /** When the link last went down, the oldest first. */
+  /** The times at which the link has gone down, oldest first. Only the latest 32 times are kept. */
   get failuresMs(): readonly number[] {
     return this.#failuresMs;
   }
 
-  /** The mean round-trip time of a ping. */
+  /** The mean round-trip time of the link's pings, in microseconds. */
   get latencyUs(): number {
     return this.#latencyUs;
   }
 
-  /** The loss of the recent pings in percent, as of the host's last answer. It counts both directions together. */
+  /**
+   * The percentage of the recent pings that were lost, as computed when the host last answered. A ping counts as lost
+   * whether the ping itself or its answer was dropped.
+   */
   get lossPercent(): number {
     return this.#lossPercent;
   }
 
-  /** Whether the log has named the link as lossy. */
+  /**
+   * True if the link has lost so many of its recent pings that it was reported as lossy in the log, and has not
+   * recovered since.
+   */
   get isLossy(): boolean {
     return this.#isLossy;
   }
 
-  /** Whether the link carries no messages although it is up, because it loses or delays far more than another. */
+  /**
+   * True if messages avoid this link although it is up, because it loses or delays far more packets than another link
+   * to the same host.
+   */
   get isAvoided(): boolean {
     return this.#isAvoided;
   }
 
-  /** Whether the host has said "port unreachable" here since its last answer. */
+  /** True if the remote host has sent an ICMP "port unreachable" error on this link since it last answered a ping. */
   get isRefused(): boolean {
     return this.#isRefused;
   }
 
-  /** Whether a ping from the connected socket has been answered, so that no firewall rejects that socket's port. */
+  /**
+   * True if a ping from the separate, connected socket (see `KnetEnvironment.sendConnected`) has been answered. The
+   * answer proves that no firewall rejects that socket's source port.
+   */
   get acceptsConnected(): boolean {
     return this.#acceptsConnected;
   }
 
-  /** Whether the host has pinged us recently but does not hear us. */
+  /**
+   * Returns true if the link is one-way: the remote host's pings are arriving, but the remote host is not answering
+   * this host's pings.
+   */
   isOneWay(nowMs: number): boolean {
     return this.#oneWay.isOneWay && this.#isHeard(nowMs);
   }
 
-  /** Like `isOneWay`, but true earlier, because links that fail together do not reach that verdict together. */
+  /**
+   * Returns true if the link is suspected of being one-way. This method needs fewer unanswered pings than `isOneWay`.
+   * Use it to compare links, because links that fail at the same moment do not all satisfy `isOneWay` at the same
+   * moment.
+   */
   seemsOneWay(nowMs: number): boolean {
     return this.#oneWay.isSuspected && this.#isHeard(nowMs);
   }
@@ -225,20 +292,29 @@ export class Link {
     return nowMs - this.#heardMs < 3 * this.times.pingIntervalMs + TICK_MS;
   }
 
-  /** Records a ping from the host. Returns true at the moment when the link turns out to be one-way. */
+  /**
+   * Records that a ping has arrived from the remote host. Returns true only for the ping at which the link is first
+   * found to be one-way.
+   */
   pingReceived(nowMs: number): boolean {
     if (!this.#isHeard(nowMs)) this.#oneWay.excuseSilence();
     this.#heardMs = nowMs;
     return this.#oneWay.pingReceived(this.#isLossy);
   }
 
-  /** Forgets the unanswered pings, because the host had no process that could have answered them. */
+  /**
+   * Stops counting the recent unanswered pings against this link. Called when the remote host had no running process
+   * that could have answered them.
+   */
   excuseSilence(): void {
     this.#oneWay.excuseSilence();
     this.loss.forgetOutage();
   }
 
-  /** Records that the host has answered, and returns whether the link counted as one-way until now. */
+  /**
+   * Records that the remote host has answered a ping. Returns true if the link was considered one-way until this
+   * answer.
+   */
   pongReceived(): boolean {
     const wasOneWay = this.#oneWay.isOneWay;
     this.#oneWay.pongReceived();
@@ -249,21 +325,34 @@ export class Link {
     this.#acceptsConnected = true;
   }
 
-  /** Records "port unreachable". The link stays up, because ICMP is not authenticated. */
+  /**
+   * Records an ICMP "port unreachable" error from the remote host. The link stays up, because ICMP is not
+   * authenticated.
+   */
   refused(): void {
     this.#isRefused = true;
   }
 
-  /** Each return of a flapping link costs the ring another timeout, so it must answer for as long as in C. */
+  /**
+   * The current ping interval. A flapping link does not get the shorter `downPingIntervalMs`, so it must keep answering
+   * for as long as in libknet before it comes up. Each return of a flapping link costs the ring another timeout.
+   */
   get #pingIntervalMs(): number {
     const { pingIntervalMs, downPingIntervalMs = pingIntervalMs } = this.times;
     return this.connected || this.#isFlapping ? pingIntervalMs : downPingIntervalMs;
   }
 
   /**
-   * Whether to ping in this tick, because the interval would end before the next one. A link that has never been up is
-   * pinged on every tick once the host answers, so that a starting cluster gets its links quickly.
-   * @param repeats whether to repeat an unanswered ping, or else a single lost packet takes the link down, as in C
+   * Returns true if a ping should be sent in the current tick. That is the case if any of the following holds:
+   *
+   * - The ping interval would end before the next tick.
+   * - The link has never been up, and the host has started to answer. Pinging on every tick then brings up the links of
+   *   a starting cluster quickly.
+   * - `repeats` is true, the link is up, and the latest ping has been unanswered for twice the mean round-trip time.
+   *
+   * The last two conditions do not apply while the link has too many unanswered pings.
+   * @param repeats whether to repeat unanswered pings. Without repeats, a single lost packet takes the link down, as in
+   *   libknet.
    */
   isPingDue(nowMs: number, repeats: boolean): boolean {
     const waitedMs = nowMs - this.#pingedMs;
@@ -273,7 +362,7 @@ export class Link {
     return repeats && this.connected && this.#unanswered && waitedMs > (2 * this.#latencyUs) / 1000;
   }
 
-  /** Records that a ping was sent. */
+  /** Records that a regular ping was sent, which restarts the ping interval. */
   pinged(nowMs: number): void {
     this.#pingedMs = nowMs;
     this.#unanswered = true;
@@ -281,17 +370,23 @@ export class Link {
     this.#oneWay.pingSent();
   }
 
-  /** Records an additional ping. Many of these fit into a short pause of the host, so they do not count as ignored. */
+  /**
+   * Records that an additional ping was sent outside the regular schedule. Additional pings do not count towards
+   * declaring the link one-way, because many of them can go unanswered during one short pause of the remote host.
+   */
   checked(nowMs: number): void {
     this.pings.sent(nowMs);
     this.#probation?.nextProbe(nowMs);
     if (this.connected) this.loss.pinged(nowMs);
   }
 
-  /** Records the answer to a ping sent at `sentMs`, and returns whether a link that is not up has its `pongCount`. */
+  /**
+   * Records the answer to the ping that was sent at `sentMs`. Returns true if the link is not up yet, but has now
+   * received more than `pongCount` answers.
+   */
   answered(sentMs: number, nowMs: number): boolean {
     const latencyMs = nowMs - sentMs;
-    // An impossible timestamp comes from an earlier process at this address, or is forged.
+    // An impossible timestamp was either sent by an earlier process at this address, or is forged.
     if (!(latencyMs >= 0 && Number.isFinite(latencyMs))) return false;
     if (this.#state.name === "down") this.#state = { name: "probing", answeredMs: nowMs, answers: 0 };
     const state = this.#state;
@@ -305,7 +400,8 @@ export class Link {
     if (latencyMs > pongTimeoutMs) return false;
     this.#measure(sentMs, nowMs);
     if (state.name === "up") return false;
-    // After a failure, `pongCount` stands for a time, which additional pings must not shorten.
+    // After a failure, `pongCount` makes the link prove itself for that many ping intervals. Additional pings must not
+    // shorten that time.
     const isAdditional = sentMs - this.#countedMs + TICK_MS <= this.#pingIntervalMs;
     if (!isAdditional || this.#failuresMs.length === 0) {
       this.#countedMs = sentMs;
@@ -319,13 +415,13 @@ export class Link {
     const latencyUs = 1000 * (nowMs - sentMs);
     this.#samples = Math.min(this.#samples + 1, latencySamples);
     this.#latencyUs += (latencyUs - this.#latencyUs) / this.#samples;
-    // A pause of the host counts once, however many additional pings have waited for it.
+    // A pause of the remote host counts as one sample, no matter how many additional pings it has delayed.
     if (sentMs < this.#sampledMs) return;
     this.#sampledMs = nowMs;
     this.counters.addLatency(latencyUs, latencySamples);
   }
 
-  /** Updates the loss that is reported, and returns whether the link has become lossy or clean. */
+  /** Recomputes `lossPercent` and `isLossy`. Returns true if `isLossy` has changed. */
   measureLoss(nowMs: number): boolean {
     const { count, percent } = this.loss.lost(nowMs, this.queue.delayMs);
     const wasLossy = this.#isLossy;
@@ -335,8 +431,17 @@ export class Link {
   }
 
   /**
-   * A link falls behind when far more of its pings are overdue than on the best alternative, and until about as few are.
-   * The gap between the two limits keeps links of similar quality from taking turns.
+   * Decides whether this link is "behind", which means that it loses or delays far more pings than the best link to the
+   * same host. `judge` avoids a link that is behind.
+   *
+   * The link falls behind when `overdue` reaches `2 * leastOverdue + 4`. It recovers when `overdue` drops to
+   * `leastOverdue + 1`. The gap between the two thresholds keeps traffic from switching back and forth between links of
+   * similar quality.
+   *
+   * For example, if the best link has 1 overdue ping, this link falls behind at 6 overdue pings, and recovers at 2.
+   * @param overdue the number of this link's recent pings whose answers are overdue
+   * @param leastOverdue the lowest such number among the links whose round trip is about as short as this link's, or
+   *   shorter
    */
   compareOverdue(overdue: number, leastOverdue: number): void {
     const isSomewhatWorse = overdue > leastOverdue + CLEAN_PINGS;
@@ -344,28 +449,41 @@ export class Link {
     this.#isBehind = this.#isBehind ? isSomewhatWorse : isFarWorse;
   }
 
-  /** Avoids the link if it is behind, or if an alternative is not, and has been free of a queue for longer. */
+  /**
+   * Decides whether messages should avoid this link, and sets `isAvoided`. Each of two conditions is sufficient:
+   *
+   * - This link is behind: it has far more overdue pings than the best link (see `compareOverdue`).
+   * - This link has recently had a queueing delay, and one of the `alternatives` is better. An alternative is better if
+   *   it is not behind, and either has had no recent queueing delay, or its delay has ended and was last seen before
+   *   this link's delay was.
+   * @param alternatives the links to the same host that are up, and whose round trip is about as short as this link's,
+   *   or shorter
+   */
   judge(alternatives: readonly Link[]): void {
     const isBetter = (link: Link) => !link.#isBehind && link.queue.isBetterThan(this.queue);
     this.#isAvoided = this.#isBehind || alternatives.some(isBetter);
   }
 
-  /** Whether the host has not answered for too long. */
+  /**
+   * Returns true if the link should be marked as down, because no answer to a ping has arrived within the timeout.
+   * Returns false if the link is already down.
+   */
   isLost(nowMs: number): boolean {
     const timeoutMs = Math.max(this.times.pongTimeoutMs, 2 * TICK_MS) + (2 * this.#latencyUs) / 1000;
     return this.#state.name !== "down" && nowMs - this.#state.answeredMs >= timeoutMs;
   }
 
   /**
-   * Extends the timeout by `pauseMs`, during which this process was paused and could not receive answers. An answer that
-   * has been read since then has already restarted it.
+   * Extends the link's timeout by `pauseMs`, the time during which this process was paused and could not read answers.
+   * The timeout is never extended beyond a full timeout from `nowMs`, because an answer that was read after the pause
+   * has already restarted it.
    */
   extendTimeouts(pauseMs: number, nowMs: number): void {
     const state = this.#state;
     if (state.name !== "down") state.answeredMs = Math.min(nowMs, state.answeredMs + pauseMs);
   }
 
-  /** Marks a link that `answers` as up. */
+  /** Marks the link as up. The remote host must have answered a ping, so that `answers` is true. */
   up(): void {
     if (this.#state.name === "down")
       invariantViolated(
@@ -377,7 +495,7 @@ export class Link {
     this.counters.ups++;
   }
 
-  /** Marks the link as down, and returns whether it was up. */
+  /** Marks the link as down. Returns true if the link was up before the call. */
   down(nowMs: number): boolean {
     const before = this.#state;
     const wasUp = before.name === "up";

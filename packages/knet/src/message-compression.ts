@@ -8,41 +8,49 @@ export const COMPRESSION_NAMES = ["none", "zlib", "lz4", "lz4hc", "lzo2", "lzma"
 /** The number of zstd, which is sent only to hosts that use it themselves (spec knet 9). */
 export const ZSTD = COMPRESSION_NAMES.indexOf("zstd");
 
-/** The name of a compression format in the configuration. */
+/** The name of a compression format, as used in `CompressionSettings.model`. */
 export type CompressionName = (typeof COMPRESSION_NAMES)[number];
 
-/** Compresses and decompresses in one format. Use each result before you call the same function again. */
+/**
+ * Compresses and decompresses data in one format. A result may be overwritten by the next call of the same method, so
+ * use or copy it before then.
+ */
 export interface Codec {
   /**
    * Returns the compressed message.
-   * @param level the configured level; 0 selects the default
+   * @param level the configured compression level; 0 selects the format's default level
    */
   compress(message: Uint8Array, level: number): Uint8Array;
-  /** @throws when the bytes are not in this format, or expand to more than `maxBytes` */
+  /**
+   * Returns the decompressed message.
+   * @throws if the payload is not in this format, or expands to more than `maxBytes` bytes
+   */
   decompress(payload: Uint8Array, maxBytes: number): Uint8Array;
 }
 
 /**
- * Finds the codec of a format, or null if there is none. Called once for each format, when it is first
- * needed.
+ * Returns the codec for a compression format, or null if none is available. The function is called once for each
+ * format, when that format is first needed.
  */
 export type FindCodec = (name: Exclude<CompressionName, "none" | "zlib">) => Codec | null;
 
-/** How messages are compressed. */
+/** The settings for compressing outgoing messages. `model` names the compression format, or is "none". */
 export interface CompressionSettings {
   readonly model: CompressionName;
   /** The compression level. 0 selects the default of the format. */
   readonly level: number;
-  /** Only messages longer than this are compressed. 0 selects the default of 100 bytes. */
+  /** The length in bytes that a message must exceed to be compressed. 0 selects the default of 100 bytes. */
   readonly thresholdBytes: number;
 }
 
-/** Compresses messages in one format, and decompresses all formats that it knows. */
+/**
+ * Compresses outgoing messages in the configured format, and decompresses incoming messages in any available format.
+ */
 export interface MessageCompression {
-  /** The number of the format that `compress` produces, or 0 for none. */
+  /** The number that identifies the configured compression format on the wire, or 0 if messages are not compressed. */
   readonly kind: number;
   readonly thresholdBytes: number;
-  /** Returns the message in its compressed form, or null when it is sent as it is. */
+  /** Returns the compressed message, or null if the message is to be sent uncompressed. */
   compress(message: Uint8Array): Uint8Array | null;
   /** Returns the decompressed message, or null if the format is unknown or the payload is invalid. */
   decompress(kind: number, payload: Uint8Array): Uint8Array | null;

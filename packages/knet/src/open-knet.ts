@@ -30,49 +30,79 @@ const SOCKET_BUFFER_BYTES = 8 * 1024 * 1024;
 /** The type of service that libknet gives to IPv4 packets without a code point. */
 const IPTOS_LOWDELAY = 0x10;
 
-/** One network that connects the hosts. All hosts use the same settings for it. */
+/**
+ * The settings of one link, which is one network that connects the hosts. All hosts must use the same settings for a
+ * link.
+ */
 export interface KnetLink extends Partial<LinkTimes> {
+  /** The UDP port that all hosts use on this link. */
   readonly port: number;
 }
 
-/** The hosts and the links to each. They can be changed at run time. */
+/**
+ * The hosts of a knet network, and the links that connect them. Use `Knet.setNetwork` to change these settings at run
+ * time.
+ */
 export interface KnetNetwork {
-  /** All hosts, this one included. */
+  /** All hosts of the network, including the local host. */
   readonly hosts: readonly KnetHost[];
-  /** Up to 8 links, indexed by link number. An unused number has null. */
+  /** The settings of up to 8 links, indexed by link number. The entry for an unused number is null. */
   readonly links: readonly (KnetLink | null)[];
-  /** Which links carry messages: "passive", the default, uses the best to each host. */
+  /**
+   * Determines which working links carry messages: the best link to each host ("passive"), all links ("active"), or
+   * each link in turn ("rr"). Defaults to "passive".
+   */
   readonly policy?: LinkPolicy;
-  /** The MTU of all links, including the IP header. By default it is discovered. */
+  /**
+   * A fixed MTU for all links in bytes, including the IP header. By default, the path MTU of each link is discovered
+   * automatically.
+   */
   readonly mtuBytes?: number;
-  /** The time between two searches for a larger MTU. The default is 30 s. */
+  /** The interval between two attempts to discover a larger path MTU, in milliseconds. Defaults to 30,000. */
   readonly mtuSearchIntervalMs?: number;
 }
 
-/** A host and its network. */
+/** The options of `openKnet`: the local host's id, the network, encryption, compression and callbacks. */
 export interface KnetOptions extends KnetNetwork, HostEvents {
   /** The id of the local host. */
   readonly hostId: number;
   /**
-   * Encrypts and authenticates every datagram. Create it with `createEnvelope` of `@corosync/crypto` in the format
-   * "knet", with the same settings on all hosts. Without it, messages are unprotected. To be able to change it later,
-   * use a `ChangingEnvelope`.
+   * The envelope that encrypts and authenticates every datagram. Create it with `createEnvelope` of `@corosync/crypto`
+   * in the format "knet", with the same settings on all hosts. Without an envelope, messages are sent unprotected. Pass
+   * a `ChangingEnvelope` if you need to change the key or the algorithms at run time.
    */
   readonly envelope?: PacketEnvelope | null;
   readonly compression?: CompressionSettings;
-  /** Finds the compression formats that Node lacks. Pass `compressionCodec` of `@corosync/native`. */
+  /**
+   * A function that provides the compression formats that Node does not include. Pass `compressionCodec` of
+   * `@corosync/native`.
+   */
   readonly findCodec?: FindCodec;
-  /** Called with each received message. The message is valid only during the call. */
+  /**
+   * Called with each received message and the host id of its sender. The message's bytes are valid only during the
+   * call; use `message.copy()` to keep them.
+   */
   readonly received?: (message: ByteSpan, from: number) => void;
   /** Called when a host becomes reachable or unreachable. */
   readonly reachable?: (hostId: number, reachable: boolean) => void;
-  /** Called when a host that we hear on a link does not hear us (its port may be closed), and when that ends. */
+  /**
+   * Called with `isOneWay` set to true when a link becomes one-way: the remote host's packets arrive, but the remote
+   * host does not receive this host's packets, for example because its port is blocked. Called with false when the
+   * remote host answers again.
+   */
   readonly oneWay?: (hostId: number, link: number, isOneWay: boolean) => void;
-  /** Takes log lines; without it there is no log. */
+  /** Called with each log line. If omitted, nothing is logged. */
   readonly log?: (level: LogLevel, text: string) => void;
-  /** `openDatagramSocket` of `@corosync/native`; without it Node's own sockets are used, which have no priority. */
+  /**
+   * A function that opens a socket which sends and receives many datagrams per system call. Pass `openDatagramSocket`
+   * of `@corosync/native`. By default, Node's own sockets are used, and their packets have no priority over other
+   * traffic.
+   */
   readonly openDatagramSocket?: OpenDatagramSocket | null;
-  /** The differentiated services code point of the packets, 1 to 63. It needs `openDatagramSocket`. Default: none. */
+  /**
+   * The differentiated services code point (DSCP) with which packets are marked, from 1 to 63. Requires
+   * `openDatagramSocket`. By default, no code point is configured.
+   */
   readonly dscp?: number;
 }
 
@@ -88,10 +118,38 @@ const NO_COMPRESSION: CompressionSettings = { model: "none", level: 0, threshold
 const LIST = expecting("a list", Array.isArray);
 
 /**
- * Opens the sockets of a host. If this machine lacks the address of a link, the link opens when the address appears.
- * @throws RangeError for invalid hosts, links, addresses or `dscp`
- * @throws CompressionError when the compression format is not available
- * @throws the system's error when a port is in use
+ * Opens the local host's end of a kronosnet (knet) network, which carries messages of up to 64 KiB between known hosts
+ * over redundant UDP links. Delivery is unreliable: lost messages are not retransmitted.
+ *
+ * If this machine does not have the local address of a link, that link is opened when the address appears.
+ *
+ * @example
+ * ```ts
+ * import { openKnet } from "@corosync/knet";
+ *
+ * // The two hosts normally run on different machines, and pass an `envelope` for encryption.
+ * const network = {
+ *   hosts: [
+ *     { hostId: 1, addresses: ["127.0.0.1", "127.0.1.1"] },
+ *     { hostId: 2, addresses: ["127.0.0.2", "127.0.1.2"] },
+ *   ],
+ *   links: [{ port: 5405 }, { port: 5406 }],
+ * };
+ * const one = await openKnet({ ...network, hostId: 1 });
+ * const two = await openKnet({
+ *   ...network,
+ *   hostId: 2,
+ *   received(message, from) {
+ *     console.log(`host ${from}: ${Buffer.from(message.copy())}`); // host 1: hello
+ *     setImmediate(() => Promise.all([one.close(), two.close()]));
+ *   },
+ * });
+ * await one.reached(2);
+ * one.send(2, Buffer.from("hello"));
+ * ```
+ * @throws RangeError if the hosts, the links, an address or `dscp` is invalid
+ * @throws CompressionError if the compression format is not available
+ * @throws the system's error if a port is in use
  */
 export async function openKnet(options: KnetOptions): Promise<Knet> {
   checkArgument("options", options, OBJECT);
@@ -115,7 +173,10 @@ interface LocalLink extends Endpoint {
   binding: AddressBinding<PeerSocket> | null;
 }
 
-/** This host's end of all links: the core, with sockets and a clock. */
+/**
+ * The local host's end of a knet network, as returned by `openKnet`. The object connects the protocol state machine
+ * (`core`) to real sockets and a real clock.
+ */
 export class Knet implements AsyncDisposable {
   /** The protocol core, which holds the counters and the state of hosts and links. */
   readonly core: KnetCore;
@@ -133,7 +194,7 @@ export class Knet implements AsyncDisposable {
   #blocked: ReadonlySet<number> = new Set();
   #blockedLinks: ReadonlySet<number> = new Set();
 
-  /** Use `openKnet`. */
+  /** Do not call this constructor directly. Use `openKnet` instead. */
   constructor(options: KnetOptions) {
     this.#options = options;
     this.#trafficClass = trafficClassOf(options.dscp ?? 0, Boolean(options.openDatagramSocket));
@@ -167,7 +228,7 @@ export class Knet implements AsyncDisposable {
     this.#ticks = setInterval(() => this.core.tick(), TICK_MS);
   }
 
-  /** Whether datagrams are queued because the kernel has no room for them. */
+  /** True while outgoing datagrams are queued because the kernel's send buffer is full. */
   get congested(): boolean {
     return this.#links.some((link) => link?.binding?.sockets?.congested);
   }
@@ -190,28 +251,36 @@ export class Knet implements AsyncDisposable {
   }
 
   /**
-   * Sends 1 to 65536 bytes of a buffer to every reachable host. The buffer may be reused after the call.
-   * @throws RangeError for any other length
+   * Sends a message to every reachable host. The message consists of `length` bytes of `message`, starting at `offset`,
+   * and must be 1 to 65536 bytes long. The buffer may be reused after the call.
+   * @throws RangeError if the message is empty or too long
    */
   multicast(message: Uint8Array, offset = 0, length = message.length - offset): void {
     if (!this.#closed) this.core.multicast(message, offset, length);
   }
 
   /**
-   * Sends 1 to 65536 bytes to one host, and returns whether the host is reachable.
-   * @param fragmentCopies how often to send each datagram if the message needs several, all of which must arrive. Use
-   *   more than 1 for a message that keeps getting lost; that also suspends segmentation offload for ten minutes.
+   * Sends a message of 1 to 65536 bytes to one host. Returns true if the host is reachable.
+   * @param fragmentCopies the number of copies to send of each datagram if the message needs several datagrams, all of
+   *   which must arrive. Use more than 1 for a message that keeps getting lost. Doing so also suspends UDP segmentation
+   *   offload for ten minutes.
    */
   send(hostId: number, message: Uint8Array, fragmentCopies = 1): boolean {
     return !this.#closed && this.core.send(hostId, message, 0, message.length, fragmentCopies);
   }
 
-  /** For tests: drops all traffic to and from these hosts. Each call replaces the previous list. */
+  /**
+   * Simulates a network partition for tests, by dropping all traffic to and from the given hosts. Each call replaces
+   * the previous list.
+   */
   block(hostIds: readonly number[]): void {
     this.#blocked = new Set(hostIds);
   }
 
-  /** Like `block`, but for whole links, given by number. */
+  /**
+   * Simulates link failures for tests, by dropping all traffic on the links with the given numbers. Each call replaces
+   * the previous list.
+   */
   blockLinks(numbers: readonly number[]): void {
     this.#blockedLinks = new Set(numbers);
   }
@@ -232,15 +301,15 @@ export class Knet implements AsyncDisposable {
   }
 
   /**
-   * Prepares new compression settings, and returns a function that puts them into effect.
-   * @throws CompressionError when the format is not available
+   * Validates new compression settings without applying them. Returns a function that applies the settings.
+   * @throws CompressionError if the compression format is not available
    */
   prepareCompression(settings: CompressionSettings): () => void {
     const compression = createCompression(settings, this.#options.findCodec);
     return () => this.core.setCompression(compression);
   }
 
-  /** Resolves when a host can be reached. */
+  /** Waits until the host is reachable on at least one link. Resolves immediately if the host is already reachable. */
   async reached(hostId: number): Promise<void> {
     if (!this.#reached.has(hostId))
       await new Promise<void>((resolve) => this.#waiting.push({ hostId, resolve }));
@@ -255,8 +324,9 @@ export class Knet implements AsyncDisposable {
   }
 
   /**
-   * Replaces the hosts and links. Unchanged links are not interrupted.
-   * @throws as `openKnet` does
+   * Replaces the hosts and the links at run time. Traffic on unchanged links is not interrupted.
+   * @throws RangeError if the hosts, the links or an address is invalid
+   * @throws the system's error if a port is in use
    */
   async setNetwork(network: KnetNetwork): Promise<void> {
     const { hostId } = this.#options;
@@ -372,7 +442,7 @@ export class Knet implements AsyncDisposable {
     await Promise.all(this.#links.splice(0).map(closeLink));
   }
 
-  /** The same as `close()`. */
+  /** Closes the sockets at the end of an `await using` block, as `close()` does. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

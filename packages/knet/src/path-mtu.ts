@@ -7,29 +7,33 @@ const PRECISION_BYTES = 16;
 /** While long datagrams are sent, a probe of their size is due this often. */
 export const PROOF_INTERVAL_MS = 500;
 
-/** The limits of the search. Lengths exclude the IP and UDP headers. */
+/** The parameters of path MTU discovery on one link. All lengths exclude the IP and UDP headers. */
 export interface PathMtuLimits {
-  /** The size that passes on every path. */
+  /** The datagram length, in bytes, that is assumed to pass on every path. This is the lower bound of the search. */
   readonly leastBytes: number;
-  /** Whether the MTU is configured. `leastBytes` is then used without a search. */
+  /** True if the MTU is configured instead of being discovered. `leastBytes` is then used without a search. */
   readonly isFixed: boolean;
-  /** Time from the end of one search to the beginning of the next. */
+  /** The time from the end of one MTU search to the start of the next, in milliseconds. */
   readonly searchIntervalMs: number;
 }
 
 /**
- * Finds the longest datagram that passes on a link, and notices when it no longer does.
+ * Path MTU discovery for one link. Finds the longest datagram that reaches the remote host, and detects when datagrams
+ * of that length no longer get through.
  *
- * A probe is a datagram of the length in question, which the other side answers. A ping follows right after
- * it. If the ping is answered and the probe is not, the probe is lost, however slow the path is. After three
- * failed attempts in a row the length counts as too long.
+ * A probe is a datagram of the length being tested, which the remote host answers. Each probe is immediately followed
+ * by a ping. If the ping is answered and the probe is not, the probe must have been lost, no matter how slow the path
+ * is. After three failed attempts in a row, the tested length counts as too long.
  *
- * A search first tries the longest datagram that the route allows at that time, which passes on most networks, and
- * then halves the range. While long datagrams are sent, their length is tested twice a second. If it no longer passes, the shortest length
- * is used at once and a new search begins, so the path is interrupted for little more than a second.
+ * A search first tries the longest datagram that the route currently allows, which succeeds on most networks. Otherwise
+ * it continues as a binary search.
+ *
+ * While long datagrams are being sent, their length is tested twice a second. If the test fails, the link falls back to
+ * the minimum length immediately and a new search begins. Traffic is therefore interrupted for little more than a
+ * second.
  */
 export class PathMtu {
-  /** Length of the longest datagram that passes, as far as is known. */
+  /** The length in bytes of the longest datagram that is known to reach the remote host. */
   passingBytes: number;
   readonly #limits: PathMtuLimits;
   readonly #mostBytes: () => number;
@@ -48,7 +52,7 @@ export class PathMtu {
   #overtaken = false;
   #losses = 0;
 
-  /** @param routeBytes returns the longest datagram that the route allows now */
+  /** @param routeBytes a function that returns the length of the longest datagram that the route currently allows */
   constructor(limits: PathMtuLimits, routeBytes: () => number) {
     this.#limits = limits;
     this.#mostBytes = () => Math.max(limits.leastBytes, routeBytes());
@@ -56,8 +60,9 @@ export class PathMtu {
   }
 
   /**
-   * The length of the probe to send now, or 0. Send a ping right after it.
-   * @param mayConfirm false postpones the test of the length in use, but not a search
+   * Returns the length of the MTU probe to send now, or 0 if no probe is due. The caller must send a ping immediately
+   * after the probe.
+   * @param mayConfirm pass false to postpone the periodic test of the length that is in use. A search is not postponed.
    */
   nextProbe(nowMs: number, mayConfirm = true): number {
     if (this.#waiting || this.#limits.isFixed) return 0;
@@ -69,7 +74,9 @@ export class PathMtu {
     return this.#probedBytes;
   }
 
-  /** How many copies of the probe to send. */
+  /**
+   * The number of copies to send of the current MTU probe: 1 on the first attempt, and 5 after an attempt has failed.
+   */
   get copies(): number {
     return this.#losses === 0 ? 1 : REPEAT_COPIES;
   }
@@ -91,12 +98,15 @@ export class PathMtu {
     return 0;
   }
 
-  /** Records that a datagram other than a probe was sent. */
+  /**
+   * Records that a datagram other than a probe was sent. If the datagram was longer than the minimum length, the
+   * current MTU will be tested again.
+   */
   sent(bytes: number): void {
     if (bytes > this.#limits.leastBytes) this.#used = true;
   }
 
-  /** Whether these limits equal the current ones. */
+  /** Returns true if the given limits equal the limits with which this object was created. */
   isWithin({ leastBytes, isFixed, searchIntervalMs }: PathMtuLimits): boolean {
     const limits = this.#limits;
     return (
@@ -115,12 +125,18 @@ export class PathMtu {
     this.passingBytes = Math.max(this.passingBytes, bytes);
   }
 
-  /** Records the answer to a ping sent at `sentMs`. */
+  /**
+   * Records the answer to a ping that was sent at `sentMs`. If that ping followed a probe that is still unanswered,
+   * `judgeProbe` will count the probe as lost.
+   */
   pingAnswered(sentMs: number): void {
     if (sentMs >= this.#probedMs) this.#overtaken = true;
   }
 
-  /** Decides whether the probe was lost. Call it a while after the answers arrive, since they may be reordered. */
+  /**
+   * Counts the outstanding MTU probe as lost if a later ping has already been answered. Call this method some time
+   * after the answers have arrived, because the network may reorder them.
+   */
   judgeProbe(): void {
     if (!this.#waiting || !this.#overtaken) return;
     this.#waiting = false;
@@ -137,7 +153,10 @@ export class PathMtu {
     this.#used = false;
   }
 
-  /** Starts over after the link was lost, because the path may have changed. */
+  /**
+   * Resets the MTU to the minimum and restarts discovery. Called when the link has gone down, because the path may have
+   * changed.
+   */
   restart(): void {
     this.passingBytes = this.#limits.leastBytes;
     this.#searching = false;

@@ -16,7 +16,7 @@ const REASONS = {
 
 /** Counts and logs the packets that replay protection refuses, on any transport (spec replay 6). */
 export class ReplayReport {
-  /** The number of refused packets. */
+  /** The number of packets that replay protection has rejected. */
   packets = 0;
   readonly #log: (level: LogLevel, text: string) => void;
   readonly #limiter = new LogLimiter({ intervalMs: LOG_INTERVAL_MS, backsOff: true });
@@ -40,12 +40,18 @@ export class ReplayReport {
     if (line !== null) this.#log("warning", line);
   }
 
-  /** Records that a node has proven a new process. */
+  /**
+   * Records that a new process on a node has answered a replay protection challenge, so that its packets are now
+   * accepted.
+   */
   proven(nodeId: number): void {
     this.#unprovenMs.delete(nodeId);
   }
 
-  /** Logs that a node has received packets which this process has no record of sending. */
+  /**
+   * Logs that this machine was probably restored from a snapshot, because the node `nodeId` has received packets that
+   * this process has no record of sending.
+   */
   restored(nodeId: number): void {
     this.#log(
       "warning",

@@ -13,22 +13,31 @@ import type {
 
 /** A UDP socket that sends and receives many datagrams in one system call. */
 export interface DatagramSocket {
-  /** Whether datagrams are waiting for room in the kernel's send buffer. */
+  /** True while outgoing datagrams are waiting for room in the kernel's send buffer. */
   readonly congested: boolean;
-  /** Replaces the destinations: numeric addresses, and the port of each. */
+  /**
+   * Replaces the list of destinations. Destination `i` has the numeric IP address `addresses[i]` and the UDP port
+   * `ports[i]`.
+   */
   setDestinations(addresses: readonly string[], ports: readonly number[]): void;
-  /** Sends all datagrams to `count` of the destinations, from index `first` on. It copies those that have to wait. */
+  /**
+   * Sends all datagrams to `count` consecutive destinations, starting with the destination at index `first`. Datagrams
+   * that cannot be sent immediately are copied, so the buffer may be reused after the call.
+   */
   multicast(
     datagrams: DatagramBatch,
     first: number,
     count: number,
     refused: (destination: number, datagrams: number, errno: number) => void,
   ): void;
-  /** Sends one datagram to the destination with this index. Returns the system's error, or null. */
+  /**
+   * Sends one datagram to the destination with the given index. Returns the system's error if sending fails, or null
+   * otherwise.
+   */
   send(destination: number, datagram: Uint8Array): NodeJS.ErrnoException | null;
-  /** The MTU of the route that datagrams to a numeric address take, or null if there is no route. */
+  /** Returns the MTU of the route to a numeric IP address, in bytes, or null if there is no route. */
   routeMtuBytes(address: string): number | null;
-  /** Frees the port at once; nothing is received or reported any more. */
+  /** Closes the socket and frees its port immediately. No callback is called afterwards. */
   close(): void;
 }
 

@@ -1,12 +1,17 @@
 import type { SendRefused } from "../knet-environment.ts";
 
-/** Datagrams that share one buffer. */
+/**
+ * A batch of datagrams in one buffer. Datagram `i` occupies `lengths[i]` bytes of `bytes`, starting at `offsets[i]`.
+ */
 export interface DatagramBatch {
   readonly bytes: Uint8Array;
   readonly offsets: ArrayLike<number>;
   readonly lengths: ArrayLike<number>;
   readonly count: number;
-  /** Whether several of the datagrams may be passed to the kernel as one (UDP segmentation offload). Default true. */
+  /**
+   * Whether several of the datagrams may be passed to the kernel as a single buffer (UDP segmentation offload).
+   * Defaults to true.
+   */
   readonly maySegment?: boolean;
 }
 
@@ -16,10 +21,16 @@ export interface Endpoint {
   readonly port: number;
 }
 
-/** Receives a datagram and its sender's numeric address. The bytes are valid only during the call. */
+/**
+ * Called with each received datagram and the numeric IP address of its sender. The bytes are valid only during the
+ * call.
+ */
 export type DatagramReceiver = (bytes: Uint8Array, offset: number, length: number, from: string) => void;
 
-/** Is called when the host at a numeric address says that no socket has the port. */
+/**
+ * Called when the host at the IP address `address` reports, with ICMP "port unreachable", that no socket is listening
+ * on `port`.
+ */
 export type PortUnreachable = (address: string, port: number) => void;
 
 /** Receives the result of a send: the system's error, or null. */
