@@ -19,52 +19,75 @@ import { introduces, PacketType, TYPE_AT } from "./wire/header.ts";
 import { FRAME_BYTES_MAX } from "./wire/mcast.ts";
 import { decodeOutOfBand, encodeOutOfBand, OUT_OF_BAND_BYTES } from "./wire/out-of-band.ts";
 
-/** The parts and settings of a ring member, besides its transport. */
+/** The options of a `TotemDriver`: everything that a ring member needs, apart from its transport. */
 export interface TotemDriverOptions {
-  /** The id of this node: 1 to 2^32 - 1, unique in the cluster. */
+  /** The id of this node. It must be an integer from 1 to 2^32 - 1, and unique in the cluster. */
   readonly nodeId: number;
-  /** All configured nodes, this one included. */
+  /** The member list: all configured nodes, including this node. */
   readonly members: readonly Member[];
   /**
-   * Whether to discover members, for clusters without a node list. A node becomes a member when its join is heard, and
-   * a member's id is corrected if its joins carry a different one. Default false.
+   * Whether to discover members automatically, for clusters without a nodelist. A node is added to the member list when
+   * its join message arrives. If the join messages from a listed address carry a different node id, the listed id is
+   * corrected. Defaults to false.
    */
   readonly discoverMembers?: boolean;
   readonly config: TotemConfig;
-  /** The longest packet to send, in bytes. Default, and at most: the transport's `packetBytes`. */
+  /**
+   * The maximum length of the packets that this node sends, in bytes. Defaults to the transport's `packetBytes`, and
+   * cannot exceed that value.
+   */
   readonly packetBytes?: number;
-  /** How a transition ends. Default "synchronized". */
+  /**
+   * Whether queued messages wait after a membership change until the services have synchronized ("synchronized"), or
+   * are sent as soon as the new ring is installed ("immediate"). Defaults to "synchronized".
+   */
   readonly transitions?: TransitionPolicy;
-  /** The switches for behaviour that differs from C Corosync. */
+  /**
+   * Switches that select the behaviour of this implementation or that of C Corosync, where the two differ. Defaults to
+   * the behaviour of this implementation.
+   */
   readonly behaviour?: TotemBehaviour;
   readonly ringIds: RingIdStore;
-  /** Receives the ring's log lines, which are worded as in the C daemon. */
+  /** Called with each log line of the ring. The lines resemble those of C Corosync. */
   readonly log: (level: LogLevel, text: string) => void;
-  /** Called when the ring has stopped because its sequence could not be stored. */
+  /** Called when the ring has stopped because `ringIds` could not store the ring sequence number. */
   readonly onFatal: (error: Error) => void;
-  /** Called for each packet from a numeric address that no member has. It must be cheap, since anyone can send one. */
+  /**
+   * Called with the source IP address of each packet that comes from an address outside the member list. The callback
+   * must be cheap, because anyone can send such packets.
+   */
   readonly onUnlisted?: (address: string) => void;
   /**
-   * Called with the source address of each packet that cannot be decrypted. It must be cheap, too. The driver does not
-   * see such packets, so whoever opens the transport passes this to it, as `openTotem` does.
+   * Called with the source address of each packet that cannot be decrypted. The callback must be cheap, because anyone
+   * can send such packets. The driver itself never sees these packets, so the code that opens the transport has to pass
+   * this callback to the transport, as `openTotem` does.
    */
   readonly onUndecryptable?: (address: string) => void;
-  /** Called when a listed node's host answers "port unreachable", whether or not the ring trusts that. */
+  /**
+   * Called when the host of a listed node answers with ICMP "port unreachable", regardless of the setting
+   * `trustPortUnreachable`.
+   */
   readonly onPortClosed?: (nodeId: number) => void;
   /**
-   * Called when the ring has waited for `ringIds` so long that the other nodes may go on without this one. Its members
-   * are out of date until the next configuration change.
+   * Called when a write to `ringIds` is taking so long that the other nodes may form a ring without this node. This
+   * node's view of the membership is out of date until the next configuration change.
    */
   readonly onStalled?: () => void;
-  /** Called when a quarantine begins or ends, on either side of it. */
+  /**
+   * Called when a quarantine (the exclusion of an unstable node) begins or ends. The callback runs both on the
+   * quarantined node and on the nodes that exclude it.
+   */
   readonly onQuarantine?: (event: QuarantineEvent) => void;
-  /** Whether a ring of these nodes would have quorum. No node is quarantined if it is needed. Default: a majority. */
+  /**
+   * Returns true if a ring of the given nodes would have quorum. A node that is needed for quorum is not quarantined.
+   * If the callback is omitted or returns undefined, quorum requires a majority of the member list.
+   */
   readonly wouldBeQuorate?: (nodeIds: readonly number[]) => boolean | undefined;
-  /** Defaults to the real clock and event loop. */
+  /** The source of time, timers and random numbers. Defaults to the real clock and Node's event loop. */
   readonly loop?: EventLoop;
   /**
-   * Sleeps for `ms` milliseconds, so that other programs can queue more messages. Omit it when the programs that
-   * multicast run in this process.
+   * Blocks the thread for `ms` milliseconds. The driver uses this to delay the token briefly, so that client processes
+   * can queue more messages. Omit it if all code that multicasts runs in this process.
    */
   readonly sleep?: (ms: number) => void;
 }
@@ -92,14 +115,17 @@ export async function openTotem(options: OpenTotemOptions): Promise<TotemDriver>
 }
 
 /**
- * Runs a `Totem`: provides its clock, timers, transport and ring id store, and passes it packets one at a time. A
- * packet that the node sends to itself arrives in a later turn of the event loop, never within the call that sent it
- * (spec totem 6.2).
+ * Connects a `Totem` state machine to the outside world. The driver provides the clock, the timers, the transport and
+ * the ring id store, and passes received packets to the state machine one at a time. A packet that the node sends to
+ * itself arrives in a later turn of the event loop, never within the call that sent it (spec totem 6.2).
  */
 export class TotemDriver implements RingEnvironment, TransportReceiver {
-  /** The protocol: groups to join, the state of the ring, its counters. */
+  /** The protocol state machine, which provides the process groups, the state of the ring and the counters. */
   readonly totem: Totem;
-  /** Carries messages to other configured nodes, in whichever ring they are. */
+  /**
+   * The out-of-band channel, which sends messages directly to other configured nodes, even if they are in a different
+   * ring.
+   */
   readonly channel: OutOfBandChannel;
   readonly #loop: EventLoop;
   readonly #errorLimiter = new LogLimiter({ backsOff: true });
@@ -115,7 +141,10 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   readonly #outdated: OutdatedPackets;
   readonly #options: TotemDriverOptions;
 
-  /** @param transport opened for the same members */
+  /**
+   * Creates a driver. Call `start` to make the node look for other nodes.
+   * @param transport an open transport, with the same member list as `options.members`
+   */
   constructor(
     options: TotemDriverOptions,
     readonly transport: Transport,
@@ -165,26 +194,32 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     });
   }
 
-  /** Loads the ring id and starts looking for other nodes. @throws the error of the ring id store */
+  /**
+   * Loads the stored ring sequence number, and starts looking for other nodes.
+   * @throws the error of the ring id store if loading fails
+   */
   start(): void {
     const storedSequence = this.#options.ringIds.load();
     this.transport.start(this);
     this.totem.start(storedSequence);
   }
 
-  /** The present member list. */
+  /** The current member list: all configured nodes, whether or not they are in the ring. */
   get members(): readonly Member[] {
     return this.#listed;
   }
 
   /**
-   * Replaces the member list of the live ring. A node that is no longer listed is neither sent to nor heard: if it is
-   * in the ring, the ring re-forms without it. New nodes can join. Over udp a removed
-   * node still receives what this node sends; it should stop, or remove this node too. Timeouts that depend on the
-   * number of members change by `totem.reconfigure`.
+   * Replaces the member list while the ring is running. The promise resolves when packets can be sent to the new
+   * members. If the transport fails, the ring keeps the new list nevertheless.
    *
-   * Resolves when the new members can be sent to. If the transport fails, the ring keeps the new list all the same.
-   * @throws RangeError for an invalid list; the system's error when a socket cannot be opened
+   * Newly listed nodes can join. Packets to and from a node that is no longer listed are dropped, and if that node is
+   * in the ring, a new ring forms without it. With the udp transport, a removed node still receives this node's
+   * multicasts, so the removed node should either stop or remove this node from its own list.
+   *
+   * This method does not change the timeouts that depend on the number of members. Use `totem.reconfigure` for that.
+   * @throws RangeError if the list is invalid
+   * @throws the system's error if a socket cannot be opened
    */
   async setMemberList(members: readonly Member[]): Promise<void> {
     const before = this.#listed;
@@ -196,18 +231,18 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     await this.transport.setMemberList(this.#listed);
   }
 
-  /** The senders whose packets were dropped as malformed most recently, and why. */
+  /** The most recent senders of malformed packets, each with the reason why its packet was dropped. */
   get refusals(): readonly PeerError[] {
     return this.#errorLimiter.latest;
   }
 
-  /** Sends a leave message, so that the others need not wait for a timeout, and closes the transport. */
+  /** Sends a leave message, so that the other members do not have to wait for a timeout, and closes the transport. */
   async leave(): Promise<void> {
     this.totem.leave();
     await this.close();
   }
 
-  /** Stops without notifying the others, as if the process had died, and closes the transport. */
+  /** Stops without notifying the other members, as if the process had crashed, and closes the transport. */
   async close(): Promise<void> {
     this.#pause.close();
     this.totem.stop();
@@ -256,7 +291,10 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     this.totem.suspect(nodeId, evidence);
   }
 
-  /** Deferred, because the transport is still handling the packet that proves it. */
+  /**
+   * Tells the ring that this machine was restored from a snapshot. The ring is told in a later turn of the event loop,
+   * because the transport is still handling the packet that revealed the restore.
+   */
   restored(): void {
     this.#loop.schedule(() => this.totem.restored());
   }
@@ -273,7 +311,10 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     this.#options.onUnlisted?.(address);
   }
 
-  /** Deferred, because a reload changes the links during a delivery. */
+  /**
+   * Tells the ring that packets to a node now take a different link. The ring is told in a later turn of the event
+   * loop, because a configuration reload changes the links while a message is being delivered.
+   */
   pathChanged(nodeId: number): void {
     this.#loop.schedule(() => this.totem.pathChanged(nodeId));
   }
@@ -384,7 +425,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     if (line !== null) this.log("warning", line);
   }
 
-  /** Runs the timers that are due. Called at a deadline, or after the clock has been changed. */
+  /** Runs the ring's timers that are due. Called when a deadline is reached, or after the clock has been changed. */
   readonly wake = (): void => {
     this.#cancelWake();
     this.#wakeAtMs = Number.POSITIVE_INFINITY;

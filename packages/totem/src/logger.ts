@@ -1,9 +1,11 @@
 /**
- * The part of a pino logger that is used, so that this package need not depend on pino. Corosync's levels are those of
- * syslog. A logger that has one of them as a custom level, such as `notice`, gets it; any other gets pino's nearest.
+ * The subset of pino's logger interface that this package uses, so that the package does not have to depend on pino.
+ *
+ * Corosync uses the log levels of syslog. If the logger defines a syslog level, such as `notice`, as a custom level,
+ * lines of that level are logged with it. Otherwise pino's nearest standard level is used.
  */
 export interface Logger {
-  /** Returns a logger that adds the subsystem to each line. */
+  /** Returns a child logger that adds the subsystem's name, such as "TOTEM", to each line. */
   child(bindings: { readonly subsys: string }): Logger;
   /** Logs at level `fatal`. */
   fatal(message: string): void;

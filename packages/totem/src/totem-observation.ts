@@ -1,9 +1,12 @@
 import type { RingCore } from "./ring/ring-core.ts";
 import { type RingObservation, type RingSizes, RingView } from "./ring/ring-observation.ts";
 
-/** The internal state of a `Totem`, for simulations: its ring, and the sizes of both layers. */
+/**
+ * A read-only view of the internal state of a `Totem`, for the checks of simulations. The view covers both the ring and
+ * the process-group layer.
+ */
 export interface TotemObservation extends RingObservation {
-  /** The node believes that every member has the packets up to this sequence. */
+  /** The sequence number up to which this node believes that every member has all packets. */
   readonly safeSeq: number;
   readonly sizes: TotemSizes;
 }
@@ -11,15 +14,18 @@ export interface TotemObservation extends RingObservation {
 /** The sizes of a node's queues, lists and maps. */
 export interface TotemSizes extends RingSizes, GroupSizes {}
 
-/** The sizes of the process-group layer's queues and assemblies. */
+/** The sizes of the process-group layer's send queues and reassembly buffers. */
 export interface GroupSizes {
-  /** Bytes in each of the two queues; at most 4 MiB. */
+  /** The number of bytes in the normal send queue. This queue and the transitional queue each hold at most 4 MiB. */
   readonly normalQueueBytes: number;
   readonly transitionalQueueBytes: number;
-  /** Senders whose messages are assembled, in each of the two families; at most 384. */
+  /**
+   * The number of senders that have a reassembly buffer for normal messages. This count and `transitionalAssemblies`
+   * are each at most 384.
+   */
   readonly normalAssemblies: number;
   readonly transitionalAssemblies: number;
-  /** The length of the longest unfinished message; at most 1 MiB plus 64 KiB. */
+  /** The length of the longest partly reassembled message, in bytes. The limit is 1 MiB plus 64 KiB. */
   readonly assemblyBytes: number;
 }
 

@@ -14,16 +14,19 @@ const SHORT_ROTATION_MS = 5;
 
 /** The options of a `Totem`. */
 export interface TotemOptions {
-  /** Longest packet that the transport takes. Default: the configured netmtu. */
+  /** The maximum packet length that the transport accepts, in bytes. Defaults to the setting `netMtuBytes`. */
   readonly packetBytes?: number | undefined;
-  /** How a transition ends. Default "synchronized". */
+  /**
+   * Whether queued messages wait after a membership change until the services have synchronized ("synchronized"), or
+   * are sent as soon as the new ring is installed ("immediate"). Defaults to "synchronized".
+   */
   readonly transitions?: TransitionPolicy | undefined;
   readonly behaviour?: TotemBehaviour | undefined;
 }
 
 /**
- * One member of a ring with its process groups: everything of Totem that is not a socket, a clock or
- * a file. `TotemDriver` gives it those.
+ * The complete protocol state machine of one ring member, including its process groups. The class uses no sockets,
+ * clocks or files; `TotemDriver` provides those.
  */
 export class Totem extends Ring {
   readonly groups: TotemGroups;
@@ -45,14 +48,15 @@ export class Totem extends Ring {
     return new TotemView(this.core, this.groups);
   }
 
-  /** `stats.pg.*` (spec totem section 18). */
+  /** The counters of the process-group layer, which the daemon publishes as `stats.pg.*` (spec totem section 18). */
   get groupCounters(): GroupCounters {
     return this.groups.counters;
   }
 
   /**
-   * Whether it pays to delay the next visit a little. It does if the visit has room for more messages, and several were
-   * queued during a short rotation, which suggests that more will follow soon.
+   * True if briefly delaying the next token visit would probably let this node send more messages in that visit. This
+   * is the case if the visit has room for more messages, and several messages were queued during a short token
+   * rotation, which suggests that more will follow soon.
    */
   get couldSendMore(): boolean {
     const { config, environment, savedToken } = this.core;
@@ -62,14 +66,20 @@ export class Totem extends Ring {
     return this.groups.backlogPackets() < config.maxMessagesPackets;
   }
 
-  /** Whether the token that follows this packet will reach this node without being held. */
+  /**
+   * Returns true if the token that follows packet `seq` will reach this node without being held by the ring's
+   * representative, so that this node does not have to request the token.
+   */
   isTokenComing(seq: number): boolean {
     const { hold, rotation } = this.core;
     // Under C's rule, the representative may send a packet and hold the token in the same visit.
     return hold.isEarly && sequenceLessThan(rotation.lastSentSeq, seq);
   }
 
-  /** Whether every member has all of this node's multicasts. False while any are queued or being recovered. */
+  /**
+   * True if every member has received all messages that this node has multicast. The value is false while any of those
+   * messages is still queued, or is being recovered after a membership change.
+   */
   override get multicastsSafe(): boolean {
     return this.groups.nothingQueued && super.multicastsSafe;
   }

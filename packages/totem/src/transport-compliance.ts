@@ -5,19 +5,29 @@ import type { Member, OpenTransport, Transport } from "./transport/transport.ts"
 import { HEADER_BYTES, PacketType, writeHeader } from "./wire/header.ts";
 import { Encapsulated } from "./wire/mcast.ts";
 
-/** A network for the suite: each case has one of its own. */
+/** The test network on which a compliance test of a transport runs. Create a separate network for each test. */
 export interface TransportNetwork {
-  /** Nodes 1 to `count`, with addresses that no other network has. */
+  /**
+   * Returns a member list with the node ids 1 to `count`. No other test network may use the same addresses, and
+   * repeated calls must return the same addresses.
+   */
   members(count: number): readonly Member[];
+  /** Opens the transport under test for one node. */
   readonly open: OpenTransport;
-  /** Lets time pass until the condition holds. @throws when it takes too long */
+  /**
+   * Waits until `condition` returns true.
+   * @throws if the wait takes too long
+   */
   until(condition: () => boolean): Promise<void>;
 }
 
 /** A test of one guarantee of `Transport`, usable with any test framework. */
 export interface TransportCase {
   readonly name: string;
-  /** @throws when the transport breaks the guarantee */
+  /**
+   * Runs the test on the given network.
+   * @throws if the transport violates the guarantee
+   */
   run(network: TransportNetwork): Promise<void>;
 }
 
@@ -130,7 +140,30 @@ async function close(ends: readonly End[]): Promise<void> {
   await Promise.all(ends.map(({ transport }) => transport.close()));
 }
 
-/** The cases that every transport must pass. Run each on a network of its own. */
+/**
+ * The compliance tests that every implementation of `Transport` must pass. Run each test on a separate network.
+ *
+ * @example
+ * ```ts
+ * import { test } from "node:test";
+ * import { setTimeout } from "node:timers/promises";
+ * import { createMemoryNetwork } from "@corosync/totem";
+ * import { transportCases } from "@corosync/totem/transport-compliance";
+ *
+ * for (const { name, run } of transportCases) {
+ *   test(name, () =>
+ *     run({
+ *       open: createMemoryNetwork().transport, // pass your own transport here
+ *       members: (count) => Array.from({ length: count }, (_, i) => ({ nodeId: i + 1, addresses: [`node${i + 1}`] })),
+ *       async until(condition) {
+ *         const signal = AbortSignal.timeout(5000);
+ *         while (!condition()) await setTimeout(10, undefined, { signal });
+ *       },
+ *     }),
+ *   );
+ * }
+ * ```
+ */
 export const transportCases: readonly TransportCase[] = [
   {
     name: "delivers a batch intact and in order to every member except the sender",

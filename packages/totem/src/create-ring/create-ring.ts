@@ -40,49 +40,72 @@ const FROM_THE_CLOCK: RingIdStore = { load: () => Date.now(), store: () => undef
 
 /** Options of `createRing`. */
 export interface CreateRingOptions {
-  /** The id of this node: 1 to 2^32 - 1, unique in the cluster. */
+  /** The id of this node. It must be an integer from 1 to 2^32 - 1, and unique in the cluster. */
   readonly nodeId: number;
   /**
-   * All nodes that may be in the ring, this one included: at most 384, each with a numeric IP address of its own. Any
-   * other node that keeps sending to this one causes a process warning of the type "ClusterWarning".
+   * The member list: all nodes that are allowed in the ring, including this node. At most 384 nodes can be listed, and
+   * each needs its own numeric IP address (or, with `udpu`, its own port). If an unlisted node keeps sending packets to
+   * this node, a process warning of the type "ClusterWarning" is emitted.
    */
   readonly members: readonly Member[];
+  /** The transport that carries the ring's packets, such as `udpu({ port: 5405 })`. */
   readonly transport: OpenTransport;
   /**
-   * At least 32 random characters, the same for all members; `openssl rand -hex 32` makes one. Packets are encrypted and
-   * authenticated with a key that is derived from it. To change it, restart the members one by one with `[new, old]`,
-   * and then again with `new` alone. The value undefined, as from an environment variable that is not set, is refused.
-   * A member with another secret causes a process warning of the type "ClusterWarning".
+   * The shared secret from which the key is derived that encrypts and authenticates all packets. The secret must have
+   * at least 32 random characters, and must be the same on all members. You can generate a secret with
+   * `openssl rand -hex 32`.
+   *
+   * To change the secret, restart the members one by one with `[newSecret, oldSecret]`, and then restart them again
+   * with `newSecret` alone.
+   *
+   * An explicit `undefined`, such as the value of an unset environment variable, is rejected. If another member uses a
+   * different secret, a process warning of the type "ClusterWarning" is emitted.
    */
   readonly secret?: string | readonly string[] | undefined;
   /**
-   * Allows a ring on addresses other than loopback that has neither a `secret` nor an `envelope`. Anyone who can reach
-   * its port can then read and forge its messages. Default false.
+   * If true, the ring may use non-loopback addresses without a `secret` and without the transport's `envelope` option.
+   * Anyone who can reach the ring's port can then read and forge messages. Defaults to false.
    */
   readonly insecure?: boolean;
-  /** The library that encrypts with `secret`. Members may differ in it. Default "openssl". */
+  /**
+   * The cryptographic library that encrypts packets when `secret` is set. Members of the same ring may use different
+   * libraries. Defaults to "openssl".
+   */
   readonly cryptoLibrary?: CryptoLibrary;
   /**
-   * Opens the ring for `startExecutive` of `@corosync/executive`. It then joins the other members only when the
-   * executive starts, because they wait for its services from that moment on. It carries only the messages of services,
-   * so `multicast` is refused. All members must run an executive. Default false.
+   * If true, the ring is opened for use by `startExecutive` of `@corosync/executive`, which runs Corosync's services on
+   * the ring. Defaults to false.
+   *
+   * The node then joins the other members only when the executive starts, because the other members wait for the node's
+   * services as soon as it has joined. The ring carries only the messages of services, so `multicast` fails. All
+   * members must run an executive.
    */
   readonly forExecutive?: boolean;
-  /** Timeouts, window size and other settings. Omitted ones get Corosync's defaults, except as `windowScale` says. */
+  /**
+   * Timeouts, the window size and other protocol settings. Omitted settings have Corosync's defaults, except that the
+   * window is larger; see `windowScale`.
+   */
   readonly settings?: TotemSettings;
   /**
-   * The directory that stores the last ring sequence, so that none is used twice. Without it, sequences start from the
-   * wall clock in milliseconds, which must then not be set back between two runs.
+   * The directory in which the node stores the sequence number of its latest ring, so that no ring id is reused after a
+   * restart. If omitted, ring sequence numbers start from the wall clock time in milliseconds. The clock must then not
+   * be set back between two runs.
    */
   readonly ringIdDirectory?: string;
   /**
-   * The most bytes of unread events to queue. Only a reader's synchronous work slows the ring. A node that falls further
-   * behind leaves, and its iteration throws after the last event. Default 64 MiB.
+   * The maximum total size of the unread events, in bytes. Defaults to 64 MiB.
+   *
+   * A slow reader slows the ring down only while it does synchronous work; the ring does not wait for asynchronous
+   * work. If the limit is exceeded, this node leaves the ring, and the iterator throws a `RingError` after the last
+   * queued event.
    */
   readonly maxQueuedBytes?: number;
-  /** Aborts the wait for the first ring. */
+  /** A signal that aborts the wait for the first ring. `createRing` then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
-  /** A pino logger. Its child `{ subsys: "TOTEM" }` gets the ring's messages, which are worded as in Corosync. */
+  /**
+   * A pino logger. The ring writes its log messages, which resemble those of C Corosync, to the child logger
+   * `{ subsys: "TOTEM" }`. If omitted, nothing is logged.
+   */
   readonly logger?: Logger;
 }
 
@@ -102,15 +125,40 @@ const OPTIONS: OptionSchemas<CreateRingOptions> = {
 };
 
 /**
- * Joins or forms a ring, without a daemon: ordered, reliable multicast with membership among
- * processes. Resolves when the first ring, perhaps of this node alone, is formed; see `waitForMembers`.
- * All members must use `createRing`: nothing here answers the services of a Corosync daemon.
+ * Joins or forms a Totem ring, which gives a known set of processes reliable multicast in total order, and agreement on
+ * membership. No daemon is needed.
  *
- * With `forExecutive` it resolves as soon as the transport is open. The ring then has no members and no events until it
- * is passed to `startExecutive`.
+ * The promise resolves when the first ring has formed. This node may be the only member of that ring, so call
+ * `waitForMembers` before you send. All members must use `createRing`. A ring cannot be shared with Corosync daemons,
+ * because this node would not answer the daemons' services.
  *
- * @throws TypeError or RangeError for an invalid option, RingIdFileError, CipherSuiteError, the transport's error when
- *   it cannot be opened, or the signal's reason
+ * With `forExecutive`, the promise resolves as soon as the transport is open. The ring then has no members and emits no
+ * events until it is passed to `startExecutive`.
+ *
+ * @example
+ * ```ts
+ * import { createRing, udpu } from "@corosync/totem";
+ *
+ * // The two nodes normally run on different machines, and need a `secret` there.
+ * const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [`127.0.0.${nodeId}`] }));
+ * const transport = udpu({ port: 5405 });
+ * const one = await createRing({ nodeId: 1, members, transport });
+ * const two = await createRing({ nodeId: 2, members, transport });
+ *
+ * await one.waitForMembers(2);
+ * await one.multicast(Buffer.from("hello"));
+ * for await (const event of two) {
+ *   if (event.type !== "message") continue;
+ *   console.log(`node ${event.nodeId}: ${Buffer.from(event.data)}`); // node 1: hello
+ *   break;
+ * }
+ * await Promise.all([one.leave(), two.leave()]);
+ * ```
+ * @throws TypeError or RangeError if an option is invalid
+ * @throws RingIdFileError if the file in `ringIdDirectory` cannot be created
+ * @throws CipherSuiteError if encryption cannot be set up
+ * @throws the transport's error if the transport cannot be opened
+ * @throws the signal's reason if `signal` aborts
  */
 export async function createRing(options: CreateRingOptions): Promise<JoinedRing> {
   const misplaced = Object.keys(options ?? {}).find(isSetting);

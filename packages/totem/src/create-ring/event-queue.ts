@@ -2,36 +2,42 @@ import { abortable, type Deferred, deferred } from "@corosync/support";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { RingError } from "./ring-error.ts";
 
-/** A message, in the one order that all members share. */
+/** The event for a delivered message. All members of a ring receive the messages in the same order. */
 export interface RingMessage {
   readonly type: "message";
-  /** The sender. */
+  /** The id of the node that sent the message. */
   readonly nodeId: number;
   readonly data: Uint8Array;
 }
 
-/** A new ring has formed. The messages after this event go to exactly these `members`. */
+/**
+ * The event for a membership change: a new ring has formed. The messages that follow this event are multicast to
+ * exactly the nodes in `members`.
+ */
 export interface RingMembership {
   readonly type: "membership";
-  /** Node ids, ascending, this node among them. */
+  /** The node ids of the new ring's members, in ascending order. The list includes this node. */
   readonly members: readonly number[];
   /**
-   * Members that were not in the previous ring with this node. All other members have seen the same events
-   * since the last membership event. Treat a node that is in both `joined` and `left` as new.
+   * The ids of the members that were not in the previous ring together with this node. Every other member has received
+   * the same events as this node since the last membership event. Treat a node that is in both `joined` and `left` as a
+   * new member.
    */
   readonly joined: readonly number[];
+  /** The ids of the previous ring's members that did not move directly to the new ring together with this node. */
   readonly left: readonly number[];
+  /** The id of the new ring. Pass this id to `whenSafe` for the messages that follow this event. */
   readonly ringId: RingId;
 }
 
-/** An event of a ring, in the one order that all members share. */
+/** An event of a ring: a message or a membership change. All members receive the events in the same order. */
 export type RingEvent = RingMessage | RingMembership;
 
-/** The event types, by the name that `JoinedRing.on` takes. */
+/** Maps each event name that `JoinedRing.on` accepts to the type of the listener's argument. */
 export interface RingEvents {
   readonly message: RingMessage;
   readonly membership: RingMembership;
-  /** This node has left the ring because of an error. No event follows. */
+  /** Emitted when this node has left the ring because of an error. No further events follow. */
   readonly error: RingError;
 }
 

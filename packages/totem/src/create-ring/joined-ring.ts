@@ -38,17 +38,21 @@ const LEAVE_TIMEOUT_MS = 5000;
 type Ending = "leave" | "leaveLater" | "stop";
 
 /**
- * This node's membership in a ring. Iterate it, or add listeners, to get messages and memberships in the one order that
- * all members share. The first event is the membership of the first ring.
+ * This node's connection to a ring, as returned by `createRing`. To receive messages and membership changes, either
+ * iterate over the object with `for await`, or add listeners with `on`. All members receive the events in the same
+ * order. The first event is the membership event of the first ring.
  *
- * When the members change, every node that moves on to the new ring gets all messages of the old ring before the
- * membership event. Messages that are still queued or only partly sent are sent in the new ring, and delivered to all
- * its members after the event. So members that stay together see the same events, and new members miss nothing that
- * follows their first event.
+ * When the membership changes, every node that moves to the new ring receives all messages of the old ring before the
+ * membership event. Messages that are still queued, or only partly sent, are sent in the new ring, and are delivered to
+ * all members of the new ring after the membership event. Members that stay together therefore see the same events, and
+ * a new member misses nothing that follows its first event.
  */
 export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   readonly nodeId: number;
-  /** Resolves when the node has left the ring: with the error that made it leave, or else with null. */
+  /**
+   * A promise that resolves when this node has left the ring. The value is the error that made the node leave, or null
+   * after `leave` or `close`. The promise never rejects.
+   */
   readonly closed: Promise<RingError | null>;
   readonly #driver: TotemDriver;
   readonly #onMemberList: () => void;
@@ -73,7 +77,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   #settings: TotemSettings;
   #config: TotemConfig;
 
-  /** Use `createRing` instead of calling this. */
+  /** Do not call this constructor directly. Use `createRing` instead. */
   constructor(
     driver: TotemDriver,
     options: {
@@ -116,9 +120,12 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   }
 
   /**
-   * Waits until the ring has at least `count` members, this node included. They then receive what this node multicasts,
-   * unless they leave. It consumes no events, so it can be combined with listeners or iteration.
-   * @throws RangeError if the member list has fewer nodes; RingError when this node leaves the ring; the signal's reason
+   * Waits until the ring has at least `count` members, including this node. Those members then receive every message
+   * that this node multicasts, unless they leave. The method consumes no events, so it can be combined with listeners
+   * or with iteration.
+   * @throws RangeError if `count` is less than 1, or greater than the length of the member list
+   * @throws RingError if this node leaves the ring while waiting
+   * @throws the signal's reason if the signal aborts
    */
   async waitForMembers(
     count: number,
@@ -139,46 +146,62 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     throw (await this.closed) ?? wasClosed();
   }
 
-  /** The current members. Their membership event may not have been read yet. */
+  /**
+   * The node ids of the current ring's members, in ascending order. The list can be newer than the last membership
+   * event that your program has read.
+   */
   get members(): readonly number[] {
     return this.#driver.totem.members;
   }
 
+  /**
+   * The id of the current ring. During a membership change, this can already be the id of the ring that is being
+   * formed.
+   */
   get ringId(): RingId {
     return this.#driver.totem.ringId;
   }
 
+  /** This node's protocol statistics, such as the numbers of packets sent, received and retransmitted. */
   get counters(): Readonly<RingCounters> {
     return this.#driver.totem.counters;
   }
 
   /**
-   * Multicasts a message to every member, this node included. Resolves when the message is queued; waits while 3 of the
-   * queue's 4 MiB are full. A queued message is delivered unless this node dies or is closed first; `leave` waits for
-   * it. Do not change `bytes` before the promise resolves.
-   * @param bytes at most 1 MiB
-   * @throws RingError when it is too long, this node has left the ring, or 10,000 calls are already waiting;
-   *   TypeError when it is not a Uint8Array; the signal's reason when it aborts, and then the message is not sent
+   * Multicasts a message to every member, including this node. The promise resolves when the message is in the send
+   * queue. The queue holds 4 MiB, and the call waits while 3 MiB or more are in use.
+   *
+   * A queued message is delivered unless this node crashes or is closed first; `leave` waits for queued messages. Do
+   * not modify `bytes` before the promise has resolved.
+   * @param bytes the message, at most 1 MiB long
+   * @throws RingError if the message is too long, if this node has left the ring, or if 10,000 calls are already
+   *   waiting
+   * @throws TypeError if `bytes` is not a Uint8Array
+   * @throws the signal's reason if the signal aborts; the message is then not sent
    */
   multicast(bytes: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<void> {
     return this.#multicasts.send(bytes, options?.signal);
   }
 
   /**
-   * Queues the message at once if there is room and no other call waits.
-   * @returns false when it was not queued, which is always the case once `leave` or `close` has been called
-   * @throws RingError when it is too long, or the ring has ended with an error
+   * Multicasts a message without waiting. The message is queued only if the send queue has room and no call of
+   * `multicast` is waiting.
+   * @returns true if the message was queued. The result is always false after `leave` or `close` has been called.
+   * @throws RingError if the message is too long, or if the ring has ended with an error
    */
   tryMulticast(bytes: Uint8Array): boolean {
     return this.#multicasts.trySend(bytes);
   }
 
   /**
-   * Waits until the messages received so far are safe: every member of the ring has them, and delivers them unless it
-   * crashes. A node that has just been cut off can still receive its own messages, so wait for this before you act on
-   * a message in a way that cannot be undone.
-   * @param ringId that of the membership event before those messages
-   * @returns false if that ring ends first or has ended; it is then unknown whether the members that left have them
+   * Waits until the messages that this node has received so far are safe. A message is safe when every member of the
+   * ring has a copy, and will therefore deliver it unless that member crashes.
+   *
+   * A node that has just been cut off from the other nodes can still receive its own messages. Wait for this method
+   * before you act on a message in a way that cannot be undone.
+   * @param ringId the `ringId` of the membership event that preceded those messages
+   * @returns true if the messages are safe, or false if that ring has ended first. After false, it is unknown whether
+   *   the members that left have received the messages.
    */
   whenSafe(ringId: RingId): Promise<boolean> {
     checkArgument("ringId", ringId, OBJECT);
@@ -193,11 +216,14 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   }
 
   /**
-   * Calls `listener` for each event of a type. It runs during delivery, so keep it quick. Listeners added in the same
-   * turn of the event loop as the first one also get the events that are already queued. If a ring with listeners
-   * fails and has none for `error`, the error is thrown as an uncaught exception.
+   * Adds a listener for the event "message", "membership" or "error". Listeners run synchronously during delivery, so
+   * they should return quickly.
+   *
+   * Events are queued until the first listener is added. All listeners that are added in the same turn of the event
+   * loop as the first listener also receive the queued events. If a ring with listeners fails and has no "error"
+   * listener, the error is thrown as an uncaught exception.
    * @returns a function that removes the listener
-   * @throws RingError when the ring is being iterated: use either listeners or iteration
+   * @throws RingError if the ring is being iterated; use either listeners or iteration, but not both
    */
   on<T extends keyof RingEvents>(type: T, listener: (event: RingEvents[T]) => void): () => void {
     checkArgument("listener", listener, FUNCTION);
@@ -205,27 +231,35 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   }
 
   /**
-   * Yields the events from where the last iteration stopped. Every event is taken once, by one iteration.
-   * @throws the signal's reason when it aborts; RingError when the ring ended by an error or has listeners,
-   *   CS_ERR_BUSY when another iteration waits for the next event
+   * Returns an async iterator over the ring's events. The iterator continues where the previous iteration stopped, so
+   * each event is yielded only once.
+   * @throws the signal's reason if the signal aborts
+   * @throws RingError if the ring has ended with an error, or has listeners. The code is CS_ERR_BUSY if another
+   *   iterator is already waiting for the next event.
    */
   events(options?: { readonly signal?: AbortSignal }): AsyncGenerator<RingEvent, void, undefined> {
     return this.#dispatcher.events(options?.signal);
   }
 
-  /** The same as `events()`. */
+  /** Returns an async iterator over the ring's events, as `events()` does. */
   [Symbol.asyncIterator](): AsyncGenerator<RingEvent, void, undefined> {
     return this.events();
   }
 
   /**
-   * Replaces the member list while the ring runs. Do this on all members at about the same time. Nodes that
-   * are no longer listed are cut off; if one of them is in the ring, the ring re-forms without it. New
-   * nodes can join. Resolves when messages can be sent to the new members. Let a member `leave` before you remove it,
-   * or the ring waits for it as for one that has died. The settings stay; default timeouts follow the list's length.
-   * @throws RangeError for an invalid list, one in which this node is missing or has moved, or one whose default
-   *   timeouts conflict with the settings; RingError when this node has left the ring; the transport's error when a
-   *   new member cannot be sent to, in which case the ring still has the new list and its timeouts
+   * Replaces the member list while the ring is running. Call this method on all members at about the same time. The
+   * promise resolves when messages can be sent to the new members.
+   *
+   * Newly listed nodes can join. Nodes that are no longer listed are cut off, and if such a node is in the ring, a new
+   * ring forms without it. Let a member `leave` before you remove it from the list. Otherwise the ring waits for the
+   * member as if it had crashed.
+   *
+   * Explicit settings are kept. Default timeouts are recomputed for the length of the new list.
+   * @throws RangeError if the list is invalid, omits this node, changes this node's address, or results in default
+   *   timeouts that conflict with the explicit settings
+   * @throws RingError if this node has left the ring
+   * @throws the transport's error if the transport cannot send to a new member. The new list and its timeouts are in
+   *   effect nevertheless.
    */
   async setMemberList(members: readonly Member[]): Promise<void> {
     if (this.#ended !== null) throw wasClosed();
@@ -266,10 +300,14 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   }
 
   /**
-   * Changes the given settings of this node while the ring runs, and keeps the others. The value undefined returns a
-   * setting to the default of `createRing`. Defaults that derive from a changed setting follow it, as `consensusMs`
-   * follows `tokenTimeoutMs`. `netMtuBytes` never changes. A running timer keeps its old value until it is set again.
-   * @throws RangeError for an invalid setting, and then nothing is changed; RingError when this node has left the ring
+   * Changes the given settings on this node while the ring is running. All other settings keep their values. Pass
+   * `undefined` to reset a setting to the default that `createRing` uses.
+   *
+   * Defaults that are derived from a changed setting are recomputed. For example, the default of `consensusMs` follows
+   * `tokenTimeoutMs`. `netMtuBytes` cannot be changed. A timer that is already running keeps its old timeout until it
+   * is restarted.
+   * @throws RangeError if a setting is invalid; nothing is changed then
+   * @throws RingError if this node has left the ring
    */
   reconfigure(changes: SettingChanges): void {
     if (this.#ended !== null) throw wasClosed();
@@ -286,18 +324,24 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     return ringConfig(memberCount, withScaledWindow(settings, this.#windowPacketBytes));
   }
 
-  /** Drops packets from and to these nodes, to test partitions. Each call replaces the previous list. */
+  /**
+   * Simulates a network partition for tests, by dropping all packets from and to the given nodes. Each call replaces
+   * the previous list, so `block([])` ends the partition.
+   */
   block(nodeIds: readonly number[]): void {
     checkArgument("nodeIds", nodeIds, NODE_IDS);
     this.#driver.transport.block(nodeIds);
   }
 
   /**
-   * Leaves the ring, and notifies the others so that they need not wait for a timeout. First waits until every member has
-   * the messages whose `multicast` has resolved, or until `timeoutMs` have passed; with 0 it leaves at once and drops
-   * what is still queued. Calls of `multicast` fail from now on. Events continue until the node has left.
-   * @param options.timeoutMs default 5000, because nothing is delivered while a new ring forms
-   * @throws RangeError for an invalid `timeoutMs`
+   * Leaves the ring gracefully, and notifies the other members so that they do not have to wait for a timeout.
+   *
+   * The method first waits until every member has the messages whose `multicast` call has resolved, or until
+   * `timeoutMs` have passed. With a `timeoutMs` of 0, the node leaves immediately and drops its queued messages.
+   * Further calls of `multicast` fail. Events continue to arrive until the node has left.
+   * @param options.timeoutMs the maximum wait in milliseconds. Defaults to 5000, which allows for a membership change,
+   *   during which nothing is delivered.
+   * @throws RangeError if `timeoutMs` is invalid
    */
   async leave(options: { readonly timeoutMs?: number } = {}): Promise<void> {
     checkOptions(options, { timeoutMs: CHECKED_LATER });
@@ -308,7 +352,10 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     await this.#end(null, "leave");
   }
 
-  /** Stops at once without notifying the others, as if the process had died. Also works while `leave` waits. */
+  /**
+   * Stops this node immediately without notifying the other members, as if the process had crashed. The method can also
+   * be called while `leave` is waiting.
+   */
   close(): Promise<void> {
     return this.#end(null, "stop");
   }
@@ -319,8 +366,9 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   }
 
   /**
-   * Leaves the ring because of a fatal error, without waiting for queued messages. `closed` resolves with the error, and
-   * listeners or the iteration get it. It may be called during a delivery, and does nothing if the ring has ended.
+   * Leaves the ring because of a fatal error, without waiting for queued messages. `closed` resolves with the error,
+   * and the "error" listeners or the iterator receive the error too. The method may be called while a message is being
+   * delivered, and does nothing if this node has already left.
    */
   fail(error: RingError): void {
     void this.#end(error, "leaveLater");

@@ -9,12 +9,13 @@ const NUMBERS = {
   CS_ERR_TOO_BIG: 26,
 } as const;
 
-/** The errors of a ring, by their names in Corosync. */
+/** The possible values of `RingError.code`. The names are those of C Corosync's error codes (`cs_error_t`). */
 export type RingErrorCode = keyof typeof NUMBERS;
 
-/** Says why a call of a `JoinedRing` failed, or why the ring ended. */
+/** The error with which a method of `JoinedRing` fails, or with which a ring ends. `code` identifies the cause. */
 export class RingError extends Error {
   override readonly name = "RingError";
+  /** The numeric value of `code` in C Corosync's `cs_error_t`, such as 6 for CS_ERR_TRY_AGAIN. */
   readonly number: number;
 
   constructor(

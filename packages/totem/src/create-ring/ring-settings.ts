@@ -65,7 +65,9 @@ export function isSetting(name: string): boolean {
   return [LIMITS, OPTIONAL_LIMITS, SWITCHES].some((names) => Object.hasOwn(names, name));
 }
 
-/** New values for some settings. The value undefined stands for the default. */
+/**
+ * The argument of `JoinedRing.reconfigure`: new values for some settings. `undefined` resets a setting to its default.
+ */
 export type SettingChanges = { readonly [Name in keyof TotemConfig]?: TotemConfig[Name] | undefined };
 
 /** Returns the settings with the changes applied. Unknown names are kept even if undefined, for `ringConfig` to refuse. */

@@ -1,12 +1,12 @@
 import { randomInt } from "node:crypto";
 
-/** The clock, timers and random numbers, either real or simulated. */
+/** The source of time, timers and random numbers for a ring. Simulations supply their own implementation. */
 export interface EventLoop {
-  /** Milliseconds of a monotonic clock. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   now(): number;
-  /** Runs `task` in a later turn, after the tasks that are already scheduled. */
+  /** Runs `task` in a later turn of the event loop, after the tasks that are already scheduled. */
   schedule(task: () => void): void;
-  /** Runs `task` after `delayMs`, or a little later. Returns a function that cancels it. */
+  /** Runs `task` after `delayMs` milliseconds, or slightly later. Returns a function that cancels the timer. */
   setTimer(delayMs: number, task: () => void): () => void;
   /** Returns a random integer in 0..limit-1. */
   random(limit: number): number;

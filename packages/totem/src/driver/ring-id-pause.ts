@@ -6,13 +6,17 @@ const HELD_PACKETS_MAX = 256;
 /** How long `writeEnded` waits, in milliseconds. */
 const STORE_AT_CLOSE_MS = 1000;
 
-/** Stores the last ring sequence, so that none is used twice. Usually a `RingIdFile`. */
+/**
+ * Persistent storage for the sequence number of a node's latest ring, so that no ring id is reused after a restart. The
+ * usual implementation is `RingIdFile`.
+ */
 export interface RingIdStore {
-  /** The stored sequence, 0 when there is none. */
+  /** Returns the stored ring sequence number, or 0 if none has been stored. */
   load(): number;
   /**
-   * Stores the sequence, and returns or resolves once it would survive the process. The ring pauses until then.
-   * @throws when it cannot be stored
+   * Stores a ring sequence number. The method must return, or its promise resolve, only when the number would survive a
+   * crash of the process. The ring is paused until then.
+   * @throws if the number cannot be stored
    */
   store(sequence: number): void | Promise<void>;
 }

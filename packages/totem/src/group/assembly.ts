@@ -23,7 +23,7 @@ export const DISCARDS = {
   tooLong: { ...LOST, text: `the message is longer than the limit of ${ASSEMBLY_BYTES_MAX} bytes` },
 } as const;
 
-/** One of `DISCARDS`. */
+/** The reason why received data was discarded instead of being reassembled into a message; a key of `DISCARDS`. */
 export type Discard = keyof typeof DISCARDS;
 
 /**

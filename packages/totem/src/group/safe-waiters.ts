@@ -1,14 +1,20 @@
 import { sequenceAtMost } from "../ring/sequence.ts";
 
-/** How far the packets of the installed ring have come. */
+/** The progress of the current ring: which packets this node has delivered, and which packets all members have. */
 export interface RingProgress {
-  /** The last packet that this node has delivered, or null while a new ring forms. */
+  /** The sequence number of the last packet that this node has delivered, or null while a new ring is forming. */
   readonly deliveredSeq: number | null;
-  /** The last packet that every member is known to have (spec totem 11.5). */
+  /** The sequence number up to which every member is known to have all packets (spec totem 11.5). */
   readonly safeSeq: number;
-  /** Whether the token that follows this packet will reach this node without being held. */
+  /**
+   * Returns true if the token that follows packet `seq` will reach this node without being held by the ring's
+   * representative, so that this node does not have to request the token.
+   */
   isTokenComing(seq: number): boolean;
-  /** Restarts an idle token, because this node needs a visit. */
+  /**
+   * Requests the token if the representative of an idle ring may be holding it, so that the token visits this node
+   * soon.
+   */
   wakeHeldToken(): void;
 }
 

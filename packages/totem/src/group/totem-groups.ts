@@ -23,38 +23,44 @@ import { LENGTH_BYTES, MESSAGE_BYTES_MAX, TotempgHeader, totempgFault } from "./
 /** The size of each of the two queues, as in C (spec totem 3.3). */
 const QUEUE_BYTES = 4 * 1024 * 1024;
 
-/** The ring below, as the process-group layer uses it. */
+/** The interface through which the process-group layer uses the underlying ring. */
 export interface RingPort extends RingProgress {
-  /** Whether a transition has begun that `acknowledgeTransition` has not ended yet. */
+  /**
+   * True from the start of a membership change until `acknowledgeTransition` is called, which happens when the services
+   * have synchronized.
+   */
   readonly waitingTransAck: boolean;
-  /** Largest totempg packet. */
+  /** The maximum length of a packet of the process-group layer (totempg), in bytes. */
   readonly netMtuBytes: number;
   acknowledgeTransition(): void;
-  /** Calls `work` after each token that this node passes on, until the returned function is called. */
+  /** Calls `work` each time this node has forwarded the token. Returns a function that stops the calls. */
   onTokenSent(work: () => void): () => void;
   /** Reports that a malformed message was dropped. */
   malformed(from: string, reason: string): void;
-  /** Reports that data of that node was not assembled. */
+  /** Reports that data from the node `nodeId` was discarded instead of being reassembled into a message. */
   discarded(nodeId: number, discard: Discard): void;
 }
 
 /**
- * How the transition that begins with a transitional configuration ends. With `synchronized`, the service layer ends it
- * by calling `acknowledgeTransition`, as in Corosync. With `immediate`, which C nodes lack, the regular configuration
- * ends it, so all packets of a ring belong to one queue and one family of assemblies. A partly sent message then starts
- * over in the new ring, and receivers discard its fragments. Every member of the new ring, including those that have
- * just joined, gets it after the change.
+ * Determines when normal traffic resumes after a membership change. The period in between, which begins with the
+ * transitional configuration, is called the transition.
+ *
+ * - `synchronized`: the transition ends when the service layer calls `acknowledgeTransition`, as in C Corosync.
+ * - `immediate`: the transition ends with the regular configuration. C Corosync does not have this mode. All packets of
+ *   a ring then come from one send queue, and use one set of reassembly buffers. A partly sent message is sent again
+ *   from its beginning in the new ring, and the receivers discard the old fragments. Every member of the new ring,
+ *   including the members that have just joined, receives that message after the membership change.
  */
 export type TransitionPolicy = "synchronized" | "immediate";
 
 /**
- * Counters of the process-group layer, named as `stats.pg.*` (spec totem section 18). A multicast is queued without a
- * separate reservation, so "reserved" counts the queued packets.
+ * The counters of the process-group layer, named like the keys `stats.pg.*` (spec totem section 18). This
+ * implementation queues a message without reserving space first, so `msg_reserved` counts the queued packets.
  */
 export interface GroupCounters {
-  /** The number of packets that the queued messages fill. */
+  /** The number of packets that are needed to send the queued messages. */
   readonly msg_reserved: number;
-  /** The number of packets that still fit into the queue. */
+  /** The number of additional packets that would fit into the send queue. */
   readonly msg_queue_avail: number;
 }
 
@@ -67,10 +73,11 @@ interface JoinedGroup {
 }
 
 /**
- * The process-group layer (totempg): named groups over one ring, messages of up to 1 MiB over packets. Two queues
- * exist. From a transitional configuration until the service layer has synchronized, only messages that were
- * multicast since then are sent; older ones wait (spec totem 10.5). docs/protocol/totem.md, section 14, describes the
- * packets.
+ * The process-group layer (totempg). The layer multiplexes named groups over one ring, and packs or fragments messages
+ * of up to 1 MiB into packets. Section 14 of docs/protocol/totem.md describes the packets.
+ *
+ * There are two send queues. From a transitional configuration until the service layer has synchronized, only the
+ * messages that were multicast during that period are sent. Older messages wait in the normal queue (spec totem 10.5).
  */
 export class TotemGroups implements ProcessGroups, UpperLayer {
   #ring: RingPort | null = null;
@@ -107,7 +114,10 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     this.#transitions = transitions;
   }
 
-  /** The ring needs its groups to be constructed, so it is set afterwards, by the constructor of `Totem`. */
+  /**
+   * The underlying ring. The constructor of `Totem` sets this property after creating the groups, because the ring
+   * cannot be constructed without them.
+   */
   get ring(): RingPort {
     return (
       this.#ring ?? invariantViolated("the process groups are being used before their ring has been set")
@@ -122,7 +132,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     return this.#level;
   }
 
-  /** How full the queue in use is, in packets. */
+  /** The used and the free space of the active send queue, in packets. */
   get counters(): GroupCounters {
     const { fifo } = this.#queueInUse;
     const perPacketBytes = this.ring.netMtuBytes - PACKET_OVERHEAD_BYTES;
@@ -238,12 +248,16 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
 
   // Calls from the token visit
 
-  /** A fast path: this is checked at every token visit, and is usually true. */
+  /**
+   * True if both send queues are empty. Every token visit checks this first as a fast path, because it is usually true.
+   */
   get nothingQueued(): boolean {
     return this.#normal.fifo.count + this.#transitional.fifo.count === 0;
   }
 
-  /** The number of messages available to the next visit; 0 while services synchronize. */
+  /**
+   * The number of messages that the next token visit could send. The value is 0 while the services are synchronizing.
+   */
   get queuedMessages(): number {
     return this.ring.waitingTransAck ? 0 : this.#normal.fifo.count;
   }
@@ -288,8 +302,8 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   // Calls from the ring's delivery
 
   /**
-   * Handles the payload of a mcast.
-   * @returns a description of the fault if it is malformed, or null
+   * Handles the payload of a delivered multicast packet (mcast), and delivers the messages that it completes.
+   * @returns a description of the fault if the payload is malformed, or null otherwise
    */
   receive(nodeId: number, packet: ByteSpan): string | null {
     const fault = totempgFault(packet.view, packet.offset, packet.length);

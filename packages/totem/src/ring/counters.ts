@@ -1,8 +1,15 @@
-/** Counters of a ring, named as `stats.srp.*` (spec totem section 18). The last seven are gauges. */
+/**
+ * The statistics of one ring member, named like the keys `stats.srp.*` (spec totem section 18). The suffixes `_tx`,
+ * `_rx` and `_retx` mean sent, received and retransmitted. The last seven fields are gauges, and all other fields are
+ * counters.
+ */
 export interface RingCounters {
   orf_token_tx: number;
   orf_token_rx: number;
-  /** ORF and commit tokens that were sent again. C has no such counter. */
+  /**
+   * The number of retransmitted tokens, both regular (ORF) tokens and commit tokens. C Corosync does not have this
+   * counter.
+   */
   token_retx: number;
   memb_merge_detect_tx: number;
   memb_merge_detect_rx: number;
@@ -25,25 +32,42 @@ export interface RingCounters {
   recovery_token_lost: number;
   consensus_timeouts: number;
   rx_msg_dropped: number;
-  /** Incomplete messages whose sender left or started them again. C has no such counter. */
+  /**
+   * The number of partly received messages that were discarded because their sender left the ring, or started to send
+   * them again. C Corosync does not have this counter.
+   */
   assembly_abandoned: number;
-  /** Packets that could not be assembled, and whose messages this node has lost. C has no such counter. */
+  /**
+   * The number of packets that could not be reassembled, so that this node lost the messages in them. C Corosync does
+   * not have this counter.
+   */
   assembly_dropped: number;
-  /** Malformed packets, and packets of the other byte order: dropped without effect. */
+  /**
+   * The number of packets that were dropped because they were malformed, or came from a host with the other byte order.
+   */
   malformed_rx: number;
-  /** How often GATHER was re-entered for lack of consensus since a ring was last formed. */
+  /**
+   * The number of times that this node has restarted the membership protocol (the GATHER state) for lack of consensus
+   * since it last formed a ring.
+   */
   continuous_gather: number;
-  /** Multicasts in a row that the transport could not send. */
+  /** The number of consecutive multicasts that the transport has failed to send. */
   continuous_sendmsg_failures: number;
-  /** 1 when this node cannot form a ring and a local fault is the likely cause. */
+  /**
+   * Set to 1 while this node cannot form a ring and a local fault, such as a firewall or a network card, is the likely
+   * cause. Otherwise 0.
+   */
   firewall_enabled_or_nic_failure: number;
-  /** In milliseconds. This and the three means below, which cover up to 100 tokens, are updated periodically. */
+  /**
+   * The time since this node last received the token, in milliseconds. This value and the three means that follow,
+   * which cover up to 100 tokens, are updated only periodically.
+   */
   time_since_token_last_received: number;
-  /** Mean milliseconds from token to token. */
+  /** The mean token rotation time: the interval between two arrivals of the token at this node, in milliseconds. */
   mtt_rx_token: number;
-  /** Mean milliseconds from receiving a token to sending it on. */
+  /** The mean time that this node takes from receiving the token to forwarding it, in milliseconds. */
   avg_token_workload: number;
-  /** Mean packets waiting at a visit. */
+  /** The mean number of packets that were waiting to be sent when the token arrived at this node. */
   avg_backlog_calc: number;
 }
 

@@ -1,6 +1,6 @@
 import { NEVER } from "./times.ts";
 
-/** The timers of a ring (spec totem section 5), in the order in which simultaneous ones fire. */
+/** The ids of a ring's timers (spec totem section 5). Timers with the same deadline fire in the order of their ids. */
 export const Timer = {
   tokenWarning: 0,
   token: 1,
@@ -52,12 +52,15 @@ export class Deadlines {
     this.#at.fill(NEVER);
   }
 
-  /** The earliest deadline, which is infinite if no timer is armed. */
+  /** The earliest deadline of all timers, in milliseconds, or infinity if no timer is armed. */
   get nextMs(): number {
     return this.#at[this.#earliest()]!;
   }
 
-  /** Runs `expired` for every timer that is due, earliest first, and asks for the next wake-up. */
+  /**
+   * Calls `expired` for every timer that is due, earliest first, and then requests the next wake-up from the
+   * environment.
+   */
   wake(nowMs: number, expired: (timer: TimerId) => void): void {
     this.#wakeAtMs = NEVER;
     for (let timer = this.#earliest(); this.#at[timer]! <= nowMs; timer = this.#earliest()) {

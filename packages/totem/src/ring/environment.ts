@@ -2,26 +2,33 @@ import type { ByteSpan } from "@corosync/codec";
 import type { LogLevel } from "@corosync/support";
 import type { ConfigurationChange, Proposal, QuarantineEvent } from "@corosync/virtual-synchrony";
 
-/** The members for which a retransmission is meant after earlier attempts have failed (spec totem 10.8). */
+/**
+ * The recipients of a retransmission whose earlier attempts have failed, and how much redundancy to use for it
+ * (spec totem 10.8).
+ */
 export interface RepairTarget {
-  /** The other members that have recently lacked packets. There is at least one. */
+  /** The ids of the other members that have recently been missing packets. The list is never empty. */
   readonly nodeIds: readonly number[];
   /**
-   * How often to send each fragment of a packet that needs several datagrams, because all fragments must arrive in one
-   * attempt. It is at least 2.
+   * The number of copies to send of each fragment, if a packet needs several datagrams. Copies help because all
+   * fragments must arrive in the same attempt. The value is at least 2.
    */
   readonly fragmentCopies: number;
 }
 
-/** Packets that are sent together, as slices of one buffer. A batch is reused, so it is valid only during a call. */
+/**
+ * A batch of packets that are sent together. Packet `i` occupies `lengths[i]` bytes of `bytes`, starting at
+ * `offsets[i]`. The ring reuses the batch object, so it is valid only during the call to which it is passed.
+ */
 export class PacketBatch {
   bytes: Uint8Array = new Uint8Array(0);
   readonly offsets: Uint32Array;
   readonly lengths: Uint32Array;
   count = 0;
   /**
-   * Null if every member needs the packets. Otherwise they are retransmissions that keep failing, and a transport that
-   * sends separate datagrams to each member should send them only to the target's nodes. Ignoring the target is harmless.
+   * The nodes that need the packets, or null if every member needs them. A target is set for retransmissions that keep
+   * failing. A transport that sends a separate datagram to each member should then send the packets only to the
+   * target's nodes. Ignoring the target is harmless.
    */
   repairTarget: RepairTarget | null = null;
 
@@ -34,13 +41,13 @@ export class PacketBatch {
     return this.count === this.offsets.length;
   }
 
-  /** Yields a view of each packet. */
+  /** Yields each packet of the batch as a view of `bytes`, without copying. */
   *packets(): Generator<Uint8Array> {
     for (let i = 0; i < this.count; i++)
       yield this.bytes.subarray(this.offsets[i], this.offsets[i]! + this.lengths[i]!);
   }
 
-  /** Appends a packet; there must be room. */
+  /** Appends the packet that starts at `offset` in `bytes`. The batch must not be full. */
   add(offset: number, length: number): void {
     this.offsets[this.count] = offset;
     this.lengths[this.count] = length;
@@ -49,84 +56,127 @@ export class PacketBatch {
 }
 
 /**
- * A ring's interface to the outside world. All calls are synchronous, and arguments are valid only during the call.
+ * The interface through which the ring's state machine uses the network, the clock and the disk. All calls are
+ * synchronous, and their arguments are valid only during the call.
  *
- * The order of calls is part of the protocol. The ring sequence is persisted before the commit token that announces it
- * is sent (spec totem Q5). Within a token visit, mcasts are sent before the token, and the token is sent before
- * messages are delivered.
+ * The order of the calls is part of the protocol. The ring sequence number is persisted before the commit token that
+ * announces it is sent (spec totem Q5). Within a token visit, multicast packets are sent before the token, and the
+ * token is sent before messages are delivered.
  *
- * A packet to this node itself comes back as a later input, never within the call (spec totem 6.2).
+ * A packet that the node sends to itself must come back as a later input, never within the call (spec totem 6.2).
  */
 export interface RingEnvironment {
-  /** Sends mcasts to all other members. The ring has its own copies already. */
+  /**
+   * Sends a batch of multicast packets (mcasts) to all other members. This node needs no copy, because the ring has
+   * already stored the packets.
+   */
   multicast(batch: PacketBatch): void;
-  /** Sends a join, leave, merge detect or, in a ring with C nodes, hold cancel to all members, this node included. */
+  /**
+   * Sends a control packet to all members, including this node. The packet is a join message, a leave message, a merge
+   * detect or, in a ring with C Corosync nodes, a hold cancel.
+   */
   multicastControl(packet: Uint8Array): void;
   /**
-   * Sends the first `length` bytes of any unicast to one node, possibly this one: a token, a join, a hold cancel or a
-   * probe. It is named after `Transport.sendToken`. Returns false if the node is not configured.
+   * Sends the first `length` bytes of `packet` to one node, which may be this node. The method is named after
+   * `Transport.sendToken`, but carries every kind of unicast: tokens, join messages, hold cancels and probes. Returns
+   * false if the node is not in the member list.
    */
   sendToken(nodeId: number, packet: Uint8Array, length: number): boolean;
-  /** Milliseconds of a monotonic clock. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   now(): number;
-  /** The UDP port of a member, if it has one. Used in log messages. */
+  /** Returns the UDP port of a member, or undefined if it has none. The ring uses the port only in log messages. */
   portOf?(nodeId: number): number | undefined;
-  /** The error code of the latest send to a member, or null if it succeeded. Used in log messages. */
+  /**
+   * Returns the error code of the latest attempt to send to a member, or null if the attempt succeeded. The ring uses
+   * the code only in log messages.
+   */
   sendError?(nodeId: number): string | null;
-  /** Whether the member list has a node, so that it may join. */
+  /** Returns true if the node is in the member list, and is therefore allowed to join the ring. */
   isListed(nodeId: number): boolean;
-  /** The other nodes of the member list. */
+  /** Returns the ids of all nodes in the member list, except this node. */
   peers(): readonly number[];
-  /** Whether a ring of these nodes would have quorum. Without an answer, that takes a majority of the member list. */
+  /**
+   * Returns true if a ring of the given nodes would have quorum. If the method is omitted or returns undefined, quorum
+   * requires a majority of the member list.
+   */
   wouldBeQuorate?(nodeIds: readonly number[]): boolean | undefined;
-  /** Sends a packet to all other listed nodes, including the ignored ones, by the path that messages take. */
+  /**
+   * Sends a probe to all other nodes in the member list, including the nodes that this node is ignoring as unstable.
+   * The probe must take the same network path as multicast messages.
+   */
   multicastProbe(packet: Uint8Array): void;
-  /** As `Transport.fragmentBytes`. */
+  /**
+   * Returns the maximum length of a packet that fits into a single datagram, in bytes, or undefined if the transport
+   * does not fragment packets. See `Transport.fragmentBytes`.
+   */
   fragmentBytes?(): number | undefined;
-  /** As `Transport.ping`; undefined if the transport has no pings. */
+  /**
+   * Pings a node through the transport. Returns true if an earlier ping has been answered since the previous call, or
+   * undefined if the transport has no pings. See `Transport.ping`.
+   */
   ping?(nodeId: number): boolean | undefined;
-  /** Whether the transport hears a node that does not hear this one, even if no ring packets arrive from it. */
+  /**
+   * Returns true if the transport receives packets from the node, but the node does not receive this node's packets.
+   * The transport can detect this even if no ring packets arrive from the node.
+   */
   isOneWay?(nodeId: number): boolean;
-  /** Reports that packets to a node seem to be lost, so that the transport can test its links to it. */
+  /** Called when packets to a node seem to be getting lost, so that the transport can test its links to that node. */
   checkLinks?(nodeId: number): void;
-  /** Calls `Ring.wake` at this time or a little later; an earlier request still stands. */
+  /**
+   * Schedules a call of `Ring.wake` at `deadlineMs` on the clock of `now`, or slightly later. A pending request for an
+   * earlier time remains in effect.
+   */
   wakeAt(deadlineMs: number): void;
   /**
-   * Stores the ring sequence durably enough to survive a crash of this process. An environment that returns before it
-   * has done so must hold back the tokens that it is given meanwhile.
+   * Stores the ring sequence number durably enough to survive a crash of this process. An implementation that returns
+   * before the write has finished must hold back the tokens that it is asked to send until then.
    */
   persistRingSequence(sequence: number): void;
-  /** Discards the packets queued on the sockets, after a long pause of the process (spec totem 13.3). */
+  /**
+   * Discards the received packets that are waiting in the sockets. Called after a long pause of the process, because
+   * those packets are stale (spec totem 13.3).
+   */
   discardPending(): void;
   /** Returns a random integer in 0..limit-1. */
   random(limit: number): number;
   /** Writes a log line. */
   log(level: LogLevel, text: string): void;
-  /** Reports that a quarantine has begun or ended, on either side of it. It must not change the ring. */
+  /**
+   * Called when a quarantine (the exclusion of an unstable node) begins or ends, both on the quarantined node and on
+   * the nodes that exclude it. The callback must not change the ring's state.
+   */
   quarantineChanged?(event: QuarantineEvent): void;
   /** Reports that a malformed packet was dropped. `reason` names the packet type and the field. */
   malformed(from: string, reason: string): void;
 }
 
-/** Where the packets of a token visit come from. */
+/** The source of the packets that a node multicasts while it has the token. */
 export interface PacketSource {
-  /** Packets waiting, for the backlog of the token (spec totem 10.1); an estimate for messages not yet packed. */
+  /**
+   * Returns the number of packets that are waiting to be sent, for the token's backlog field (spec totem 10.1). The
+   * number is an estimate for messages that have not been packed into packets yet.
+   */
   backlogPackets(): number;
-  /** Begins a visit that can send at most `packets` packets. */
+  /** Called at the start of a token visit in which this node may send at most `packets` packets. */
   beginVisit(packets: number): void;
   /**
-   * Writes the next totempg packet, at most `limitBytes` long, at `offset`, and returns its length;
-   * 0 when nothing waits.
+   * Writes the next packet of the process-group layer (totempg) into `target` at `offset`. The packet is at most
+   * `limitBytes` long. Returns the packet's length, or 0 if nothing is waiting to be sent.
    */
   nextPacket(target: Uint8Array, view: DataView, offset: number, limitBytes: number): number;
 }
 
-/** The layer above a ring: the process groups. */
+/** The interface through which the ring calls the layer above it, which is the process-group layer. */
 export interface UpperLayer extends PacketSource {
-  /** Receives the payload of a mcast, in total order. Returns a description of the fault, or null. */
+  /**
+   * Called with the payload of each multicast packet (mcast), in total order. Returns a description of the fault if the
+   * payload is malformed, or null otherwise.
+   */
   receive(nodeId: number, payload: ByteSpan): string | null;
   configurationChanged(change: ConfigurationChange): void;
   ringProposed(proposal: Proposal): void;
-  /** Those who wait for packets to become safe (spec totem 11.5). */
+  /**
+   * The callbacks that are waiting for packets to become safe, that is, to have reached every member (spec totem 11.5).
+   */
   readonly safeWaiters?: { readonly isWaiting: boolean; tokenVisited(): void };
 }

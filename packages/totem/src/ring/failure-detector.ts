@@ -1,22 +1,32 @@
 /**
- * Decides which nodes have failed, before the token and consensus timeouts would (spec totem 13.6).
+ * The failure detector decides which nodes have failed, sooner than the token and consensus timeouts would
+ * (spec totem 13.6).
  *
- * A token that comes back shows that all members are alive, so the detector does nothing while the ring runs. When the
- * token is overdue, it probes the other nodes. A node has failed when it does not answer, is not heard in any other
- * way, every other node that answers probes says the same, and one of these holds:
+ * Totem alone needs the token timeout plus the consensus timeout to exclude a dead node, and delivers nothing
+ * meanwhile. A token that returns proves that all members are alive, so the detector does nothing while the ring runs.
+ * When the token is overdue, the detector probes the other nodes. A node has failed if all of the following hold:
  *
- * - there is evidence that its daemon has ended. As in JGroups' FD_SOCK2 with VERIFY_SUSPECT2, evidence only raises a
- *   suspicion, because ICMP is not authenticated and a firewall can send it too;
- * - it has been silent for the failure timeout, if all members have one.
+ * - The node does not answer probes, and no other packet arrives from it.
+ * - Every other node that answers probes (each witness) reports the same.
+ * - There is evidence that the node's daemon has terminated, or the node has been silent for the failure timeout. The
+ *   failure timeout applies only if all members have one.
  *
- * A node that others still hear has not failed, but no ring can include both it and this node: see `unanswering`.
+ * As in JGroups' FD_SOCK2 with VERIFY_SUSPECT2, evidence only raises a suspicion, because ICMP is not authenticated and
+ * a firewall can send it too. If a witness still receives a node's packets, that node has not failed, but no ring can
+ * include both that node and this node; see `unanswering`.
  *
- * A node that is cut off has to notice first. It therefore counts from when it *sent* the last packet that was
- * answered, as the holder of a lease does, while the others count from when they last *received* one.
+ * A node that is cut off from the majority must notice this before the majority excludes it. The isolated node
+ * therefore measures from the time when it *sent* the last packet that was answered, as the holder of a lease does. The
+ * other nodes measure from the time when they last *received* a packet from the isolated node.
+ *
+ * For example, nodes 1, 2 and 3 have a failure timeout of 800 ms, and node 3 is cut off at time 0. Node 3 gives up on
+ * nodes 1 and 2 after about 720 ms (`LEASE_PART`), without any witness. After about 800 ms, nodes 1 and 2 confirm to
+ * each other that node 3 has been silent, and exclude node 3.
  *
  * The detector is separate from the membership policy, because it follows every token and also runs without the policy.
- * Like the policy, it takes events and returns decisions as plain values, and never changes the ring. The ring imports
- * only this file, and not the folder beside it. liveness.ts sends the probes, and gather.ts excludes the failed nodes.
+ * Like the policy, the detector takes events and returns decisions as plain values, and never changes the ring. The
+ * ring imports only this file, and not the folder failure-detector/. liveness.ts sends the probes, and gather.ts
+ * excludes the failed nodes.
  */
 
 import type { LivenessProbe } from "../wire/liveness-probe.ts";
@@ -50,7 +60,10 @@ const HEARD_WAIT_FACTOR = 3;
 /** The silence that is reported for a node that has already been excluded. It exceeds every timeout. */
 const EXCLUDED_SILENCE_MS = Number.POSITIVE_INFINITY;
 
-/** A node that is to be excluded. */
+/**
+ * A node that the failure detector has found to have failed, and that the ring must exclude. `kind` is the evidence
+ * against the node, or "silent" if the node has timed out.
+ */
 export interface Failure {
   readonly nodeId: number;
   readonly kind: Evidence | "silent";
@@ -62,18 +75,27 @@ export type ReceivedProbe = Pick<
   "sender" | "isAnswer" | "sentMs" | "needsWitnesses" | "failureTimeoutMs" | "unresponsive"
 >;
 
-/** What this node tells the others in its probes and answers. */
+/** The information that this node includes in its liveness probes and in its answers to probes. */
 export interface DetectorReport extends Pick<LivenessProbe, "needsWitnesses" | "unresponsive"> {
   readonly isTokenOverdue: boolean;
 }
 
-/** What the detector knows about the watched nodes, and about those that have failed since the last ring was installed. */
+/**
+ * The failure detector's current findings about the watched nodes, and about the nodes that have failed since the last
+ * ring was installed.
+ */
 export interface DetectorStatus {
-  /** The nodes that have answered all probes that they have had time to answer. */
+  /** The ids of the nodes that have answered every probe, except probes that are too recent to expect an answer. */
   readonly answering: readonly number[];
-  /** The nodes that have left probes unanswered for so long that they count as silent if another node excludes them. */
+  /**
+   * The ids of the nodes that have left probes unanswered for a third of the failure timeout. If another node excludes
+   * such a node, this node gives silence as the cause.
+   */
   readonly silent: readonly number[];
-  /** The evidence that a node's daemon has ended, by node id. A node that has been heard since is omitted. */
+  /**
+   * The evidence that a node's daemon has terminated, by node id. A node is omitted if a packet has arrived from it
+   * since the evidence.
+   */
   readonly evidence: ReadonlyMap<number, Evidence>;
 }
 
@@ -88,26 +110,38 @@ export class FailureDetector {
     this.#ownTimeoutMs = timeoutMs;
   }
 
-  /** The failure timeout in effect: the longest among the members, or none if one of them has none. */
+  /**
+   * The failure timeout in effect, in milliseconds. This is the longest timeout among the members, or
+   * `NO_FAILURE_TIMEOUT` (0) if any member has no failure timeout.
+   */
   get timeoutMs(): number {
     return this.#timeout.ms;
   }
 
-  /** Sets and returns the time at which to call `poll`. Any input may bring it forward. */
+  /**
+   * Computes, stores and returns the time at which `poll` must be called next. Any input to the detector can make that
+   * time earlier.
+   */
   schedulePoll(nowMs: number): number {
     return this.#schedule.schedulePoll(nowMs);
   }
 
   // ---- the nodes
 
-  /** Replaces the nodes to watch: the other members of the ring, or the candidates for the next. */
+  /**
+   * Sets the nodes that the detector watches. These are the other members of the ring or, during a membership change,
+   * the candidates for the next ring.
+   */
   watch(nodes: readonly WatchedNode[], nowMs: number): void {
     this.#records.watch(nodes, nowMs);
     if (nodes.length === 0) this.#schedule.cancelPoll();
     this.#chooseTimeout();
   }
 
-  /** Forgets the nodes that are not in the ring that was just installed, and announces the failure timeout. */
+  /**
+   * Called when a new ring has been installed. Forgets the nodes that are not in the new ring, and starts to announce
+   * this node's failure timeout to the members.
+   */
   installed(nowMs: number): void {
     this.#records.forgetFailed();
     if (this.#ownTimeoutMs !== NO_FAILURE_TIMEOUT) this.#schedule.announceTimeout(nowMs);
@@ -125,7 +159,10 @@ export class FailureDetector {
     this.#timeout = new FailureTimeout(this.#ownTimeoutMs, this.#records.watched);
   }
 
-  /** The failure timeouts of the watched nodes by id, or null while some have yet to declare theirs. */
+  /**
+   * The failure timeout that each watched node has announced, in milliseconds by node id. The value is null until every
+   * watched node has announced its timeout.
+   */
   get declaredTimeouts(): ReadonlyMap<number, number> | null {
     const declared = new Map<number, number>();
     for (const { nodeId, timeoutMs } of this.#records.watched) {
@@ -137,36 +174,50 @@ export class FailureDetector {
 
   // ---- the token
 
-  /** Records that the token, which this node passed on at `sentMs`, has visited all watched nodes. */
+  /**
+   * Records that the token has returned. The token, which this node forwarded at `sentMs`, has therefore visited all
+   * watched nodes since that time.
+   */
   tokenReturned(sentMs: number, nowMs: number): void {
     this.#records.rotated(sentMs, nowMs);
     this.#schedule.tokenReturned();
   }
 
   /**
-   * Records that this node has passed the token on, or has begun to hold it.
-   * @param heldUntilMs until when the token may be held before it is missed
-   * @param idleUntilMs the same as other members may see it, whose count of idle rotations differs slightly
-   * @param ptoMs the time after which a rotation is late, with back-off, so that a slow ring is not probed for long
+   * Records that this node has forwarded the token, or has started to hold the token of an idle ring.
+   * @param heldUntilMs the time until which the representative may hold the token without the token counting as late
+   * @param idleUntilMs the time until which other members may expect the token to be held. This can differ from
+   *   `heldUntilMs`, because the members' counts of idle rotations differ slightly.
+   * @param ptoMs the probe timeout: the duration after which a token rotation is late. It includes the back-off, so
+   *   that a slow ring is not probed for long.
    */
   tokenPassed(heldUntilMs: number, idleUntilMs: number, ptoMs: number): void {
     this.#schedule.tokenPassed(heldUntilMs, idleUntilMs, ptoMs);
   }
 
-  /** Records that a token is needed now, because there is something to send or a ring to form. */
+  /**
+   * Records that this node needs the token now, because it has a message to send or a ring to form. The token then
+   * becomes overdue without any allowance for a hold.
+   */
   tokenNeeded(nowMs: number): void {
     this.#schedule.tokenNeeded(nowMs);
   }
 
   // ---- evidence of liveness and of failure
 
-  /** Records a packet from a node. It shows that the node is alive, but not that it hears this one. */
+  /**
+   * Records that a packet has arrived from a node. The packet proves that the node is alive, but not that the node
+   * receives this node's packets.
+   */
   heard(nodeId: number, nowMs: number): void {
     const record = this.#records.byId.get(nodeId);
     if (record !== undefined) record.heardMs = nowMs;
   }
 
-  /** Records evidence that a node's daemon has ended. It is void once the node is heard. */
+  /**
+   * Records evidence that a node's daemon has terminated. The evidence is discarded as soon as another packet arrives
+   * from that node.
+   */
   suspect(nodeId: number, evidence: Evidence, nowMs: number): void {
     this.#records.byId.get(nodeId)?.suspect(evidence, nowMs);
   }
@@ -176,7 +227,10 @@ export class FailureDetector {
     return this.#records.watched.some(({ evidence }) => evidence !== null);
   }
 
-  /** Records a probe or an answer. Returns false if its sender is not watched. */
+  /**
+   * Records a received liveness probe, or a received answer to a probe. Returns false if the sender is not a watched
+   * node.
+   */
   probeReceived(probe: ReceivedProbe, nowMs: number): boolean {
     const record = this.#records.watched.find(({ nodeId }) => nodeId === probe.sender);
     if (record === undefined) return false;
@@ -195,7 +249,10 @@ export class FailureDetector {
 
   // ---- decisions
 
-  /** Returns the nodes to probe now. Call it at the scheduled time, and `failures` after it. */
+  /**
+   * Returns the probes to send now. Call this method at the time that `schedulePoll` returned, and call `failures`
+   * afterwards.
+   */
   poll(nowMs: number): readonly Probe[] {
     this.#schedule.polled(nowMs);
     if (this.#hasEvidence) this.#schedule.probeAll();
@@ -204,8 +261,11 @@ export class FailureDetector {
   }
 
   /**
-   * Returns the nodes to exclude now. Call it after a poll, and after a report that names a node. While a poll is late
-   * it returns none, because only the poll discounts the time for which this process was not running.
+   * Returns the nodes that have failed and must be excluded now. Call this method after `poll`, and after receiving a
+   * probe that reports a node as unresponsive.
+   *
+   * While a poll is overdue, the result is empty. This process may have been paused, and only `poll` subtracts the
+   * pause from the time for which the other nodes have been silent.
    */
   failures(nowMs: number): readonly Failure[] {
     if (this.#schedule.isPollLate(nowMs)) return [];
@@ -216,7 +276,11 @@ export class FailureDetector {
     return suspects.map((record) => this.#failureOf(record, nowMs)).filter((failure) => failure !== null);
   }
 
-  /** Returns the members, and the candidates of ours, that have not answered this node for the failure timeout. */
+  /**
+   * Returns the ids of the nodes that have not answered this node's probes for the whole failure timeout. Candidates
+   * that are not yet members are included only if they run this implementation, because C Corosync does not answer
+   * probes.
+   */
   unanswering(nowMs: number): readonly number[] {
     return this.#records.watched
       .filter((record) => record.isMember || record.kind === "ours")
@@ -304,7 +368,7 @@ export class FailureDetector {
 
   // ---- observations
 
-  /** Returns what to say in a probe or an answer that is sent now. */
+  /** Returns the information to include in a liveness probe, or an answer to a probe, that is sent now. */
   report(nowMs: number): DetectorReport {
     return {
       isTokenOverdue: this.#schedule.isTokenOverdue(nowMs),
@@ -327,7 +391,10 @@ export class FailureDetector {
     return report;
   }
 
-  /** Returns the state of all nodes, for the membership policy and for the explanation of a membership change. */
+  /**
+   * Returns the detector's findings about all nodes. The membership policy uses them, and so does the explanation of a
+   * membership change.
+   */
   status(nowMs: number): DetectorStatus {
     const answering: number[] = [];
     const silent: number[] = [];

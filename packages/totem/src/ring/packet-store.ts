@@ -13,9 +13,10 @@ const EMPTY = 0;
 const MISSES_MAX = 0xffff;
 
 /**
- * The sort queue, which holds the packets of one ring by sequence number. Packets lie in fixed-size slots of one slab,
- * and parallel arrays hold their metadata. It grows by doubling, up to `SORT_QUEUE_SLOTS`. A packet that exceeds a slot
- * (a peer may use a larger netmtu) is allocated separately.
+ * Totem's sort queue, which holds the packets of one ring by sequence number. The packets are stored in fixed-size
+ * slots of one buffer (the slab), and parallel arrays hold their metadata. The store grows by doubling, up to
+ * `SORT_QUEUE_SLOTS` slots. A packet that is too long for a slot, as from a peer with a larger netmtu, is allocated
+ * separately.
  *
  * `add` stores a copy of a packet. To avoid that copy, a sender writes its packet in place: it calls `ensure`, writes
  * to `slab` at `slotOffset`, and then calls `occupy`.
@@ -41,8 +42,8 @@ export class PacketStore {
   readonly #sequenceBase: number;
 
   /**
-   * @param strideBytes longest packet that goes into the slab
-   * @param sequenceBase the sequence before the first
+   * @param strideBytes the size of a slot, which is the length of the longest packet that is stored in the slab
+   * @param sequenceBase the sequence number that precedes the ring's first packet
    */
   constructor(strideBytes: number, sequenceBase = 0) {
     this.#sequenceBase = sequenceBase;
@@ -54,7 +55,10 @@ export class PacketStore {
     this.#allocate(slots);
   }
 
-  /** The slab, replaced when the store grows: fetch it after `ensure`. */
+  /**
+   * The buffer that contains the packet slots. The buffer is replaced when the store grows, so read this property after
+   * calling `ensure`.
+   */
   get slab(): Uint8Array {
     return this.#slabBytes;
   }
@@ -68,12 +72,14 @@ export class PacketStore {
     return this.#slots;
   }
 
-  /** The number of packets that are allocated separately. */
+  /** The number of packets that are too long for a slot, and are therefore allocated separately. */
   get oversizeCount(): number {
     return this.#oversize.size;
   }
 
-  /** Empties the store, restarts at the first sequence, and shrinks it to its initial size. */
+  /**
+   * Removes all packets, shrinks the store to its initial size, and restarts the sequence numbers at the sequence base.
+   */
   reset(): void {
     if (this.#slots !== this.#firstSlots) this.#allocate(this.#firstSlots);
     this.#seqColumn.fill(0);
@@ -91,7 +97,10 @@ export class PacketStore {
     );
   }
 
-  /** Returns the packet of `seq`, or null if it is not there. The span is valid until the next call of any method. */
+  /**
+   * Returns the packet with the sequence number `seq`, or null if the store does not have it. The returned span is
+   * valid only until the next call of any method of the store.
+   */
   locate(seq: number): ByteSpan | null {
     if (!this.has(seq)) return null;
     const slot = this.#slotOf(seq);
@@ -105,12 +114,18 @@ export class PacketStore {
     return this.#located;
   }
 
-  /** Whether `seq` lies in the window of the sort queue, without making room for it. */
+  /**
+   * Returns true if `seq` is within the range of sequence numbers that the store can hold at its maximum size. Unlike
+   * `ensure`, this method does not grow the store.
+   */
   inRange(seq: number): boolean {
     return this.#distance(seq) < SORT_QUEUE_SLOTS;
   }
 
-  /** Makes room for `seq`; false when it is out of the window. May move the slab. */
+  /**
+   * Grows the store if necessary, so that it has a slot for the sequence number `seq`. Returns false if `seq` is
+   * outside the range that the store can hold. Growing replaces `slab`.
+   */
   ensure(seq: number): boolean {
     const distance = this.#distance(seq);
     if (distance < this.#slots) return true;
@@ -121,12 +136,18 @@ export class PacketStore {
     return true;
   }
 
-  /** Offset in the slab of the slot of `seq`, for writing at most `strideBytes`; call `ensure` before. */
+  /**
+   * Returns the offset in `slab` of the slot for the sequence number `seq`. At most `strideBytes` bytes may be written
+   * there. Call `ensure` first.
+   */
   slotOffset(seq: number): number {
     return this.#slotOf(seq) * this.strideBytes;
   }
 
-  /** Declares the slot of `seq` filled with a packet of `length` bytes written at `slotOffset`. */
+  /**
+   * Marks the slot for the sequence number `seq` as filled, after the caller has written a packet of `length` bytes at
+   * `slotOffset`.
+   */
   occupy(seq: number, length: number): void {
     if (length > this.strideBytes)
       invariantViolated(`packet ${seq} of ${length} bytes overflows its slot of ${this.strideBytes} bytes`);
@@ -140,7 +161,10 @@ export class PacketStore {
     this.#missColumn[slot] = 0;
   }
 
-  /** Stores a copy of a packet. False when it is out of the window or already there. */
+  /**
+   * Stores a copy of a packet. Returns false if `seq` is outside the range that the store can hold, or if the store
+   * already has that packet.
+   */
   add(seq: number, bytes: Uint8Array, offset: number, length: number): boolean {
     if (!this.ensure(seq) || this.has(seq)) return false;
     if (length > this.strideBytes) {
@@ -154,7 +178,10 @@ export class PacketStore {
     return true;
   }
 
-  /** Frees all packets up to and including `seq`, which must be the last freed sequence or have a slot. */
+  /**
+   * Frees all packets up to and including the sequence number `seq`. `seq` must either have a slot, or be the last
+   * sequence number that was freed.
+   */
   release(seq: number): void {
     const count = this.#distance(sequenceAfter(seq));
     if (count > this.#slots)
@@ -168,7 +195,7 @@ export class PacketStore {
     this.#head = sequenceAfter(seq);
   }
 
-  /** Removes every packet after `seq`. */
+  /** Removes every packet whose sequence number comes after `seq`. */
   forgetAfter(seq: number): void {
     const kept = this.#distance(seq);
     // A sequence before the window has a huge distance. That includes `seq` itself, if it was just released.
@@ -184,8 +211,8 @@ export class PacketStore {
   }
 
   /**
-   * Counts one more token visit that missed `seq`, and returns the count. Sequences that are `slotCount` apart share a
-   * counter, and reset each other's count.
+   * Records one more token visit at which the packet `seq` was missing, and returns the number of such visits. Sequence
+   * numbers that are `slotCount` apart share a counter, and reset each other's count.
    */
   countMiss(seq: number): number {
     const slot = this.#slotOf(seq);

@@ -34,7 +34,10 @@ import { TokenHold } from "./token-hold.ts";
 import { TokenTimes } from "./token-times.ts";
 import { NO_FAILURE_TIMEOUT, type TotemConfig, UNSCALED } from "./totem-config.ts";
 
-/** The reasons for entering GATHER, each with its number and text for the log (spec totem 4.3). */
+/**
+ * The reasons for entering the GATHER state, in which nodes agree on the next ring. Each reason has a number and a text
+ * for the log (spec totem 4.3).
+ */
 export const GatherReason = {
   /** The consensus timer has expired, and the nodes that did not agree are now on the failed list. */
   consensusTimeout: { number: 0, text: "consensus timeout" },
@@ -58,9 +61,15 @@ export const GatherReason = {
 
 export type GatherReason = (typeof GatherReason)[keyof typeof GatherReason];
 
-/** The changes of state, so that the modules of the states need not import each other. */
+/**
+ * The functions that enter each of the four membership states. The modules of the states call each other through this
+ * interface, so that they do not have to import each other.
+ */
 export interface Transitions {
-  /** @param by the node that caused it; by default this node */
+  /**
+   * Enters the GATHER state, in which the nodes agree on the members of the next ring.
+   * @param by the id of the node that caused the change. Defaults to this node.
+   */
   gather(reason: GatherReason, by?: number): void;
   commit(token: CommitToken): void;
   recovery(token: CommitToken): void;
@@ -81,24 +90,31 @@ const NEXT_STATES: Readonly<Record<MembershipState, readonly MembershipState[]>>
 };
 
 /**
- * The variables of one ring member. The modules beside this file work on it, each for one state or one concern. They
- * change the state through `transitions`, whose functions do the work of entering it and call the `become` methods.
+ * The mutable state of one ring member. The other modules in this folder operate on this state, and each of them
+ * handles one membership state or one concern. Those modules change the membership state through `transitions`, whose
+ * functions do the work of entering a state and call the `become…` methods.
  */
 export class RingCore {
-  /** Whether the ring runs. It ignores its inputs before it is started and after it is stopped. */
+  /** True while the ring is running. The ring ignores all input before it is started and after it is stopped. */
   started = false;
-  /** Time of the input being handled, in milliseconds of a monotonic clock. */
+  /** The time of the packet or timer that is currently being handled, in milliseconds of a monotonic clock. */
   nowMs = 0;
 
-  /** The ring that is installed or, from COMMIT on, being formed. */
+  /** The id of the installed ring. From the COMMIT state on, this is the id of the ring that is being formed. */
   ringId: RingId = NO_RING;
-  /** The members of `ringId`, ascending. In OPERATIONAL they are the same as `members`. */
+  /**
+   * The node ids of the members of the ring `ringId`, in ascending order. In the OPERATIONAL state, the list equals
+   * `members`.
+   */
   newMembers: readonly number[] = [];
-  /** Members of the last installed ring, ascending. */
+  /** The node ids of the members of the last installed ring, in ascending order. */
   members: readonly number[] = [];
-  /** Highest ring sequence heard of. */
+  /** The highest ring sequence number that this node has seen. */
   tokenRingSequence = 0;
-  /** Whether the services have yet to acknowledge the last configuration change (spec totem 10.5). */
+  /**
+   * True until the services have acknowledged the latest configuration change, which they do after synchronizing
+   * (spec totem 10.5).
+   */
   waitingTransAck = true;
 
   #state: MembershipState = "operational";
@@ -114,14 +130,20 @@ export class RingCore {
   repair: RepairState;
   readonly congestion = new CongestionWindow();
   readonly policy: MembershipPolicy;
-  /** The nodes that the policy has last told the ring to ignore, each with the reason. */
+  /** The nodes that the membership policy currently tells the ring to ignore, by node id, each with the reason. */
   separations: ReadonlyMap<number, Separation> = new Map();
   readonly rtt = new RttEstimator();
   readonly detector: FailureDetector;
-  /** When this process last showed that it runs, and the length and end time of its latest pause (spec totem 13.3). */
+  /**
+   * The state of pause detection (spec totem 13.3). `checkedMs` is the last time at which this process was known to be
+   * running. `ms` and `endMs` are the duration and the end time of the latest pause.
+   */
   readonly pause = { checkedMs: 0, ms: 0, endMs: 0 };
   readonly health = new LocalHealth();
-  /** Limits the log of retransmission requests, because one may stay in the token for thousands of rotations. */
+  /**
+   * Limits the rate at which retransmit requests are logged, because a request can stay in the token for thousands of
+   * rotations.
+   */
   readonly requestLog = new LogLimiter();
   readonly timeoutWarnings = new TimeoutWarnings();
 
@@ -129,7 +151,9 @@ export class RingCore {
   readonly tokenTimes = new TokenTimes();
   readonly deadlines: Deadlines;
   batch: PacketBatch;
-  /** Largest totempg packet (net_mtu of spec totem 2.9). */
+  /**
+   * The maximum length of a packet of the process-group layer (totempg), in bytes. This is net_mtu of spec totem 2.9.
+   */
   readonly netMtuBytes: number;
   /** Callbacks that run after each token visit, newest first (spec totem 14.4). */
   readonly tokenCallbacks: (() => void)[] = [];
@@ -139,7 +163,7 @@ export class RingCore {
     public config: TotemConfig,
     readonly environment: RingEnvironment,
     readonly upper: UpperLayer,
-    /** Longest packet that the transport takes. */
+    /** The maximum packet length that the transport accepts, in bytes. */
     packetBytes: number,
     readonly behaviour: TotemBehaviour,
     readonly transitions: Transitions,
@@ -163,25 +187,31 @@ export class RingCore {
     return this.#state;
   }
 
-  /** Available from the first COMMIT until the new ring is installed. */
+  /**
+   * The saved state of the ring that this node is coming from. It may be read only from the first COMMIT state of a
+   * membership change until the new ring is installed.
+   */
   get oldRing(): OldRing {
     return this.#oldRing ?? invariantViolated(`no old ring is saved in state ${this.#state}`);
   }
 
-  /** Available only in RECOVERY. */
+  /** The state of the current recovery attempt. It may be read only in the RECOVERY state. */
   get recovery(): RecoveryState {
     if (this.#state !== "recovery" || this.#recovery === null)
       invariantViolated(`recovery data is being used outside RECOVERY, in state ${this.#state}`);
     return this.#recovery;
   }
 
-  /** Discards the progress of an unfinished recovery (spec totem 8.5). */
+  /** Sets the membership state to GATHER, and discards the progress of an unfinished recovery (spec totem 8.5). */
   becomeGather(): void {
     if (this.#state === "recovery") this.#restoreOldRing();
     this.#become("gather");
   }
 
-  /** Moves on to the ring of a commit token. The first attempt saves the old ring; later ones keep it. */
+  /**
+   * Sets the membership state to COMMIT, and adopts the ring id and the members from a commit token. The first attempt
+   * of a membership change saves the state of the old ring, and later attempts keep that saved state.
+   */
   becomeCommit(ringId: RingId, members: readonly number[]): void {
     // A ring id that is used twice would let packets of one ring pass for those of the other.
     if (ringId.sequence <= this.ringId.sequence)
@@ -203,7 +233,10 @@ export class RingCore {
     this.repair = new RepairState(this.messages.sequenceBase);
   }
 
-  /** Drops all data of the membership change. The next search starts from `members`, which must be the new ring's. */
+  /**
+   * Sets the membership state to OPERATIONAL, and discards all data of the membership change. `members` must already
+   * hold the new ring's members, because they become the initial candidates of the next membership change.
+   */
   becomeOperational(): void {
     this.#become("operational");
     this.gather = new GatherState(this.members);
@@ -247,15 +280,21 @@ export class RingCore {
     this.congestion.isScaled = isScaled(config);
   }
 
-  /** Whether the packets with which a node takes part in a ring are dropped (spec totem 6.8). */
+  /**
+   * Returns true if this node is ignoring the node `nodeId`, for example because of a quarantine. This node then drops
+   * the packets with which that node would take part in a ring (spec totem 6.8).
+   */
   ignores(nodeId: number): boolean {
     return this.separations.has(nodeId);
   }
 
   /**
-   * Whether other members may still be in RECOVERY, which lasts until the token has come back. A GATHER now would start
-   * with their old failed lists, and so exclude the same nodes again, without end.
-   * A node that is alone first lets its services synchronize, or it would keep its old quorum through the next GATHER.
+   * True if this node has installed a new ring, but other members may still be in the RECOVERY state. That is possible
+   * until the token has returned to this node. If a membership change began now, those members would start with their
+   * old failed lists, and would exclude the same nodes again and again.
+   *
+   * In a ring of one node, the value is true until the services have synchronized, but for at most `mergeMs`. Otherwise
+   * the node would keep its old quorum throughout the next membership change.
    */
   get isBeingInstalled(): boolean {
     const { rotation } = this;
@@ -264,7 +303,7 @@ export class RingCore {
     return this.waitingTransAck && this.nowMs - rotation.installedMs < this.config.mergeMs;
   }
 
-  /** Whether any of these nodes is known to run C Corosync. */
+  /** Returns true if any of the given nodes is known to run C Corosync. */
   includesCNode(nodeIds: readonly number[]): boolean {
     return nodeIds.some((id) => this.policy.observe(id).kind === "c");
   }
@@ -275,14 +314,19 @@ export class RingCore {
     return timeoutMs === NO_FAILURE_TIMEOUT ? Number.POSITIVE_INFINITY : timeoutMs;
   }
 
-  /** How long a node may be silent before the others start to exclude it. */
+  /**
+   * How long a node may be silent before the other nodes start to exclude it, in milliseconds. This is the token
+   * timeout, or the failure timeout if that is shorter.
+   */
   get silenceLimitMs(): number {
     return Math.min(this.config.tokenTimeoutMs, this.#failureLimitMs);
   }
 
   /**
-   * The consensus timeout in effect. It is at most two failure timeouts: silent nodes are excluded after the first, so
-   * only nodes that answer but do not agree are waited for any longer. Those that may be in COMMIT get the full timeout.
+   * The consensus timeout in effect, in milliseconds. The value is the configured timeout, but at most twice the
+   * failure timeout. Silent nodes are excluded after one failure timeout, so the rest of the wait is only for nodes
+   * that answer but do not agree. Nodes that may already be in the COMMIT state are given the full configured timeout
+   * instead.
    */
   get consensusMs(): number {
     return Math.min(this.config.consensusMs, 2 * this.#failureLimitMs);
@@ -315,9 +359,9 @@ export class RingCore {
   }
 
   /**
-   * The heartbeat timeout, or null when it is disabled or not shorter than the token timeout (spec totem section 5). It
-   * follows the current configuration: after the token timeout is raised, the value from startup would mistake every
-   * pause of the token for a loss.
+   * The heartbeat timeout in milliseconds, or null if it is disabled or is not shorter than the token timeout
+   * (spec totem section 5). The value is computed from the current configuration. If the value from startup were kept
+   * after the token timeout had been raised, every pause of the token would be mistaken for a token loss.
    */
   get heartbeatMs(): number | null {
     const { heartbeatFailuresAllowed, tokenRetransmitMs, maxNetworkDelayMs, tokenTimeoutMs } = this.config;
@@ -346,7 +390,10 @@ export class RingCore {
     deadlines.arm(Timer.probe, deadlines.isArmed(Timer.probe) ? dueMs : Math.max(dueMs, nowMs));
   }
 
-  /** Sends the saved token to the successor; false when that is not a configured member. */
+  /**
+   * Sends the saved token (the last token that this node sent or is holding) to the next node in the ring. Returns
+   * false if that node is not in the member list.
+   */
   sendSavedToken(): boolean {
     const { target, bytes, length } = this.savedToken;
     this.hold.released();

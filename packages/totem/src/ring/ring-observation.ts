@@ -7,29 +7,40 @@ import { sequenceAfter, sequenceDistance } from "./sequence.ts";
  * box").
  */
 export interface RingObservation {
-  /** The ring that `aru` counts in: the one being recovered, or else the one whose messages are held. */
+  /**
+   * The id of the ring to whose sequence numbers `aru` refers. In the RECOVERY state this is the new ring. In all other
+   * states it is the ring whose messages this node has stored.
+   */
   readonly ring: RingId;
-  /** All packets up to this sequence have been received. */
+  /** "All received up to": the sequence number up to which this node has received every packet. */
   readonly aru: number;
-  /** All packets of the installed ring up to this sequence have been freed. */
+  /** The sequence number up to which this node has freed all packets of the installed ring. */
   readonly freedTo: number;
-  /** During a configuration change, returns the old ring's received but undelivered sequences, in order. */
+  /**
+   * Returns the sequence numbers of the old ring's packets that this node has received but not yet delivered, in order.
+   * Call this method only during a configuration change.
+   */
   undeliveredOldPackets(): number[];
   readonly sizes: RingSizes;
 }
 
 /** The sizes of a ring member's data structures. Each has a fixed upper bound. */
 export interface RingSizes {
-  /** Slots of the two sort queues; at most 16384 each (spec totem 3.2). */
+  /**
+   * The number of slots in the regular sort queue, which stores the ring's packets. This count and `recoverySlots` are
+   * each at most 16384 (spec totem 3.2).
+   */
   readonly regularSlots: number;
   readonly recoverySlots: number;
-  /** Packets that have memory of their own because they exceed a slot. */
+  /**
+   * The number of stored packets that are allocated separately because they are too long for a slot of the sort queue.
+   */
   readonly oversizePackets: number;
-  /** Old-ring packets to send in recovery; at most 16384. */
+  /** The number of packets of the old ring that were queued for resending during recovery. The limit is 16384. */
   readonly recoveryQueue: number;
-  /** The length of the longest node list; at most 384. */
+  /** The length of the longest list of node ids that the member keeps. The limit is 384. */
   readonly nodes: number;
-  /** Callbacks that run after a token. */
+  /** The number of callbacks that are registered to run after each token visit. */
   readonly callbacks: number;
 }
 

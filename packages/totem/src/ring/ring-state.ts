@@ -17,74 +17,115 @@ import { LONG_AGO } from "./times.ts";
 /** The state of a node in the membership protocol (spec totem section 4). */
 export type MembershipState = "operational" | "gather" | "commit" | "recovery";
 
-/** The search for the next ring. It starts from the installed ring and lasts, across failed attempts, until the next. */
+/**
+ * The state of the nodes' negotiation about the members of the next ring. The negotiation starts from the members of
+ * the installed ring. The state is kept across failed attempts, until the next ring is installed.
+ */
 export class GatherState {
-  /** The candidates, and those among them that are to be excluded. */
+  /**
+   * The ids of all nodes that this node is considering for the next ring. `failed` lists those of them that are to be
+   * excluded.
+   */
   processors: number[];
   failed: number[] = [];
-  /** The nodes whose latest join has the same two lists. */
+  /**
+   * The ids of the nodes that agree with this node: their latest join message has the same `processors` and `failed`
+   * lists.
+   */
   readonly consensus = new Set<number>();
-  /** Whether this node has put itself on the failed list (spec totem 13.2). */
+  /**
+   * True if this node has put itself on the failed list, for example because it has failed to receive messages
+   * (spec totem 13.2).
+   */
   failedToReceive = false;
-  /** The highest ring sequence heard from each node of another ring. */
+  /** The highest ring sequence number that this node has received from each node of another ring, by node id. */
   readonly heardSequences = new Map<number, number>();
-  /** Nodes whose leave message was heard, for the log of the next membership. */
+  /** The ids of the nodes whose leave message has arrived. The log of the next membership change uses this set. */
   readonly leavers = new Set<number>();
-  /** Why this node left its ring; null while it has one. */
+  /** The reason why this node left its ring, or null while the node is still in a ring. */
   cause: Reason<CauseKind> | null = null;
-  /** When this node left its ring, and when it last had that ring's token. */
+  /**
+   * The time at which this node left its ring. `lastTokenMs` is the time at which this node last had that ring's token.
+   */
   startedMs = 0;
   lastTokenMs = 0;
-  /** When this node last entered GATHER from another state. */
+  /** The time at which this node last entered the GATHER state from a different state. */
   enteredMs = 0;
-  /** When it last entered GATHER from any state, as it does whenever its lists change. */
+  /**
+   * The time at which this node last entered or re-entered the GATHER state. The node re-enters that state whenever
+   * `processors` or `failed` changes.
+   */
   changedMs = 0;
-  /** When a join last went to all nodes. It is reset together with `enteredMs`, so that the first join goes to all. */
+  /**
+   * The time at which this node last sent a join message to all nodes. The value is reset whenever `enteredMs` is set,
+   * so that the first join message is sent to all nodes.
+   */
   joinToAllMs = LONG_AGO;
 
   constructor(members: readonly number[]) {
     this.processors = [...members];
   }
 
-  /** Forgets which other nodes agree, so that each has to send its join again. */
+  /** Forgets which other nodes agree with this node, so that each of them has to send a matching join message again. */
   restartConsensus(ownNodeId: number): void {
     this.consensus.clear();
     this.consensus.add(ownNodeId);
   }
 
-  /** Whether every node that has not failed wants the same ring as this one. */
+  /**
+   * True if consensus has been reached: every candidate that is not on the failed list proposes the same ring as this
+   * node.
+   */
   get isAgreed(): boolean {
     return proposedMembers(this).every((id) => this.consensus.has(id));
   }
 }
 
-/** The ring that this node comes from. It is saved at the first COMMIT and kept until OPERATIONAL (spec totem 7.2). */
+/**
+ * The saved state of the ring that this node was in before the current membership change. The state is saved on first
+ * entering COMMIT, and kept until the node is OPERATIONAL again (spec totem 7.2).
+ */
 export interface OldRing {
   readonly id: RingId;
   readonly aru: number;
   highSeqReceived: number;
 }
 
-/** One attempt at RECOVERY (spec totem section 8). */
+/**
+ * The state of one attempt at recovery, in which the members of a new ring exchange the messages that they are missing
+ * from their old rings (spec totem section 8).
+ */
 export class RecoveryState {
-  /** Whether this node, as the representative, has sent the ring's first token. */
+  /** True once this node, as the representative, has sent the new ring's first token. */
   originatedOrfToken = false;
-  /** Consecutive visits at which the token's retransmission flag was clear. */
+  /**
+   * The number of consecutive token visits at which the token's retransmission flag was clear. A clear flag means that
+   * no member has old messages left to resend.
+   */
   retransFlgCount = 0;
-  /** Consecutive visits at which, in addition, the token's aru had reached `installSeq`. */
+  /**
+   * The number of consecutive token visits at which recovery looked complete: `retransFlgCount` was above 2, and the
+   * token's aru ("all received up to") had reached `installSeq`.
+   */
   rotationCounter = 0;
-  /** Whether this node has set that flag, and so has to clear it. */
+  /** True if this node has set the token's retransmission flag, and is therefore responsible for clearing it. */
   setRetransFlg = false;
-  /** Old-ring sequences that this node still has to multicast, in order, from `queueHead` on. */
+  /**
+   * The sequence numbers of the old ring's packets that this node resends, in order. The entries from index `queueHead`
+   * on have not been sent yet.
+   */
   queue: number[] = [];
   queueHead = 0;
-  /** Old-ring sequences that arrived encapsulated since the last visit (spec totem Q7). */
+  /**
+   * The sequence numbers of the old ring's packets that other members have resent, encapsulated in packets of the new
+   * ring, since the last token visit (spec totem Q7).
+   */
   readonly recoveredSeqs = new Set<number>();
 
   /**
-   * @param memberRings the old ring of each new member, in the same order
-   * @param transitionalMembers the new members that come from this node's old ring
-   * @param installSeq the last packet that every member needs before the ring is installed
+   * @param memberRings the id of the old ring of each member of the new ring, in the order of the members
+   * @param transitionalMembers the members of the new ring that come from the same old ring as this node
+   * @param installSeq the sequence number of the last packet that every member must have before the ring is installed
    */
   constructor(
     readonly memberRings: readonly RingId[],
@@ -97,28 +138,42 @@ export class RecoveryState {
   }
 }
 
-/** The two sort queues, and how far messages have been received, delivered and freed (spec totem section 11). */
+/**
+ * The stored packets of a ring member, in a regular and a recovery sort queue, and the sequence numbers up to which
+ * packets have been received, delivered and freed (spec totem section 11).
+ */
 export class MessageState {
   regular: PacketStore;
   recovery: PacketStore;
-  /** The ring whose normal mcasts `regular` holds (spec totem Q9). */
+  /** The id of the ring whose packets are stored in the sort queue `regular` (spec totem Q9). */
   regularRingId: RingId = NO_RING;
-  /** "All received up to": the last packet before the first hole. */
+  /** "All received up to": the sequence number of the last packet before the first gap. */
   aru: number;
-  /** The last packets that have been received, delivered and freed. */
+  /**
+   * The highest sequence number that this node has received. `highDelivered` and `lastReleased` are those of the last
+   * delivered packet and the last freed packet.
+   */
   highSeqReceived: number;
   highDelivered: number;
   lastReleased: number;
-  /** The last packet that every member is known to have (spec totem 11.5). */
+  /** The sequence number up to which every member is known to have all packets (spec totem 11.5). */
   safeSeq: number;
-  /** The sender of the packet `highDelivered`. */
+  /** The id of the node that sent the most recently delivered packet, `highDelivered`. */
   lastSender = NO_NODE;
-  /** The last packet that this node has multicast, until every member has it. */
+  /**
+   * The sequence number of the last packet that this node has multicast, or null once every member has received that
+   * packet.
+   */
   unsafeSeq: number | null = null;
-  /** This node's own count of its mcasts, which each of them carries. */
+  /**
+   * This node's counter of the multicast packets that it has sent. Each of those packets carries the counter's value.
+   */
   thisSeqno: number;
 
-  /** @param sequenceBase the sequence before a ring's first message, which is also the sequence of its first token */
+  /**
+   * @param sequenceBase the sequence number that precedes a ring's first message. A ring's first token carries this
+   *   number too.
+   */
   constructor(
     strideBytes: number,
     readonly sequenceBase: number,
@@ -133,12 +188,15 @@ export class MessageState {
     this.thisSeqno = toInt32(sequenceBase);
   }
 
-  /** Advances this node's own count of its mcasts, which is signed on the wire. */
+  /**
+   * Increments `thisSeqno`, this node's counter of its multicast packets. The counter wraps as a signed 32-bit integer,
+   * as on the wire.
+   */
   countMcast(): void {
     this.thisSeqno = toInt32(this.thisSeqno + 1);
   }
 
-  /** Advances aru up to the next hole. */
+  /** Advances `aru` ("all received up to") over the consecutive packets in `store`, up to the next missing packet. */
   advanceAru(store: PacketStore): void {
     while (this.aru !== this.highSeqReceived) {
       const next = sequenceAfter(this.aru);
@@ -163,27 +221,44 @@ function toInt32(value: number): number {
   return value | 0;
 }
 
-/** What earlier visits of the ORF token have shown (spec totem section 10). */
+/** The values that this node remembers from earlier visits of the regular (ORF) token (spec totem section 10). */
 export class RotationState {
-  /** token.token_seq, token.aru and token.seq as they last arrived. */
+  /**
+   * The field token_seq of the last token that arrived. `lastAru` and `lastSeq` hold the fields aru and seq of the same
+   * token.
+   */
   tokenSeq: number;
   lastAru: number;
   lastSeq = 0;
-  /** token.aru as it left the last visit in OPERATIONAL. A change shows that the ring makes progress. */
+  /**
+   * The token's aru ("all received up to") at the end of the last visit in the OPERATIONAL state. A change of this
+   * value shows that the ring is making progress.
+   */
   checkedAru = 0;
-  /** token.token_seq and the time at the visit in which this node installed the ring. */
+  /**
+   * The token's token_seq at the visit in which this node installed the ring. `installedMs` is the time of that visit.
+   */
   installedTokenSeq = 0;
   installedMs = 0;
-  /** token.seq as this node last sent it. */
+  /** The token's seq (the highest sequence number sent in the ring) when this node last forwarded the token. */
   lastSentSeq: number;
   lastReceivedMs = 0;
-  /** Consecutive visits at which token.aru was stuck, and at which token.seq was unchanged. */
+  /**
+   * The number of consecutive token visits at which the token's aru was stuck because a member was missing a packet.
+   * `seqUnchanged` counts the consecutive visits at which the token's seq was unchanged.
+   */
   aruCount = 0;
   seqUnchanged = 0;
-  /** The first message that this node lacked at the last visit, and since when the token has asked for it. */
+  /**
+   * The sequence number of the first message that this node was missing at the last token visit. `unansweredSinceMs` is
+   * the time since which the token has been requesting that message.
+   */
   unansweredSeq = 0;
   unansweredSinceMs = 0;
-  /** Consecutive visits at which the token requested that message and no other node had sent anything. */
+  /**
+   * The number of consecutive token visits at which the token requested the message `unansweredSeq`, and no other node
+   * had sent anything.
+   */
   silentRotations = 0;
 
   constructor(sequenceBase: number) {
@@ -193,19 +268,28 @@ export class RotationState {
   }
 }
 
-/** The last ORF or commit token that this node sent or holds (spec totem section 5, "saved token"). */
+/**
+ * A copy of the last regular (ORF) token or commit token that this node has sent or is holding. The copy is kept for
+ * retransmission (spec totem section 5, "saved token").
+ */
 export class SavedToken {
   bytes = new Uint8Array(ORF_TOKEN_BYTES_MAX);
   view = new DataView(this.bytes.buffer);
   /** The length of the token in bytes. It is 0 until this node has had its first token. */
   length = 0;
-  /** The successor in the ring that is being formed or is installed. */
+  /**
+   * The id of the node to which the token is sent: this node's successor in the installed ring, or in the ring that is
+   * being formed.
+   */
   target = NO_NODE;
-  /** When it was first sent, and when it was last sent. */
+  /**
+   * The time at which this node first sent the saved token. `sentMs` is the time of the latest transmission or
+   * retransmission.
+   */
   passedMs = 0;
   sentMs = 0;
 
-  /** Replaces it by a packet that was just encoded. */
+  /** Replaces the saved token with a copy of a newly encoded token. */
   set(packet: Uint8Array): void {
     if (packet.length > this.bytes.length) {
       this.bytes = new Uint8Array(packet.length);
@@ -216,20 +300,32 @@ export class SavedToken {
   }
 }
 
-/** The repair of lost packets in the current ring (spec totem 10.8). */
+/** The state of the retransmission of lost packets in the current ring (spec totem 10.8). */
 export class RepairState {
-  /** The packets up to this one were sent at least `maxNetworkDelayMs` ago. */
+  /**
+   * The sequence number up to which all packets were sent at least `maxNetworkDelayMs` ago. If such a packet is still
+   * missing, it counts as lost.
+   */
   overdueSeq: number;
-  /** The token's seq at `notedMs`, which becomes the next `overdueSeq`. */
+  /** The token's highest sequence number (seq) at the time `notedMs`. This value becomes the next `overdueSeq`. */
   notedSeq: number;
   notedMs = 0;
-  /** The first packet of this node's last retransmission. */
+  /** The sequence number of the first packet that this node resent in its latest token visit with retransmissions. */
   resentSeq: number;
-  /** How many retransmissions of that packet in a row have not ended its request. */
+  /**
+   * The number of consecutive retransmissions of the packet `resentSeq` after which that packet was still being
+   * requested.
+   */
   failedAttempts = 0;
-  /** When the token last showed that each other member is waiting for a lost packet. */
+  /**
+   * For each other member, by node id, the time at which the token last showed that the member was waiting for a lost
+   * packet.
+   */
   readonly lackingMs = new Map<number, number>();
-  /** What the next visit does first. Requests are left to the next member once they have kept this node from sending. */
+  /**
+   * Whether the next token visit begins by answering retransmit requests, or by sending this node's own packets. After
+   * retransmissions have kept this node from sending its own packets, the node leaves the requests to the next member.
+   */
   nextVisit: "answersRequests" | "sendsOwnPackets" = "answersRequests";
 
   constructor(sequenceBase: number) {
@@ -239,13 +335,22 @@ export class RepairState {
   }
 }
 
-/** How much this node sends in a visit (spec totem 10.1). */
+/** The flow control state, which determines how many packets this node may send in a token visit (spec totem 10.1). */
 export class FlowState {
-  /** This node's share of the token's `fcc` (my_trc): the packets of its last visit, divided by that visit's scale. */
+  /**
+   * This node's contribution to the token's flow control count `fcc` (my_trc in C Corosync). It is the number of
+   * packets that this node sent in its last token visit, divided by the window scale of that visit.
+   */
   transmitCount = 0;
-  /** The packets that were waiting at the previous visit, and at this one (my_pbl, my_cbl). */
+  /**
+   * The number of packets that were waiting to be sent at the previous token visit (my_pbl in C Corosync).
+   * `currentBacklog` is the number at the current visit (my_cbl).
+   */
   previousBacklog = 0;
   currentBacklog = 0;
-  /** Consecutive visits at which `fcc` was not 0, although nothing was new, missing or requested. */
+  /**
+   * The number of consecutive token visits at which the token's flow control count `fcc` was not 0, although no packet
+   * was new, missing or requested.
+   */
   wrongCounts = 0;
 }

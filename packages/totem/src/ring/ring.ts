@@ -48,17 +48,18 @@ import type { TotemConfig } from "./totem-config.ts";
 const DELAY_LOG_INTERVAL_MS = 60_000;
 
 /**
- * The Totem single-ring protocol as a state machine. Its inputs are packets, time and timers. Its outputs are packets,
- * deliveries and configuration changes, through `RingEnvironment` and `UpperLayer`. It follows Amir, Moser,
- * Melliar-Smith, Agarwal and Ciarfella, "The Totem Single-Ring Ordering and Membership Protocol", ACM TOCS 13(4), 1995,
- * as Corosync 3.1.7 implements it. docs/protocol/totem.md describes it.
+ * The Totem single-ring protocol as a state machine. The inputs are packets, the time and timer expiries. The outputs
+ * are packets, message deliveries and configuration changes, which go through `RingEnvironment` and `UpperLayer`.
+ *
+ * The class follows Amir, Moser, Melliar-Smith, Agarwal and Ciarfella, "The Totem Single-Ring Ordering and Membership
+ * Protocol", ACM TOCS 13(4), 1995, as implemented by Corosync 3.1.7. docs/protocol/totem.md specifies the protocol.
  */
 export class Ring {
   readonly #discardLimiter = new LogLimiter();
   readonly #delayLimiter = new LogLimiter({ intervalMs: DELAY_LOG_INTERVAL_MS, backsOff: true });
   protected readonly core: RingCore;
 
-  /** @param packetBytes longest packet that the transport takes; by default the configured netmtu */
+  /** @param packetBytes the maximum packet length that the transport accepts. Defaults to `config.netMtuBytes`. */
   constructor(
     nodeId: number,
     config: TotemConfig,
@@ -85,19 +86,29 @@ export class Ring {
     return this.core.state;
   }
 
-  /** The nodes with which this one does not form a ring: they are not listed, are not heard, or do not hear it. */
+  /**
+   * The nodes with which this node does not form a ring because the path to them is broken, by node id. The value gives
+   * the fault: the node is not in the member list ("unlisted"), its packets do not arrive ("unheard"), or it does not
+   * receive this node's packets ("oneWay").
+   */
   get excluded(): ReadonlyMap<number, PathFault> {
     return this.core.policy.verdicts;
   }
 
-  /** The nodes that this one ignores because they are unstable, or because it is itself (spec totem 6.8). */
+  /**
+   * The nodes that this node is ignoring, by node id, each with the reason. A node is ignored because it is unstable,
+   * or because this node itself is unstable (spec totem 6.8).
+   */
   get separations(): ReadonlyMap<number, Separation> {
     return this.core.separations;
   }
 
   /**
-   * The only nodes that multicasts may reach, or null for all. A C node does not know that it is ignored: it would end
-   * its ring for every packet, and might never get as far as giving up its quorum.
+   * The ids of the only nodes to which multicasts may be sent, or null if multicasts go to all nodes.
+   *
+   * The recipients are restricted while this node is ignoring a node that may run C Corosync. Such a node does not know
+   * that it is being ignored. It would end its ring for every packet from this node, and might never get as far as
+   * giving up its quorum.
    */
   get audience(): readonly number[] | null {
     const { core, separations } = this;
@@ -111,12 +122,12 @@ export class Ring {
     return this.core.ringId;
   }
 
-  /** Members of the last installed regular configuration, ascending. */
+  /** The node ids of the members of the last installed ring (regular configuration), in ascending order. */
   get members(): readonly number[] {
     return this.core.members;
   }
 
-  /** Candidates for the next ring; equals `members` in a stable ring. */
+  /** The ids of the nodes that are being considered for the next ring. In a stable ring, the list equals `members`. */
   get processors(): readonly number[] {
     return this.core.gather.processors;
   }
@@ -125,44 +136,51 @@ export class Ring {
     return this.core.counters;
   }
 
-  /** How long this node may be silent before the others start to exclude it, in milliseconds. */
+  /** How long this node may be silent before the other nodes start to exclude it, in milliseconds. */
   get silenceLimitMs(): number {
     return this.core.silenceLimitMs;
   }
 
-  /** Whether this node's timers have been running late for a while (spec totem 6.9). */
+  /**
+   * True if this node seems to be short of processor time, because its timers have kept running late for at least 5
+   * seconds (spec totem 6.9).
+   */
   get isOverloaded(): boolean {
     return this.core.health.isOverloaded(this.core.environment.now());
   }
 
-  /** Largest totempg packet, in bytes. */
+  /** The maximum length of a packet of the process-group layer (totempg), in bytes. */
   get netMtuBytes(): number {
     return this.core.netMtuBytes;
   }
 
-  /** Whether every member has all packets that this node has multicast. */
+  /** True if every member has received all packets that this node has multicast. */
   get multicastsSafe(): boolean {
     return this.core.messages.unsafeSeq === null;
   }
 
-  /** The last packet that this node has delivered, or null while a new ring forms. */
+  /** The sequence number of the last packet that this node has delivered, or null while a new ring is forming. */
   get deliveredSeq(): number | null {
     return this.core.state === "operational" ? this.core.messages.highDelivered : null;
   }
 
-  /** The last packet that every member is known to have (spec totem 11.5). */
+  /** The sequence number up to which every member is known to have all packets (spec totem 11.5). */
   get safeSeq(): number {
     return this.core.messages.safeSeq;
   }
 
-  /** Whether messages go to the queue of the synchronization (spec totem 10.5). */
+  /**
+   * True until the services have synchronized after a membership change. Meanwhile, new messages go to the transitional
+   * send queue instead of the normal queue (spec totem 10.5).
+   */
   get waitingTransAck(): boolean {
     return this.core.waitingTransAck;
   }
 
   /**
-   * Starts looking for other nodes. Call it once the first interface is up (spec totem 4.2).
-   * @param storedSequence ring sequence of the last run, 0 if none is known
+   * Starts the protocol, and begins to look for other nodes. Call this method when the first network interface is up
+   * (spec totem 4.2).
+   * @param storedSequence the ring sequence number that the previous run stored, or 0 if none is known
    */
   start(storedSequence: number): void {
     const { core } = this;
@@ -176,12 +194,18 @@ export class Ring {
     core.transitions.gather(GatherReason.interfaceChange);
   }
 
-  /** Reports that the interface went down or came up, once the transport has its members again (spec totem 4.2). */
+  /**
+   * Tells the ring that the network interface has gone down or come up, which starts a membership change. Call this
+   * method after the transport has restored its member list (spec totem 4.2).
+   */
   interfaceChanged(): void {
     if (this.#beginInput()) this.core.transitions.gather(GatherReason.interfaceChange);
   }
 
-  /** Acts as if the token were lost, whatever the state (spec totem 13.5). */
+  /**
+   * Forces a membership change by acting as if the token had been lost, regardless of the current state
+   * (spec totem 13.5).
+   */
   forceGather(): void {
     if (!this.#beginInput()) return;
     const { core } = this;
@@ -189,7 +213,10 @@ export class Ring {
     tokenLost(core);
   }
 
-  /** Forms a new ring, unless one is being formed already. Unlike `forceGather`, it does not count as a lost token. */
+  /**
+   * Starts to form a new ring, unless a new ring is already being formed. Unlike `forceGather`, this method does not
+   * count as a token loss.
+   */
   requestRing(): void {
     const { core } = this;
     if (core.state !== "operational" || !this.#beginInput()) return;
@@ -198,23 +225,29 @@ export class Ring {
   }
 
   /**
-   * Forms a ring of only this node and stays in it for token + consensus, unless the present ring works. Call it after
-   * a loss of quorum, because programs such as Pacemaker need a working ring to act on the loss (spec totem 6.8). It
-   * has no effect while `quarantineMs` is 0. Do not call this from within `receive` or `wake`.
+   * Makes this node form a ring with itself as the only member, and stay in that ring for the token timeout plus the
+   * consensus timeout. Nothing happens if the current ring is working, or if `quarantineMs` is 0.
+   *
+   * Call this method after a loss of quorum, because programs such as Pacemaker need a working ring to react to the
+   * loss (spec totem 6.8). Do not call it from within `receive` or `wake`.
    */
   requestOwnRing(): void {
     const { core } = this;
     if (this.#beginInput()) applyActions(core, core.policy.ownRingRequested(snapshot(core)));
   }
 
-  /** Reports that the member list has changed. A ring with a node that is no longer listed would only wait for it. */
+  /**
+   * Tells the ring that the member list has changed. Candidates for the next ring that are no longer listed are
+   * excluded immediately, instead of being waited for. With `trustPortUnreachable`, the same applies to current
+   * members.
+   */
   memberListChanged(): void {
     if (this.#beginInput()) dropUnlisted(this.core);
   }
 
   /**
-   * Reports that this machine was restored from a snapshot. The node leaves and joins again, because it may have
-   * forgotten messages that the others count as delivered (spec totem 13.2).
+   * Tells the ring that this machine was restored from a snapshot. The node leaves the ring and joins again, because it
+   * may have forgotten messages that the other members consider delivered (spec totem 13.2).
    */
   restored(): void {
     if (!this.#beginInput()) return;
@@ -223,7 +256,10 @@ export class Ring {
     excludeThisNode(core);
   }
 
-  /** Sends a leave message and stops, so that the others need not wait for a timeout (spec totem 13.1). */
+  /**
+   * Sends a leave message, so that the other members do not have to wait for a timeout, and stops the protocol
+   * (spec totem 13.1).
+   */
   leave(): void {
     if (!this.#beginInput()) return;
     sendLeave(this.core);
@@ -231,9 +267,11 @@ export class Ring {
   }
 
   /**
-   * Replaces the configuration of a live ring, except for `netMtuBytes`. Each timer uses the new values when it is next
-   * armed, and the next token visit uses the new window (spec totem section 5). Do not call this from within `receive`
-   * or `wake`: it replaces the packet batch and the limits that a token visit may be using.
+   * Replaces the configuration of a running ring, except for `netMtuBytes`. Each timer uses the new values when it is
+   * next armed, and the next token visit uses the new flow control window (spec totem section 5).
+   *
+   * Do not call this method from within `receive` or `wake`, because it replaces the packet batch and the limits that a
+   * token visit may be using.
    */
   reconfigure(config: TotemConfig): void {
     const { core } = this;
@@ -242,19 +280,28 @@ export class Ring {
     applyActions(core, core.policy.reconfigured(snapshot(core)));
   }
 
-  /** Reports evidence that a node's daemon has ended. The ring verifies it before it acts (spec totem 13.6). */
+  /**
+   * Passes evidence that a node's daemon has terminated to the failure detector. The detector verifies the evidence
+   * with probes before the node is excluded (spec totem 13.6).
+   */
   suspect(nodeId: number, evidence: Evidence): void {
     const { core } = this;
     core.nowMs = core.environment.now();
     suspect(core, nodeId, evidence);
   }
 
-  /** Reports that the transport has received a packet of its own from a node. */
+  /**
+   * Tells the ring that the transport has received a packet of the transport's own protocol, such as a ping, from a
+   * node. The packet shows that the node is alive.
+   */
   heard(nodeId: number): void {
     this.core.detector.heard(nodeId, this.core.environment.now());
   }
 
-  /** Reports that packets to a node take another link from now on, so the last token may have been lost. */
+  /**
+   * Tells the ring that packets to a node now take a different link. If the last token was sent to that node, the token
+   * may have been lost and is retransmitted.
+   */
   pathChanged(nodeId: number): void {
     if (this.#beginInput()) pathChanged(this.core, nodeId);
   }
@@ -277,8 +324,9 @@ export class Ring {
   }
 
   /**
-   * Handles a packet from the network, or this node's own copy of one. A malformed packet never makes it throw.
-   * @param from the sender, for the log
+   * Handles a packet from the network, or a packet that this node has sent to itself. A malformed packet never causes
+   * an exception.
+   * @param from the sender's name or address, for log messages
    */
   receive(packet: ByteSpan, from: string): void {
     if (!this.#beginInput()) return;
@@ -302,7 +350,10 @@ export class Ring {
     this.core.malformed(from, reason);
   }
 
-  /** Counts and logs that the process-group layer did not assemble data of that node. */
+  /**
+   * Counts and logs that the process-group layer has discarded data from the node `nodeId` instead of reassembling it
+   * into a message.
+   */
   discarded(nodeId: number, discard: Discard): void {
     const { counter, level, text } = DISCARDS[discard];
     this.core.counters[counter]++;
@@ -366,18 +417,27 @@ export class Ring {
     this.malformed(from, describeHeaderFault(fault, packet));
   }
 
-  /** Whether the ring is idle, so that the representative may be holding its token. */
+  /**
+   * True if the ring is idle, so that the representative may be holding the token, and no member has requested the
+   * token yet.
+   */
   get tokenHeld(): boolean {
     return this.core.hold.needsRequest;
   }
 
-  /** Requests the token if it is held, because this node has something to send (spec totem 10.2). */
+  /**
+   * Requests the token if the representative of an idle ring may be holding it. Call this method when this node has
+   * something to send (spec totem 10.2).
+   */
   wakeHeldToken(): void {
     const { core } = this;
     if (core.hold.needsRequest && this.#beginInput()) requestToken(core);
   }
 
-  /** Reports that the service layer has synchronized (spec totem section 9, end). */
+  /**
+   * Tells the ring that the services have synchronized after a membership change, so that normal messages may be sent
+   * again (spec totem section 9, end).
+   */
   acknowledgeTransition(): void {
     const { core } = this;
     core.waitingTransAck = false;
@@ -385,7 +445,10 @@ export class Ring {
     if (core.behaviour.repairEarly) core.congestion.restart(core.nowMs);
   }
 
-  /** Runs `work` after each token visit, newest first, until the returned function is called. */
+  /**
+   * Registers `work` to run after each token visit. The most recently registered callback runs first. Returns a
+   * function that unregisters the callback.
+   */
   onTokenSent(work: () => void): () => void {
     const { tokenCallbacks } = this.core;
     tokenCallbacks.push(work);
@@ -395,7 +458,10 @@ export class Ring {
     };
   }
 
-  /** Runs the timers that are due. Call it at the time requested by `wakeAt`; early calls are harmless. */
+  /**
+   * Runs the timers that are due. Call this method at the time that the ring has requested with
+   * `RingEnvironment.wakeAt`. Calling it earlier is harmless.
+   */
   wake(): void {
     if (!this.#beginInput()) return;
     const { core } = this;

@@ -9,9 +9,10 @@ const RTT_GAIN = 1 / 8;
 const VARIATION_GAIN = 1 / 4;
 
 /**
- * Estimates how long the token takes to come back, and from that when to send it again. It follows RFC 9002, sections
- * 5 and 6.2, with a rotation as the round trip: Totem does not acknowledge a token, so its return is the only sign that
- * it arrived. The estimate is kept per hop, so that it stays valid when the ring grows or shrinks.
+ * Estimates the token's rotation time, and derives from that estimate when to retransmit the token. The algorithm
+ * follows RFC 9002, sections 5 and 6.2, with one token rotation as the round trip. Totem does not acknowledge a token,
+ * so the token's return is the only sign that it arrived. The estimate is kept per hop, so that it stays valid when the
+ * ring grows or shrinks.
  */
 export class RttEstimator {
   #hasSample = false;
@@ -23,12 +24,15 @@ export class RttEstimator {
   #lateRotations = 0;
   #leastLateMs = Number.POSITIVE_INFINITY;
 
-  /** The usual time of a rotation, or 0 before the first sample. */
+  /** Returns the smoothed rotation time of a ring of `hops` nodes, in milliseconds, or 0 before the first sample. */
   smoothedMs(hops: number): number {
     return hops * this.#smoothedRttMs;
   }
 
-  /** The time after which a rotation counts as late, without back-off. Infinite before the first sample. */
+  /**
+   * Returns the probe timeout (PTO) for a ring of `hops` nodes: the number of milliseconds after which a token rotation
+   * counts as late, without back-off. The result is infinite before the first sample.
+   */
   ptoMs(hops: number): number {
     if (!this.#hasSample) return Number.POSITIVE_INFINITY;
     const rttMs = hops * this.#smoothedRttMs;
@@ -38,19 +42,23 @@ export class RttEstimator {
     return rttMs + Math.max(variationMs, leastMarginMs);
   }
 
-  /** The time until the token is sent again, with back-off. */
+  /**
+   * Returns the number of milliseconds to wait before retransmitting the token. This is `ptoMs`, doubled for each
+   * timeout in the current rotation.
+   */
   timeoutMs(hops: number): number {
     return this.ptoMs(hops) * 2 ** this.#ptoCount;
   }
 
-  /** Records that the timeout has expired. */
+  /** Records that the token's retransmission timeout has expired, which doubles the next timeout. */
   timedOut(): void {
     this.#ptoCount = Math.min(this.#ptoCount + 1, PTO_COUNT_MAX);
   }
 
   /**
-   * Records that the token has come back.
-   * @param rotationMs the time since it was first sent, or null if it may have been held on the way
+   * Records that the token has returned to this node, and updates the estimate.
+   * @param rotationMs the time since this node first sent the token, or null if the representative may have held the
+   *   token during this rotation
    */
   returned(rotationMs: number | null, hops: number): void {
     const isLate = this.#ptoCount > 0;

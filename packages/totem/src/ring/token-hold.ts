@@ -19,17 +19,19 @@ const SAME_HOLD_DIVISOR = 10;
 const HOLDS_PER_FOREIGN_TIMEOUT = 5;
 
 /**
- * What a member knows of the token since its last visit:
+ * What a member knows about the token since the token's last visit:
  *
- * - `circulating`: it comes back after one rotation.
- * - `idle`: the representative may hold it, so a member with something to send has to ask for it.
- * - `requested`: it was idle, but a member has asked for it. A representative passes it on when it arrives.
- * - `holding`: this node is the representative, and has not sent a copy of it yet.
- * - `releasing`: the same, but this node has asked for it, and releases it in the next turn of the event loop.
+ * - `circulating`: the token will return after one rotation.
+ * - `idle`: the representative may be holding the token, so a member that has something to send must request it.
+ * - `requested`: the ring was idle, but a member has requested the token. A representative in this state forwards the
+ *   token when it arrives.
+ * - `holding`: this node is the representative, and is holding the token without having sent a copy of it.
+ * - `releasing`: as `holding`, but this node has requested the token, and releases it in the next turn of the event
+ *   loop.
  */
 type HoldState = "circulating" | "idle" | "requested" | "holding" | "releasing";
 
-/** What the hold reads of its ring member. */
+/** The parts of a ring member's state that `TokenHold` reads. */
 interface Member {
   readonly nodeId: number;
   readonly nowMs: number;
@@ -44,16 +46,21 @@ interface Member {
 }
 
 /**
- * Decides when the representative holds the token of an idle ring, and for how long (spec totem 10.2).
+ * Decides when, and for how long, the representative holds the token of an idle ring instead of forwarding it
+ * (spec totem 10.2).
  *
- * In C that takes 31 idle rotations. A ring of our nodes holds it early, after one whole rotation in which nothing was
- * sent and nobody lacked anything. Each member sees that rotation, so it knows when it has to ask for the token.
+ * C Corosync holds the token after 31 idle rotations. A ring without C Corosync nodes holds the token early: after one
+ * whole rotation in which nothing was sent and no member was missing a packet. Every member observes that rotation, and
+ * therefore knows when it has to request the token.
  */
 export class TokenHold {
   #state: HoldState = "circulating";
-  /** Whether the token is held early. That is decided when a ring is installed, and ends with that ring. */
+  /**
+   * True if this ring holds the token after a single idle rotation, instead of waiting for `seqnoUnchangedConst` idle
+   * rotations. The value is decided when a ring is installed, and applies only to that ring.
+   */
   isEarly = false;
-  /** When the state last became `requested` or `releasing`. */
+  /** The time at which the token was last requested, that is, when the state became `requested` or `releasing`. */
   requestedMs = 0;
   /** The moving average of the times of recent packets. */
   #activeMs = 0;
@@ -72,35 +79,51 @@ export class TokenHold {
     return this.#state === "holding" || this.#state === "releasing";
   }
 
-  /** Whether a node that wants the token has to ask for it (my_token_held). */
+  /**
+   * True if the representative may be holding the token, so that this node must request the token before it can send
+   * (my_token_held in C Corosync).
+   */
   get needsRequest(): boolean {
     return this.#state === "idle" || this.#state === "holding";
   }
 
-  /** Whether the time until the token is back may include a hold. */
+  /**
+   * True if the representative may hold the token during the current rotation, which would lengthen the wait for the
+   * token.
+   */
   get mayBeHeld(): boolean {
     return this.core.isRepresentative ? this.isHolding : this.#state !== "circulating";
   }
 
-  /** Forgets the limit that `abandoned` has set, because the token timeouts may agree now. */
+  /**
+   * Called after a configuration change. Removes the limit on the hold time that `abandoned` has set, because the
+   * members' token timeouts may now agree.
+   */
   reconfigured(): void {
     this.#limitMs = Number.POSITIVE_INFINITY;
   }
 
-  /** Records that the token counts this many new packets. The more there are, the closer the average moves to now. */
+  /**
+   * Records that the token shows `packets` new packets in the ring. This updates the moving average of the times of
+   * recent packets, from which the length of an early hold is derived. The more packets there are, the closer the
+   * average moves to the current time.
+   */
   noteActivity(packets: number): void {
     const newWeight = 1 - EARLIER_WEIGHT ** packets;
     this.#activeMs += (this.core.nowMs - this.#activeMs) * newWeight;
   }
 
-  /** Makes a ring that was just installed count as busy from this moment, whatever the traffic was before. */
+  /**
+   * Called when a new ring has been installed. Treats the ring as having been busy until now, regardless of the earlier
+   * traffic.
+   */
   noteNewRing(): void {
     this.noteActivity(Number.POSITIVE_INFINITY);
   }
 
   /**
-   * Decides at the end of a visit whether the token is held, idle or circulating.
-   * @param isRepairing whether `cancel_token_hold_on_retransmit` applies
+   * Called at the end of a token visit. Sets the state to `holding`, `idle` or `circulating`.
+   * @param isRepairing true if packets are being retransmitted and `cancel_token_hold_on_retransmit` is set
    */
   visited(token: DataView, isRepairing: boolean): void {
     const isQuiet = this.isEarly && this.#isRotationQuiet(token);
@@ -129,19 +152,25 @@ export class TokenHold {
     return wasQuiet && !ringHasWork && tokenCallbacks.length === 0 && rtt.smoothedMs(1) < HOP_MAX_MS;
   }
 
-  /** Updates the state even for a token that may not be accepted, as C does (spec totem Q11). */
+  /**
+   * Updates the hold state for any received token, even a token that this node may then reject. This reproduces a
+   * defect of C Corosync (spec totem Q11).
+   */
   judgeAnyToken(): void {
     if (!this.isHolding) this.#state = this.#isLongIdle ? "idle" : "circulating";
   }
 
-  /** Records that a member has asked for the token. */
+  /** Records that a member has asked the representative to release the token. */
   requested(): void {
     if (!this.needsRequest) return;
     this.#state = this.#state === "idle" ? "requested" : "releasing";
     this.requestedMs = this.core.nowMs;
   }
 
-  /** Records that this node has sent the saved token. If nobody had asked for it, the ring is still idle. */
+  /**
+   * Records that this node has sent the saved token, which ends a hold by this node. If no member had requested the
+   * token, the ring remains idle.
+   */
   released(): void {
     if (this.isHolding) this.#state = this.#state === "holding" ? "idle" : "circulating";
   }
@@ -161,7 +190,10 @@ export class TokenHold {
     return this.#isLongIdle ? Infinity : Math.max(HOLD_MIN_MS, this.core.nowMs - this.#activeMs);
   }
 
-  /** How long the representative holds the token. @param isLacking whether a member lacks a message */
+  /**
+   * Returns how long the representative should hold the token, in milliseconds.
+   * @param isLacking true if a member is missing a message, which shortens the hold
+   */
   durationMs(isLacking: boolean): number {
     const { config, rotation, detector } = this.core;
     const aliveMs =
@@ -174,7 +206,10 @@ export class TokenHold {
     return Math.min(longestMs, rotation.seqUnchanged - config.seqnoUnchangedConst);
   }
 
-  /** How long a member waits for the token of a ring that has long been idle. */
+  /**
+   * How long a member waits for the token when the ring has been idle for a long time, in milliseconds. This is the
+   * upper limit of `waitMs`.
+   */
   get longestWaitMs(): number {
     const { config, detector } = this.core;
     if (detector.timeoutMs === NO_FAILURE_TIMEOUT) return config.tokenRetransmitMs;
@@ -182,15 +217,17 @@ export class TokenHold {
     return Math.min(config.tokenRetransmitMs, aliveMs);
   }
 
-  /** How long a member waits for a token that is held now. */
+  /** How long a member allows for the current hold before it expects the token to circulate again, in milliseconds. */
   get waitMs(): number {
     return Math.min(this.longestWaitMs, WAIT_FACTOR * this.#earlyMs);
   }
 
   /**
-   * Shortens the hold if a C member has twice given up on the token after about the same time while this node held it.
-   * Its token timeout is then shorter than this node's hold. Our nodes ask for the token before they give up.
-   * @returns that time, or null if the hold stays as it is
+   * Called when a member that runs C Corosync has declared the token lost. If that has happened twice, after about the
+   * same time, while this node was holding the token, then that member's token timeout is shorter than this node's
+   * hold, and the method shortens future holds. Nodes that run this implementation do not need this, because they
+   * request the token before they declare it lost.
+   * @returns how long this node had been holding the token, in milliseconds, or null if the hold time is unchanged
    */
   abandoned(): number | null {
     if (!this.isHolding) return null;

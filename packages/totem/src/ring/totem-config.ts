@@ -20,77 +20,145 @@ export const NO_QUARANTINE = 0;
 /** The recommended failure timeout, and the default of nodes that are embedded in a program. */
 export const USUAL_FAILURE_TIMEOUT_MS = 800;
 
-/** The values that govern a ring (spec totem section 5). All of them are positive unless noted. */
+/**
+ * The timeouts and other settings of a ring (spec totem section 5). Names that end in `Ms` are in milliseconds. All
+ * numbers must be positive, unless their description gives a meaning to 0.
+ */
 export interface TotemConfig {
-  /** How long the token may stay away before it counts as lost, and a new ring is formed. */
+  /**
+   * How long a node waits for the token before it declares the token lost and starts to form a new ring. Defaults to
+   * 3000 ms, plus 650 ms for each listed node beyond the second. A value below `failureTimeoutMs` is raised to
+   * `failureTimeoutMs`.
+   */
   readonly tokenTimeoutMs: number;
   /**
-   * How long a node may be silent before it is excluded, whatever the size of the ring. With 0, or while a member has
-   * none, that takes `tokenTimeoutMs` plus `consensusMs`. If the members' values differ, the longest applies.
+   * How long a node may be silent before it is excluded from the ring, regardless of the ring's size. If the members
+   * have different values, the longest applies.
+   *
+   * Defaults to 0, which disables this timeout. If the timeout is disabled on any member, a silent node is excluded
+   * only after `tokenTimeoutMs` plus `consensusMs`.
    */
   readonly failureTimeoutMs: number;
   /**
-   * Whether a node is excluded at once when it does not answer and its host reports "port unreachable", or when it is
-   * removed from the member list. A node that is alive may then keep its quorum for a while after its exclusion.
+   * If true, a node is excluded without waiting for a timeout in two cases:
+   *
+   * - The node does not answer, and its host reports ICMP "port unreachable".
+   * - The node is removed from the member list.
+   *
+   * The risk is that an excluded node that is still running may keep its quorum for a while. Defaults to false.
    */
   readonly trustPortUnreachable: boolean;
   /**
-   * How long a node must be stable before it may rejoin, after it was quarantined for stalling the ring. With 0, there
-   * is no quarantine, probation or split. Default 5,000.
+   * How long a node that was quarantined (kept out of the ring) for stalling the ring must be stable before it may
+   * rejoin. Defaults to 5000 ms.
+   *
+   * The value 0 disables all handling of unstable nodes. No node is quarantined, no path is tested before a node is
+   * readmitted (probation), and two equal halves with a lossy path between them do not split.
    */
   readonly quarantineMs: number;
-  /** Percentage of the token timeout after which a missing token is logged; 0 is never. */
+  /**
+   * The percentage of the token timeout after which a node logs that the token has not arrived. 0 disables the message.
+   * Defaults to 75.
+   */
   readonly tokenWarningPercent: number;
-  /** The longest time until a token is sent again. The time in use is derived from measured rotations. */
+  /**
+   * The maximum time that a node waits before it retransmits the token. The actual wait is derived from measured
+   * rotation times. Defaults to `tokenTimeoutMs / (tokenRetransmitsBeforeLossConst + 0.2)`.
+   */
   readonly tokenRetransmitMs: number;
-  /** How often a token is sent again within the token timeout. It gives the default of `tokenRetransmitMs`. */
+  /**
+   * The number of token retransmissions that should fit into the token timeout. The value is used to compute the
+   * default of `tokenRetransmitMs`. Defaults to 4.
+   */
   readonly tokenRetransmitsBeforeLossConst: number;
-  /** The longest time for which the representative holds the token of an idle ring. */
+  /**
+   * The maximum time for which the representative (the member with the lowest id) holds the token while the ring is
+   * idle. Defaults to 80% of `tokenRetransmitMs`, minus 10 ms.
+   */
   readonly holdMs: number;
-  /** The interval at which a join is repeated while a ring forms. */
+  /** The interval at which a node repeats its join message while a new ring is forming. Defaults to 50 ms. */
   readonly joinMs: number;
-  /** The longest random delay before a join is sent, in milliseconds; 0 for no delay. */
+  /** The maximum random delay before a node sends a join message. Defaults to 0, which means no delay. */
   readonly sendJoinMs: number;
-  /** How long to wait for agreement on the members before the nodes that have not agreed count as failed. */
+  /**
+   * How long a node waits for agreement on the next ring's members. The nodes that have not agreed by then are declared
+   * failed. Defaults to 1.2 times `tokenTimeoutMs`.
+   */
   readonly consensusMs: number;
-  /** How long a ring must be idle before it announces itself to other rings. */
+  /**
+   * How long a ring must be idle before it announces itself, so that separate rings can find each other and merge.
+   * Defaults to 200 ms.
+   */
   readonly mergeMs: number;
-  /** The interval at which a missing local address is looked for. */
+  /** The interval at which a node checks whether its missing local IP address has appeared. Defaults to 1000 ms. */
   readonly downcheckMs: number;
-  /** The number of rotations without receiving a missing message after which a node leaves the ring. */
+  /**
+   * The number of token rotations for which a node may fail to receive a missing message before the node leaves the
+   * ring. Defaults to 2500.
+   */
   readonly failRecvConst: number;
-  /** Idle rotations before the representative holds the token. With the default value it may hold it earlier. */
+  /**
+   * The number of token rotations without any message after which the representative starts to hold the token. Defaults
+   * to 30. With the default value, the representative may also hold the token earlier.
+   */
   readonly seqnoUnchangedConst: number;
-  /** The number of token visits for which a packet must be missing before it is requested. */
+  /**
+   * The number of token visits during which a packet must be missing before a node requests its retransmission.
+   * Defaults to 5.
+   */
   readonly missCountConst: number;
-  /** The most packets that all members together may send in one rotation of the token. */
+  /**
+   * The flow control window: the maximum number of packets that all members together may send in one token rotation.
+   * Defaults to 50 times `windowScale`.
+   */
   readonly windowSizePackets: number;
-  /** The most packets that this node may send in one visit of the token. */
+  /**
+   * The maximum number of packets that this node may send each time it has the token. Defaults to 17, or to two thirds
+   * of `windowSizePackets` if `windowScale` is greater than 1.
+   */
   readonly maxMessagesPackets: number;
   /**
-   * Multiplies the default window of 50 packets, by 1 to 64. That many of this node's packets count as one in the token,
-   * so members may differ in it (spec totem 10.9). The default is 3 for `createRing` and for embedded nodes with `peers`,
-   * and less for packets above 1,500 bytes. It is 1 elsewhere, and if `windowSizePackets` is given.
+   * A factor from 1 to 64 by which the default flow control window of 50 packets is multiplied. In the token's flow
+   * control count, `windowScale` packets of this node count as one packet, so members may use different values
+   * (spec totem 10.9).
+   *
+   * For `createRing` and for embedded nodes with `peers`, the factor defaults to 3, or to less if packets are longer
+   * than 1500 bytes. The factor defaults to 1 everywhere else, and whenever `windowSizePackets` is set.
    */
   readonly windowScale?: number;
-  /** 0 turns the heartbeat off. */
+  /**
+   * Enables the heartbeat timeout, which detects a lost token sooner than the token timeout does. The token is declared
+   * lost after `heartbeatFailuresAllowed * tokenRetransmitMs +
+   * maxNetworkDelayMs`, provided that this is less than `tokenTimeoutMs`. Defaults to 0, which disables the heartbeat
+   * timeout.
+   */
   readonly heartbeatFailuresAllowed: number;
-  /** The longest time that a packet is expected to take. A packet that is missing for longer is requested. */
+  /**
+   * The maximum expected network delay of a packet. If a packet is missing for longer, the node requests its
+   * retransmission. Defaults to 50 ms.
+   */
   readonly maxNetworkDelayMs: number;
-  /** The configured netmtu; the largest totempg packet follows from it (spec totem 2.9). */
+  /**
+   * The maximum packet length in bytes, like `totem.netmtu` in corosync.conf. The room for messages in each packet is
+   * derived from this value (spec totem 2.9). Defaults to 1500.
+   */
   readonly netMtuBytes: number;
-  /** Whether the token is not held while packets are being retransmitted. */
+  /** If true, the representative does not hold the token while packets are being retransmitted. Defaults to false. */
   readonly cancelTokenHoldOnRetransmit: boolean;
-  /** Whether udpu drops packets from addresses that no member has. */
+  /** If true, the udpu transport drops packets from IP addresses that are not in the member list. Defaults to true. */
   readonly blockUnlistedIps: boolean;
   /**
-   * The number from which each new ring counts messages and tokens; all members must agree on it. It is 0 by default
-   * and in every real cluster. Simulations set it close to 2^32 to test wraparound.
+   * The sequence number from which each new ring starts counting messages and tokens; the first message has the next
+   * number. All members must use the same value. Defaults to 0, which every real cluster uses. Simulations set a value
+   * close to 2^32 to test wraparound.
    */
   readonly sequenceBase?: number;
 }
 
-/** The settings that `corosync.conf` may leave out, for rings that are configured in code. */
+/**
+ * The settings of a ring that is configured in code instead of by `corosync.conf`. Every setting is optional, and has a
+ * default.
+ */
 export type TotemSettings = Partial<TotemConfig>;
 
 /**

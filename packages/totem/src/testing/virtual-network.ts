@@ -6,7 +6,10 @@ import { type TotemConfig, type TotemSettings, totemConfig } from "../ring/totem
 import { Totem } from "../totem.ts";
 import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../totem-behaviour.ts";
 
-/** A small seeded generator (mulberry32): the same seed gives the same run. */
+/**
+ * Returns a pseudorandom generator (mulberry32) of numbers from 0 up to, but not including, 1. The same seed always
+ * produces the same numbers.
+ */
 export function seededRandom(seed: number): () => number {
   let state = seed >>> 0;
   return () => {
@@ -18,7 +21,7 @@ export function seededRandom(seed: number): () => number {
   };
 }
 
-/** An event that a node's application saw. */
+/** An event that was delivered to the application of a `VirtualNode`: a message or a configuration change. */
 export type Seen =
   | { readonly kind: "message"; readonly from: number; readonly text: string }
   | { readonly kind: "change"; readonly change: ConfigurationChange };
@@ -34,15 +37,28 @@ export interface SentPacket {
   readonly bytes: Uint8Array;
 }
 
-/** The name under which a node receives its own packets. */
+/** The sender name (`from`) with which a `VirtualNode` receives the packets that it has sent to itself. */
 export const OWN = "this node";
 
 /** More events than this count as a packet storm. A ring of a few nodes causes far fewer, even under load. */
 const EVENTS_A_SECOND_MAX = 400_000;
 
 /**
- * A cluster of `Totem`s in virtual time, over a network that delays and loses packets as configured. The same seed gives
- * the same run.
+ * A simulated cluster of `Totem` state machines for tests. The cluster runs in virtual time, over a network with
+ * configurable delay and packet loss. Runs are deterministic: the same seed always produces the same run.
+ *
+ * @example
+ * ```ts
+ * import { VirtualNetwork } from "@corosync/totem/testing";
+ *
+ * const network = new VirtualNetwork();
+ * const ids = [1, 2, 3];
+ * for (const id of ids) network.add(id, ids).start();
+ * network.runUntil(() => network.isRing(ids));
+ *
+ * network.split([1, 2], [3]);
+ * network.runUntil(() => network.isRing([1, 2]) && network.isRing([3]));
+ * ```
  */
 export class VirtualNetwork {
   nowMs = 1000;
@@ -50,14 +66,17 @@ export class VirtualNetwork {
   loss = 0;
   delayMs = 0.1;
   jitterMs = 0;
-  /** The delay of a packet that a node sends to itself. */
+  /** The delay of a packet that a node sends to itself, in milliseconds. */
   ownDelayMs = 0.001;
   readonly nodes = new Map<number, VirtualNode>();
-  /** The nodes that behave as C does. Set it before they are added. */
+  /** The ids of the nodes that imitate the behaviour of C Corosync. Set this property before you add those nodes. */
   cNodes: readonly number[] = [];
-  /** Sees every packet that leaves a node, and returns false to drop it. */
+  /**
+   * Called for each packet from one node to another, unless a partition separates the two. Return false to drop the
+   * packet.
+   */
   filter: (packet: SentPacket) => boolean = () => true;
-  /** How many events have run: packets that arrived, and timers. */
+  /** The number of simulation events that have run so far, such as packet arrivals and timer expiries. */
   events = 0;
   readonly #queue: Event[] = [];
   #second = 0;
@@ -69,7 +88,7 @@ export class VirtualNetwork {
     this.random = seededRandom(seed);
   }
 
-  /** Adds a node; all of `memberIds` are configured. */
+  /** Adds a node whose member list is `memberIds`. Call `start` on the returned node to start it. */
   add(
     nodeId: number,
     memberIds: readonly number[],
@@ -79,7 +98,10 @@ export class VirtualNetwork {
     return new VirtualNode(this, nodeId, memberIds, settings, storedSequence);
   }
 
-  /** Only nodes in the same list hear each other. */
+  /**
+   * Partitions the network. Each argument lists the node ids of one side, and packets pass only between nodes of the
+   * same side. Call `heal` to end the partition.
+   */
   split(...sides: readonly (readonly number[])[]): void {
     this.#partition = sides;
   }
@@ -114,7 +136,9 @@ export class VirtualNetwork {
     });
   }
 
-  /** Runs the next event if it is due by `untilMs`. */
+  /**
+   * Runs the next simulation event if it is due at or before the virtual time `untilMs`. Returns true if an event ran.
+   */
   step(untilMs = Number.POSITIVE_INFINITY): boolean {
     const [event] = this.#queue;
     if (event === undefined || event.atMs > untilMs) return false;
@@ -125,7 +149,7 @@ export class VirtualNetwork {
     return true;
   }
 
-  /** Runs for a span of virtual time. */
+  /** Runs the simulation for `ms` milliseconds of virtual time. */
   run(ms: number): void {
     const end = this.nowMs + ms;
     let hasRun = true;
@@ -146,7 +170,11 @@ export class VirtualNetwork {
       throw new Error(`packet storm at ${atMs} ms: more than ${EVENTS_A_SECOND_MAX} events in one second`);
   }
 
-  /** Runs until `condition` holds. @throws after `limitMs` of virtual time */
+  /**
+   * Runs the simulation until `condition` returns true.
+   * @param what a description of the condition, for the error message
+   * @throws if the condition is still false after `limitMs` milliseconds of virtual time
+   */
   runUntil(condition: () => boolean, limitMs = 60_000, what = "the condition"): void {
     const end = this.nowMs + limitMs;
     while (!condition()) {
@@ -155,7 +183,7 @@ export class VirtualNetwork {
     }
   }
 
-  /** Whether all these nodes are in one stable ring of exactly themselves. */
+  /** Returns true if the given nodes are all operational in the same ring, and that ring has no other members. */
   isRing(nodeIds: readonly number[]): boolean {
     const members = nodeIds.toSorted((a, b) => a - b).join();
     const totems = nodeIds.map((id) => this.nodes.get(id)?.totem);
@@ -169,19 +197,25 @@ export class VirtualNetwork {
   }
 }
 
-/** A node of a virtual network, with one process group whose messages are texts. */
+/** A node of a `VirtualNetwork`. The node has joined one process group, in which it sends and records text messages. */
 export class VirtualNode implements RingEnvironment {
   readonly totem: Totem;
   readonly config: TotemConfig;
   readonly seen: Seen[] = [];
-  /** The reason of each regular configuration; nodes may know different ones. */
+  /**
+   * This node's explanation for each new ring that it has installed. Different nodes may give different reasons for the
+   * same ring.
+   */
   readonly reasons: MembershipReason[] = [];
   readonly logs: string[] = [];
   readonly refused: string[] = [];
-  /** Acknowledges each regular configuration at once, as a service layer without services would. */
+  /**
+   * If true, the node ends the synchronization after each membership change immediately, as an executive without
+   * services would.
+   */
   acknowledge = true;
   alive = true;
-  /** How late its timers run. */
+  /** The delay that is added to each timer of this node, in milliseconds. */
   timerDelayMs = 0;
   #wakeAtMs = Number.POSITIVE_INFINITY;
   readonly #group;
@@ -189,7 +223,10 @@ export class VirtualNode implements RingEnvironment {
   constructor(
     readonly network: VirtualNetwork,
     readonly nodeId: number,
-    /** The nodes that this one sends to and hears. The list may change at any time. */
+    /**
+     * The member list: the ids of the nodes with which this node exchanges packets. The list may be changed at any
+     * time.
+     */
     public memberIds: readonly number[],
     settings: TotemSettings = {},
     public storedSequence = 0,
@@ -231,7 +268,7 @@ export class VirtualNode implements RingEnvironment {
     this.totem.stop();
   }
 
-  /** Multicasts a text; false when the queue is full. */
+  /** Multicasts a text message. Returns false if the send queue is full. */
   send(text: string): boolean {
     return this.#group.multicast(new ByteSpan(Buffer.from(text, "latin1")));
   }

@@ -41,7 +41,10 @@ const UNCONFIGURED_LINK: LinkStatus = {
   destination: NO_ADDRESS,
 };
 
-/** The links of a ring, by number. The members' addresses on them come from the member list. */
+/**
+ * The link settings of the knet transport. The members' addresses on each link are not part of these settings; they
+ * come from the ring's member list.
+ */
 export type KnetLinks = Omit<KnetNetwork, "hosts">;
 
 /** The settings of the knet transport. */
@@ -51,7 +54,7 @@ export interface KnetSettings
       KnetOptions,
       keyof KnetNetwork | "hostId" | "received" | "reachable" | "oneWay" | "log" | keyof HostEvents
     > {
-  /** Receives knet's own log lines. Default: the ring's log. */
+  /** Called with knet's own log lines. By default, these lines go to the ring's log. */
   readonly log?: (level: LogLevel, text: string) => void;
 }
 
@@ -72,20 +75,39 @@ const SETTINGS: OptionSchemas<KnetSettings> = {
 };
 
 /**
- * The kronosnet transport, with up to eight encrypted links to each member. Node ids are at most 65535.
- * @returns a function that opens the transport, and rejects with the errors of `openKnet` of `@corosync/knet`
+ * Creates the kronosnet (knet) transport, for the `transport` option of `createRing`. The transport uses up to eight
+ * redundant, encrypted links to each member, so the ring survives the failure of a link. Node ids must not exceed
+ * 65535.
+ *
+ * @example
+ * ```ts
+ * import { createRing, knet } from "@corosync/totem";
+ *
+ * // Each member has one address for each link.
+ * const members = [
+ *   { nodeId: 1, addresses: ["10.0.0.1", "10.0.1.1"] },
+ *   { nodeId: 2, addresses: ["10.0.0.2", "10.0.1.2"] },
+ * ];
+ * const transport = knet({ links: [{ port: 5405 }, { port: 5406 }] });
+ * const ring = await createRing({ nodeId: 1, members, transport, secret: process.env.RING_SECRET });
+ * await ring.waitForMembers(2);
+ * ```
+ * @returns a function that opens the transport. Its promise rejects with the errors of `openKnet` of `@corosync/knet`.
  */
 export function knet(settings: KnetSettings): (input: TransportInput) => Promise<KnetTransport> {
   checkOptions(settings, SETTINGS, ["links"]);
   return (input) => KnetTransport.open(settings, input);
 }
 
-/** Carries the packets of a ring as knet messages between hosts (spec knet 10). */
+/** The transport that `knet` opens. It sends each packet of the ring as one knet message (spec knet 10). */
 export class KnetTransport implements Transport {
   readonly packetBytes: number;
-  /** The links under the ring, with their counters. */
+  /** The underlying knet instance, which holds the state and the counters of the links. */
   readonly knet: Knet;
-  /** Called when members or links have changed. It is for one observer, such as the daemon's link status. */
+  /**
+   * Called after the member list or the links have changed. Only one observer, such as the daemon's link status, can
+   * assign this callback.
+   */
   changed: () => void = () => undefined;
   #links: KnetLinks;
   #members: readonly Member[];
@@ -111,7 +133,7 @@ export class KnetTransport implements Transport {
     this.#log = log;
   }
 
-  /** Use `knet` instead of calling this. */
+  /** Opens the transport. Do not call this method directly; use the function `knet` instead. */
   static async open(settings: KnetSettings, input: TransportInput): Promise<KnetTransport> {
     // Knet needs its callbacks before the transport exists. What arrives until then is dropped.
     let transport: KnetTransport | null = null;
@@ -268,8 +290,8 @@ export class KnetTransport implements Transport {
   }
 
   /**
-   * Replaces the links. The change takes effect at the next `setMemberList`, because a new link is usable only together
-   * with the members' addresses on it.
+   * Replaces the link settings. The change takes effect at the next call of `setMemberList`, because a new link cannot
+   * be used until the members' addresses on that link are known.
    */
   setLinks(links: KnetLinks): void {
     this.#links = links;

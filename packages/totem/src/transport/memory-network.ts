@@ -5,13 +5,33 @@ import type { Member, OpenTransport, Transport, TransportInput, TransportReceive
 /** The most packets queued for one node. Any more are lost, as with a full socket buffer. */
 const WAITING_MAX = 4096;
 
-/** A network in memory, for tests and examples. All rings that use it reach each other. */
+/**
+ * An in-memory network for tests and examples. All nodes that use its `transport` can reach each other without sockets.
+ */
 export interface MemoryNetwork {
-  /** The `transport` option for `createRing`. It ignores the members' addresses and the secret. */
+  /**
+   * The value for the `transport` option of `createRing`. This transport ignores the members' addresses and the secret.
+   */
   readonly transport: OpenTransport;
 }
 
-/** Makes a network. Nodes join it by opening its transport. */
+/**
+ * Creates an in-memory network, on which several ring members can run in one process without opening ports. Pass the
+ * network's `transport` to `createRing` for each node.
+ *
+ * @example
+ * ```ts
+ * import { createMemoryNetwork, createRing } from "@corosync/totem";
+ *
+ * const { transport } = createMemoryNetwork();
+ * const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [`127.0.0.${nodeId}`] }));
+ * const one = await createRing({ nodeId: 1, members, transport });
+ * const two = await createRing({ nodeId: 2, members, transport });
+ * await one.waitForMembers(2);
+ * console.log(one.members); // [ 1, 2 ]
+ * await Promise.all([one.leave(), two.leave()]);
+ * ```
+ */
 export function createMemoryNetwork(): MemoryNetwork {
   const ends = new Map<number, MemoryEnd>();
   return {

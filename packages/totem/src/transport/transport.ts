@@ -4,83 +4,113 @@ import type { LogLevel } from "@corosync/support";
 import type { PacketBatch } from "../ring/environment.ts";
 import type { TotemConfig } from "../ring/totem-config.ts";
 
-/** A node that packets can be sent to. */
+/** An entry of the member list: a node's id, and the addresses at which the node can be reached. */
 export interface Member {
   readonly nodeId: number;
   /**
-   * The numeric addresses by link number, with null for a link that the node is not on. udp and udpu use only link 0;
-   * other transports use up to eight links. A member without an address is absent: packets to it are lost.
+   * The node's numeric IP addresses, indexed by link number. An entry is null if the node is not on that link. The udp
+   * and udpu transports use only link 0; other transports use up to eight links. If a member has no address at all,
+   * packets to that member are dropped.
    */
   readonly addresses: readonly (string | null)[];
   /**
-   * The member's UDP port, so that several members can share an address. Only udpu supports it. Default: the port of
-   * the transport.
+   * The member's UDP port, which lets several members share an IP address. Only the udpu transport supports this
+   * option. Defaults to the transport's port.
    */
   readonly port?: number;
   /**
-   * The host names by link number, with null where the address is fixed. The address on a link is null until its name
-   * resolves. Transports ignore the names; `createNode` of `@corosync/executive` looks them up.
+   * The node's host names, indexed by link number. An entry is null if the node has a fixed address on that link. The
+   * corresponding entry of `addresses` is null until the name has been resolved. Transports ignore the names;
+   * `createNode` of `@corosync/executive` resolves them.
    */
   readonly names?: readonly (string | null)[];
 }
 
-/** The ring member that a transport is opened for. */
+/** The argument of an `OpenTransport` function. It describes the local node for which the transport is being opened. */
 export interface TransportInput {
   readonly nodeId: number;
-  /** All nodes that may be in the ring, this one included. */
+  /** The member list: all nodes that are allowed in the ring, including this node. */
   readonly members: readonly Member[];
   readonly config: TotemConfig;
-  /** Receives the transport's log lines. */
+  /** The function to which the transport writes its log lines. */
   readonly log: (level: LogLevel, text: string) => void;
   /**
-   * Present if the ring has a secret. The transport must then call it while it opens, and protect every packet with the
-   * envelope that it returns. An envelope encrypts and authenticates, but does not recognize replayed packets.
+   * Returns the envelope that encrypts and authenticates packets. This function is present only if the ring has a
+   * secret. The transport must then call it while opening, and must protect every packet with the returned envelope. An
+   * envelope does not detect replayed packets.
    */
   readonly envelope?: (format: PacketFormat) => PacketEnvelope;
   /**
-   * Present if the ring has no secret and `insecure` is not set. A transport that has no envelope must then call it
-   * before it opens its sockets, with their addresses. It throws unless all are loopback addresses. Only the transport
-   * knows where it binds, so the ring cannot check this itself: without the call, a user who has forgotten the secret
-   * gets a ring that sends clear text over the network.
+   * Throws unless all of the given addresses are loopback addresses. This function is present only if the ring has no
+   * secret and `insecure` is not set. A transport without an envelope must then call it with its local addresses before
+   * opening its sockets.
+   *
+   * The ring cannot make this check itself, because only the transport knows which addresses it binds. Without the
+   * call, a user who has forgotten the secret would get a ring that sends clear text over the network.
    */
   readonly checkUnprotected?: (addresses: readonly (string | null)[]) => void;
-  /** The transport calls it with the source address of each packet that its envelope cannot open. */
+  /**
+   * Called by the transport with the source address of each packet that the envelope cannot decrypt or authenticate.
+   */
   readonly undecryptable?: (address: string) => void;
   /**
-   * The transport calls it for packets that cannot join their sender to the ring, because the member list lacks it.
-   * `sender` is the source address, or "node 4" if only the id is unlisted. Either may be forged.
+   * Called by the transport for each packet whose sender cannot join the ring because it is not in the member list.
+   * `sender` is the source address, or a text such as "node 4" if only the node id is unlisted. Both the address and
+   * the id may be forged.
    */
   readonly unlistedSender?: (sender: string) => void;
 }
 
 /**
- * Opens a transport. Use `udpu(…)`, `udp(…)`, the `transport` of a memory network, or your own function. Rejects with
- * RangeError for invalid addresses, and with the system's error when a socket cannot be opened.
+ * A function that opens a transport for one node. Use the result of `udpu(…)`, `udp(…)` or `knet(…)`, the `transport`
+ * of a memory network, or your own function. The promise rejects with a RangeError if an address is invalid, and with
+ * the system's error if a socket cannot be opened.
  */
 export type OpenTransport = (input: TransportInput) => Promise<Transport>;
 
-/** The callbacks of a transport. They always run in a later turn, never within a call to the transport. */
+/**
+ * The callbacks through which a transport passes packets and events to the ring. A transport must invoke the callbacks
+ * in a later turn of the event loop, never from within a call to one of its own methods.
+ */
 export interface TransportReceiver {
-  /** Receives a packet, which is valid only during the call. `from` names its sender in the log. */
+  /**
+   * Called with each received packet. The packet's bytes are valid only during the call. `from` identifies the sender
+   * in log messages.
+   */
   receive(packet: ByteSpan, from: string): void;
-  /** Reports that the transport refused an invalid packet before the ring saw it. */
+  /** Called when the transport has dropped an invalid packet instead of passing it to the ring. */
   refused(from: string, reason: string): void;
-  /** Reports whether the kernel accepted a multicast (spec totem 15.2). */
+  /** Called after a multicast, with true if the kernel accepted the packet (spec totem 15.2). */
   multicastSent(ok: boolean): void;
   /**
-   * Reports evidence that a node's daemon has ended: its host answers "port unreachable" on every link that works
-   * ("refused"), or a new daemon has replaced it ("restarted"). A transport need not report any.
+   * Called when there is evidence that a node's daemon has terminated. Transports are not required to report such
+   * evidence.
+   *
+   * - "refused": the node's host answers with ICMP "port unreachable" on every working link.
+   * - "restarted": a new daemon process has replaced the previous process on that node.
    */
   suspect(nodeId: number, evidence: "refused" | "restarted"): void;
-  /** Reports proof that this machine was restored from a snapshot. A transport need not detect that. */
+  /**
+   * Called when the transport has proof that this machine was restored from a snapshot. Transports are not required to
+   * detect this.
+   */
   restored?(): void;
-  /** Whether this node is short of processor time, so that a missing answer may only be late. Used in log messages. */
+  /**
+   * Returns true if this node is short of processor time, so that an answer that seems to be missing may only be late.
+   * The transport uses the result to choose the advice in its log messages.
+   */
   isOverloaded?(): boolean;
-  /** Reports a packet from a node that is not for the ring, such as a ping. It shows that the node is alive. */
+  /**
+   * Called when the transport has received a packet of its own protocol, such as a ping, from a node. The packet is not
+   * passed to the ring, but shows that the node is alive.
+   */
   heard(nodeId: number): void;
-  /** Reports that packets to a node take another link from now on. */
+  /** Called when the transport has switched to a different link for packets to the given node. */
   pathChanged(nodeId: number): void;
-  /** Reports a packet, not yet checked, from a numeric address that no member has. A member may have moved there. */
+  /**
+   * Called when a packet arrives from an IP address that is not in the member list, which can mean that a member has
+   * moved to that address. The packet has not been authenticated.
+   */
   unlisted?(address: string): void;
 }
 
@@ -88,99 +118,145 @@ export interface TransportReceiver {
 export interface LinkStatus {
   readonly enabled: boolean;
   readonly connected: boolean;
-  /** Whether the other node's address was learnt from its packets. */
+  /** True if the remote node's address was learned from its packets instead of being configured. */
   readonly dynamicallyConnected: boolean;
-  /** Bytes of data that a packet carries. */
+  /** The maximum number of payload bytes that one datagram carries on this link. */
   readonly mtuBytes: number;
+  /** The IP address of this node on the link. */
   readonly source: string;
+  /** The IP address of the remote node on the link. */
   readonly destination: string;
 }
 
 /**
- * The part of a transport that refuses replayed packets (spec replay 2). A transport without that protection omits all
- * of it. Each member is optional only so that the ring can run without them; they are not independent. Once `isProven`
- * returns true for a node, the ring ignores the packets that would otherwise show that the node has restarted, so the
- * transport must report each restart to `TransportReceiver.suspect`.
+ * The members of `Transport` that protect against replayed packets (spec replay 2). A transport without replay
+ * protection omits all of these members.
+ *
+ * The members are optional only so that the ring can run without replay protection; they depend on each other. Once
+ * `isProven` returns true for a node, the ring ignores the packets from which it would otherwise infer that the node
+ * has restarted. The transport must therefore report every restart of that node to `TransportReceiver.suspect`.
  */
 interface ReplayProtection {
-  /** Counts the packets that have been refused. */
+  /** The number of packets that replay protection has rejected. */
   readonly replays?: { packets: number } | undefined;
-  /** Whether the process that now runs on a node is known, so that its restart will be reported for certain. */
+  /**
+   * Returns true if replay protection has identified the process that currently runs on the node. A restart of that
+   * process is then guaranteed to be reported to `TransportReceiver.suspect`.
+   */
   isProven?(nodeId: number): boolean;
   /**
-   * Refuses from now on the packets that have not arrived although a later one of their sender has, because a new ring
-   * has been agreed on.
+   * Makes the transport reject every packet that is still in flight although a later packet from the same sender has
+   * already arrived. Called when the nodes have agreed on a new ring, which makes such packets stale.
    */
   dropOvertaken?(): void;
   /**
-   * Makes all nodes but the members of a new ring prove again that their packets are fresh. A transport that drops the
-   * packets of a node whose links are down needs no such proof, and omits this method.
+   * Requires every node that is not among the `members` of a new ring to prove again that its packets are not replayed.
+   * A transport that drops the packets of a node whose links are down does not need this proof, and omits the method.
    */
   doubtOthers?(members: readonly number[]): void;
 }
 
 /**
- * The part of a transport that watches its links with traffic of its own. A transport that carries only the ring's
- * packets omits all of it. The ring uses each method by itself, so any subset will do.
+ * The members of `Transport` that monitor links with the transport's own traffic, such as pings. A transport that
+ * carries only the ring's packets omits all of these methods. The methods are independent of each other, so a transport
+ * may implement any subset.
  */
 interface LinkMonitoring {
-  /** The links to a member, by number. */
+  /** Returns the status of each link to a member, indexed by link number. */
   links?(nodeId: number): readonly LinkStatus[];
-  /** Whether the transport's own traffic shows that a node is heard but does not hear this one. */
+  /**
+   * Returns true if the transport's own traffic shows that the path to a node is one-way: this node receives that
+   * node's packets, but that node does not receive this node's packets.
+   */
   isOneWay?(nodeId: number): boolean;
-  /** Tests the links to a node now, because packets to it seem to be lost. It may be called very often. */
+  /**
+   * Tests the links to a node immediately. Called when packets to that node seem to be getting lost, which can happen
+   * very often.
+   */
   checkLinks?(nodeId: number): void;
   /**
-   * Sends a node a ping that C Corosync answers too, and returns whether an earlier one has been answered since the last
-   * call.
+   * Sends a ping to a node, of a kind that C Corosync also answers. Returns true if an earlier ping has been answered
+   * since the previous call.
    */
   ping?(nodeId: number): boolean;
 }
 
 /**
- * Carries packets to other nodes; a node's packets to itself bypass it. Packets are sent at once or queued in order,
- * and one that cannot be sent is lost, as on any network. Settings specific to a transport, such as its keys, are
- * changed through that transport's own objects.
+ * The interface through which a ring exchanges packets with other nodes. Implement it to run a ring over your own
+ * network layer. Packets that a node sends to itself bypass the transport.
+ *
+ * A transport sends each packet immediately, or queues the packets in order. A packet that cannot be sent is dropped,
+ * as on any network. Settings that are specific to a transport, such as its keys, are changed through that transport's
+ * own objects.
  */
 export interface Transport extends ReplayProtection, LinkMonitoring {
-  /** The UDP port of the members without a `port` of their own, if there is one. Used in log messages. */
+  /**
+   * The UDP port of the members that have no `port` of their own, or undefined if the transport has no such port. The
+   * ring uses the value only in log messages.
+   */
   readonly port?: number | undefined;
-  /** The longest packet that the transport accepts, in bytes. The ring fills its packets up to this length, or 64 KiB. */
+  /**
+   * The maximum packet length that the transport accepts, in bytes. The ring fills its packets up to this length, but
+   * never beyond 64 KiB.
+   */
   readonly packetBytes: number;
-  /** The longest packet that fits one datagram now, in bytes. A transport that does not fragment packets omits it. */
+  /**
+   * The maximum length of a packet that currently fits into a single datagram, in bytes. A transport that does not
+   * fragment packets omits this property.
+   */
   readonly fragmentBytes?: number;
-  /** Whether sent packets are still waiting for the kernel to accept them. */
+  /** True while outgoing packets are queued because the kernel has not accepted them yet. */
   readonly congested: boolean;
-  /** Starts passing packets to `receiver`. Packets that arrived earlier are lost. */
+  /** Starts passing received packets to `receiver`. Packets that arrived before this call are lost. */
   start(receiver: TransportReceiver): void;
   /**
-   * Sends every packet of the batch to every other member, or at least to its `repairTarget`. The batch is valid only
-   * during the call, but the bytes that it points to stay unchanged until all members have them.
+   * Sends every packet of the batch to every other member. If the batch has a `repairTarget`, sending to the target's
+   * nodes is sufficient. The batch object is valid only during the call, but the bytes to which it refers stay
+   * unchanged until all members have received them.
    */
   multicast(batch: PacketBatch): void;
-  /** Sends one packet to every other member. The caller does not modify it afterwards. */
+  /**
+   * Sends one control packet, such as a join message, to every other member. The caller does not modify the packet
+   * afterwards, so the transport does not have to copy it.
+   */
   multicastControl(packet: Uint8Array): void;
   /**
-   * Sends one packet to one other member. Despite its name this is the transport's only unicast, and carries packets of
-   * every type, up to `packetBytes` long. Returns false if that node is not in the member list.
-   * @param token the packet is its first `length` bytes, which are valid only during the call
+   * Sends one packet to one other member. Despite its name, this is the transport's only unicast method, and it carries
+   * packets of every type, up to `packetBytes` long. Returns false if the node is not in the member list.
+   * @param token a buffer whose first `length` bytes are the packet. The bytes are valid only during the call.
    */
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean;
   /**
-   * Replaces the member list; this node's own entry must not change. Traffic to and from removed nodes stops at once.
-   * New members can be sent to when the promise resolves.
-   * @throws RangeError for an address of another family; the system's error when a socket cannot be opened
+   * Replaces the member list. This node's own entry must not change. Traffic to and from removed nodes stops
+   * immediately. Packets can be sent to new members once the promise has resolved.
+   * @throws RangeError if a member's address belongs to a different address family than this node's address
+   * @throws the system's error if a socket cannot be opened
    */
   setMemberList(members: readonly Member[]): Promise<void>;
-  /** Changes whether packets from addresses that no member has are dropped, if the transport offers that choice. */
+  /**
+   * Sets whether the transport drops packets from addresses that are not in the member list. A transport that does not
+   * offer this choice omits the method.
+   */
   setBlockUnlistedIps?(isBlocking: boolean): void;
-  /** Changes how often a missing local address is looked for, if the transport takes that from `downcheckMs`. */
+  /**
+   * Sets the interval at which the transport checks whether a missing local address has appeared. A transport that does
+   * not use the setting `downcheckMs` omits the method.
+   */
   setDowncheckMs?(intervalMs: number): void;
-  /** The error code, such as `EPERM`, if this machine has lately refused to send to a member. Used in log messages. */
+  /**
+   * Returns the error code, such as `EPERM`, if this machine has recently failed to send a packet to the member, and
+   * null otherwise. The ring uses the code only in log messages.
+   */
   sendError?(nodeId: number): string | null;
-  /** Drops packets from and to these nodes, to test partitions. Each call replaces the previous list. */
+  /**
+   * Simulates a network partition for tests, by dropping all packets from and to the given nodes. Each call replaces
+   * the previous list.
+   */
   block(nodeIds: readonly number[]): void;
-  /** Discards the packets in the receive buffers (spec totem 13.3). */
+  /**
+   * Discards the packets that are waiting in the receive buffers. Called after the process has been paused for a long
+   * time, because those packets are stale (spec totem 13.3).
+   */
   discardPending(): void;
   /** Closes the sockets. Packets that are sent afterwards are lost. */
   close(): Promise<void>;

@@ -16,18 +16,26 @@ const NOT_AN_IP_ADDRESS = 0;
 /** The size to request for each buffer of a socket. */
 export const SOCKET_BUFFER_BYTES = 4 * 1024 * 1024;
 
-/** The settings of a node's sockets. */
+/** The socket settings that the udp and udpu transports have in common. */
 export interface SocketSettings {
   /** The UDP port of all members that have no `port` of their own. */
   readonly port: number;
-  /** This node's numeric address. Default: the one that the member list has for it. */
+  /**
+   * The numeric IP address to which this node binds its sockets. Defaults to this node's address in the member list.
+   */
   readonly bindAddress?: string;
   /**
-   * Opens the transport even if this machine does not have the address, and binds it when it appears. The node is alone
-   * until then. Default false: opening fails with EADDRNOTAVAIL, unless the address is only tentative.
+   * If true, the transport opens even if this machine does not have the node's address yet, and binds the address when
+   * it appears. The node is alone in its ring until then.
+   *
+   * Defaults to false, with which opening fails with EADDRNOTAVAIL. The transport always waits for an IPv6 address that
+   * is assigned but still tentative.
    */
   readonly waitForAddress?: boolean;
-  /** Protects packets with a key of Corosync's, from `createEnvelope` of `@corosync/crypto`, in place of a `secret`. */
+  /**
+   * An envelope that encrypts and authenticates packets with a Corosync key (authkey), as an alternative to the ring's
+   * `secret`. Create the envelope with `createEnvelope` of `@corosync/crypto`.
+   */
   readonly envelope?: PacketEnvelope | null;
 }
 

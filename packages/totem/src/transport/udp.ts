@@ -25,15 +25,27 @@ const BROADCAST_ADDRESS = "255.255.255.255";
 
 /** The settings of the udp transport. All members must use the same group and port. */
 export interface UdpSettings extends SocketSettings {
-  /** Numeric address of a multicast group, of the members' family; or "broadcast", IPv4 only. */
+  /**
+   * The numeric IP address of the multicast group, or "broadcast" to use IPv4 broadcast. The group must belong to the
+   * same address family as the members' addresses.
+   */
   readonly group: string;
-  /** The time to live of multicasts, 0 to 255. The default, 1, keeps them in the local network. */
+  /**
+   * The time to live (TTL) of multicast packets, from 0 to 255. Defaults to 1, which keeps the packets in the local
+   * network.
+   */
   readonly ttl?: number;
-  /** Gives the packets priority over other traffic: pass `prioritizeSocket` of `@corosync/native`. */
+  /**
+   * A function that gives the ring's packets priority over the host's other traffic. Pass `prioritizeSocket` of
+   * `@corosync/native`. By default, the packets have no priority.
+   */
   readonly prioritizeSocket?:
     | ((socket: { address: string; port: number; trafficClass: number }) => void)
     | null;
-  /** The differentiated services code point of the packets, 1 to 63. It needs `prioritizeSocket`. Default: none. */
+  /**
+   * The differentiated services code point (DSCP) with which packets are marked, from 1 to 63. Requires
+   * `prioritizeSocket`. By default, packets are not marked.
+   */
   readonly dscp?: number;
 }
 
@@ -46,9 +58,13 @@ const SETTINGS: OptionSchemas<UdpSettings> = {
 };
 
 /**
- * Multicast or broadcast UDP: one datagram for all members, tokens by unicast. The port below
- * `port` is used too. Opening throws RangeError as `udpu` does, and for a group of another family.
- * @throws RangeError for an invalid port, group, ttl or `dscp`
+ * Creates the transport that uses UDP multicast or broadcast, for the `transport` option of `createRing`. A packet for
+ * all members is sent as a single datagram, and tokens are sent by unicast. The transport uses both `port` and
+ * `port - 1`.
+ *
+ * Opening the transport fails with a RangeError if the members' addresses are not numeric, or if the addresses and the
+ * group do not all belong to the same address family.
+ * @throws RangeError if `port`, `group`, `ttl` or `dscp` is invalid
  */
 export function udp(settings: UdpSettings): OpenTransport {
   checkOptions(settings, SETTINGS, ["port", "group"]);

@@ -35,19 +35,26 @@ import {
 /** The settings of the udpu transport. */
 export interface UdpuSettings extends SocketSettings {
   /**
-   * Opens a socket that sends and receives many datagrams per system call: pass `openDatagramSocket` of
-   * `@corosync/native`. By default Node's own sockets are used, which make one system call per datagram, and
-   * whose packets have no priority over other traffic.
+   * A function that opens a socket which sends and receives many datagrams per system call. Pass `openDatagramSocket`
+   * of `@corosync/native`. By default, Node's own sockets are used. Those make one system call per datagram, and their
+   * packets have no priority over other traffic.
    */
   readonly openDatagramSocket?: OpenDatagramSocket | null;
-  /** The differentiated services code point of the packets, 1 to 63. It needs `openDatagramSocket`. Default: none. */
+  /**
+   * The differentiated services code point (DSCP) with which packets are marked, from 1 to 63. Requires
+   * `openDatagramSocket`. By default, packets are not marked.
+   */
   readonly dscp?: number;
   /**
-   * Accepts out-of-band datagrams from all senders, even from those that are not listed or were removed. Their other
-   * packets are dropped, whatever `blockUnlistedIps` says. Default false.
+   * If true, out-of-band datagrams (messages outside the ring's total order) are accepted from any sender, even from a
+   * node that is not in the member list or was removed from it. All other packets from such senders are dropped,
+   * regardless of `blockUnlistedIps`. Defaults to false.
    */
   readonly hearsAll?: boolean;
-  /** Called for each packet that the envelope refuses, such as one under another key. It must be cheap. */
+  /**
+   * Called for each packet that fails decryption or authentication, for example because its sender uses a different
+   * key. The callback must be cheap.
+   */
   readonly onRefused?: (address: string, reason: string) => void;
 }
 
@@ -60,9 +67,12 @@ const SETTINGS: OptionSchemas<UdpuSettings> = {
 };
 
 /**
- * Unicast UDP: one datagram to each member. Opening throws RangeError for addresses that are not
- * numeric or not of one family.
- * @throws RangeError for an invalid port or `dscp`
+ * Creates the transport that uses UDP unicast, for the `transport` option of `createRing`. A packet for all members is
+ * sent as a separate datagram to each member.
+ *
+ * Opening the transport fails with a RangeError if the members' addresses are not numeric, or do not all belong to the
+ * same address family.
+ * @throws RangeError if `port` or `dscp` is invalid
  */
 export function udpu(settings: UdpuSettings): OpenTransport {
   checkOptions(settings, SETTINGS, ["port"]);

@@ -18,24 +18,33 @@ const ENTRY_HIGH_DELIVERED_AT = 16;
 const ENTRY_RECEIVED_AT = 20;
 const ENTRY_BYTES = 24;
 
-/** The part of the commit token in which a member describes its old ring. */
+/**
+ * One member's entry in the commit token. The entry describes the member's state in the ring that it is coming from
+ * (its old ring).
+ */
 export interface CommitEntry {
   readonly ringId: RingId;
   /** The member has all packets of its old ring up to this sequence number ("all received up to"). */
   readonly aru: number;
-  /** The last of them that it has delivered. */
+  /** The sequence number of the last packet of its old ring that the member has delivered. */
   readonly highDelivered: number;
-  /** Whether it lacks none of them. A later member clears this if the token shows a higher aru for the same ring. */
+  /**
+   * True if the member is not missing any packet of its old ring. A later member clears this flag if the token shows a
+   * higher aru for the same old ring.
+   */
   received: boolean;
 }
 
-/** The commit token (spec totem 2.7). `entries[i]` belongs to `members[i]`, so both have the same length. */
+/**
+ * The commit token, which circulates twice in a newly agreed ring and collects the state of each member
+ * (spec totem 2.7). `entries[i]` belongs to `members[i]`, so both arrays have the same length.
+ */
 export interface CommitToken {
   tokenSeq: number;
   readonly ringId: RingId;
-  /** How many members have filled their entry. */
+  /** The number of members that have filled in their entry so far. */
   memberIndex: number;
-  /** Ascending node ids. */
+  /** The node ids of the new ring's members, in ascending order. */
   readonly members: readonly number[];
   readonly entries: CommitEntry[];
 }

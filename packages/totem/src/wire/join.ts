@@ -16,24 +16,31 @@ const WORD_BYTES = 4;
 /** The node id that marks a join as a leave message (spec totem 2.6). */
 export const LEAVE_NODE_ID = 0;
 
-/** A memb_join message, or the leave message of the same layout. */
+/**
+ * A decoded join message (memb_join), with which a node proposes the members of the next ring. A leave message has the
+ * same layout, and is decoded with `leave` set to true.
+ */
 export interface Join {
   /** The node id of the sender. */
   readonly systemFrom: number;
   readonly leave: boolean;
-  /** The nodes that the sender considers for the next ring, and those among them that it regards as failed. */
+  /**
+   * The ids of all nodes that the sender is considering for the next ring. `failed` lists those of them that the sender
+   * regards as failed.
+   */
   readonly processors: readonly number[];
   readonly failed: readonly number[];
-  /** Sequence of the sender's current ring id. */
+  /** The sequence number of the sender's current ring id. */
   readonly ringSequence: number;
   /**
-   * Nodes that the sender has heard of but cannot share a ring with, because they are not in its member list. This list
-   * and `unheard` follow the standard lists, where C nodes ignore them. Null in a join from a C node.
+   * The ids of the nodes that the sender has heard of, but cannot share a ring with because they are not in the
+   * sender's member list. The value is null if the sender runs C Corosync. On the wire, this list and `unheard` follow
+   * the standard lists, and C Corosync ignores both.
    */
   readonly unlisted: readonly number[] | null;
   /**
-   * Nodes that the sender cannot share a ring with, because it does not hear them. If `unlisted` is null, the packet has
-   * no place for this list: it is not encoded, and is decoded as empty.
+   * The ids of the nodes that the sender cannot share a ring with, because the sender does not receive their packets.
+   * If `unlisted` is null, the packet has no place for this list, so the list is not encoded and is decoded as empty.
    */
   readonly unheard: readonly number[];
 }

@@ -28,23 +28,35 @@ const TOKEN_OVERDUE = 2;
 const NEEDS_WITNESSES = 4;
 
 /**
- * Asks a node whether it is alive, or answers that question (spec totem 2.10). On the wire it is a hold cancel for a
- * ring that cannot exist, which C ignores.
+ * A packet that asks a node whether it is alive, or that answers this question (spec totem 2.10). On the wire, a probe
+ * is a hold cancel message for an impossible ring id, which C Corosync ignores.
  */
 export interface LivenessProbe {
   readonly sender: number;
   readonly isAnswer: boolean;
-  /** Whether the sender has waited too long for the token of `ringId`. */
+  /** True if the token of the ring `ringId` is overdue at the sender. */
   readonly tokenOverdue: boolean;
-  /** Whether the sender has evidence that a daemon has ended, which every other node has to confirm. */
+  /**
+   * True if the sender has evidence that some node's daemon has terminated. Every other node must confirm that failure,
+   * as a witness, before the sender excludes the node.
+   */
   readonly needsWitnesses: boolean;
   readonly ringId: RingId;
-  /** When the question was sent, on the clock of the node that asked. An answer repeats it. */
+  /**
+   * The time at which the probe was sent, in milliseconds on the probing node's clock. An answer echoes the value of
+   * its probe.
+   */
   readonly sentMs: number;
-  /** The sender's settings. */
+  /**
+   * The sender's configured failure timeout in milliseconds, or 0 if it has none. `tokenTimeoutMs` is the sender's
+   * token timeout.
+   */
   readonly failureTimeoutMs: number;
   readonly tokenTimeoutMs: number;
-  /** The nodes that do not answer the sender, each with the milliseconds since the sender last heard it. */
+  /**
+   * The nodes that are not answering the sender's probes. Each node id maps to the milliseconds since the sender last
+   * received a packet from that node.
+   */
   readonly unresponsive: ReadonlyMap<number, number>;
 }
 

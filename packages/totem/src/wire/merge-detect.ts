@@ -16,14 +16,14 @@ const ENTRY_BYTES = 5;
 const STATUSES = ["member", "reachable", "refused", "oneWay", "unheard", "unlisted"] as const;
 
 /**
- * What the sender of a hello says about another node (spec totem 6.7):
+ * The status that the sender of a hello (a merge detect message with a report) gives to another node (spec totem 6.7):
  *
- * - `member`: the node is in its ring;
- * - `reachable`: it hears the node, and would form a ring with it;
- * - `refused`: it hears the node, but keeps it out for the sake of another member;
- * - `oneWay`: it hears the node, which does not answer;
- * - `unheard`: it does not hear the node;
- * - `unlisted`: the node is not in its member list.
+ * - `member`: the node is in the sender's ring.
+ * - `reachable`: the sender receives the node's packets, and would form a ring with the node.
+ * - `refused`: the sender receives the node's packets, but keeps the node out for the sake of another member.
+ * - `oneWay`: the sender receives the node's packets, but the node does not answer the sender.
+ * - `unheard`: the sender does not receive the node's packets.
+ * - `unlisted`: the node is not in the sender's member list.
  */
 export type PeerStatus = (typeof STATUSES)[number];
 
@@ -34,10 +34,13 @@ export function isPathFault(status: PeerStatus | undefined): status is PathFault
   return status === "unlisted" || status === "unheard" || status === "oneWay";
 }
 
-/** The status of other nodes, by node id. */
+/** One node's view of its paths to the other nodes: the status of each of those nodes, by node id. */
 export type Report = ReadonlyMap<number, PeerStatus>;
 
-/** Announces a ring to the nodes outside it (spec totem 2.5). With a report, which C ignores, it is a hello. */
+/**
+ * A merge detect message, which announces a ring to the nodes outside it so that separate rings can merge
+ * (spec totem 2.5). A merge detect that carries a report is called a hello. C Corosync ignores the report.
+ */
 export interface MergeDetect {
   readonly systemFrom: number;
   readonly ringId: RingId;

@@ -31,40 +31,57 @@ const MISSES_MAX = 31;
 const HARMS = [null, "stalls", "partition"] as const;
 
 /**
- * The harm for which a node is quarantined:
+ * The reason for which a node is quarantined, that is, kept out of the ring by the majority:
  *
- * - `stalls`: the ring has delivered nothing for too long while the node lost packets or answered late;
- * - `partition`: it is cut off from some nodes, and so prevents the others from having a quorate ring.
+ * - `stalls`: the ring has delivered nothing for too long while the node was losing packets or answering late.
+ * - `partition`: the node is cut off from some of the other nodes, and thereby prevents them from having a quorate
+ *   ring.
  */
 export type Harm = NonNullable<(typeof HARMS)[number]>;
 
-/** What the sender of a stability probe says about another node (spec totem 6.8). */
+/** The assessment that the sender of a stability probe gives of one other node (spec totem 6.8). */
 export interface Opinion {
-  /** How many of the sender's recent probes the node has missed since its last outage ended, up to 31. */
+  /**
+   * The number of the sender's recent probes that the assessed node has failed to answer since that node's last outage
+   * ended. The maximum is 31.
+   */
   readonly misses: number;
-  /** The node misses far more of the sender's probes than most nodes do. */
+  /** True if the assessed node misses far more of the sender's probes than most nodes do. */
   readonly isSuspect: boolean;
-  /** The harm that the sender has observed itself. */
+  /**
+   * The harm that the sender itself has observed the assessed node to cause, or null if the sender does not accuse that
+   * node.
+   */
   readonly accusation: Harm | null;
-  /** The sender is in favour of a quarantine of the node. */
+  /** True if the sender votes to quarantine the assessed node. */
   readonly isOpposed: boolean;
-  /** The sender has counted a majority in favour of it, for this reason. */
+  /**
+   * The reason for quarantining the assessed node, if the sender has counted a majority of votes for the quarantine.
+   * Otherwise null.
+   */
   readonly quarantine: Harm | null;
-  /** The sender ignores the node's ring packets, for whatever reason. */
+  /** True if the sender is ignoring the assessed node's ring packets, for any reason. */
   readonly isIgnored: boolean;
 }
 
-/** Opinions by node id. Nodes about which there is nothing to say are omitted. */
+/**
+ * The sender's assessments of other nodes in a stability probe, by node id. Nodes for which there is nothing to report
+ * are omitted.
+ */
 export type Opinions = ReadonlyMap<number, Opinion>;
 
 /**
- * Measures the path to a node, in whichever ring that is, or answers such a probe (spec totem 2.12). On the wire it is a
- * hold cancel for a ring that cannot exist, which C ignores.
+ * A packet that measures the reliability of the path to a node, or that answers such a probe (spec totem 2.12). The two
+ * nodes do not have to be in the same ring. On the wire, a probe is a hold cancel message for an impossible ring id,
+ * which C Corosync ignores.
  */
 export interface StabilityProbe {
   readonly sender: number;
   readonly isAnswer: boolean;
-  /** When the probe was sent, on the clock of the node that sent it. An answer repeats it. */
+  /**
+   * The time at which the probe was sent, in milliseconds on the probing node's clock. An answer echoes the value of
+   * its probe.
+   */
   readonly sentMs: number;
   readonly opinions: Opinions;
 }

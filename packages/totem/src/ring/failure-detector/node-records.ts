@@ -2,17 +2,23 @@ import type { PeerKind } from "../policy/membership-policy.ts";
 import { LONG_AGO, NEVER } from "../times.ts";
 import { NO_FAILURE_TIMEOUT } from "../totem-config.ts";
 
-/** Evidence that a daemon has ended: its host answers "port unreachable", or a new daemon has replaced it. */
+/**
+ * Evidence that a node's daemon has terminated. "refused" means that the node's host answers with ICMP "port
+ * unreachable". "restarted" means that a new daemon process has replaced the previous process.
+ */
 export type Evidence = "refused" | "restarted";
 
-/** A node to watch. */
+/** A node that the failure detector monitors. */
 export interface WatchedNode {
   readonly nodeId: number;
-  /** A C node answers no probes. */
+  /** The implementation that the node runs, if known. A node that runs C Corosync does not answer liveness probes. */
   readonly kind: PeerKind;
-  /** Whether it is in the last ring that this node has installed. */
+  /**
+   * True if the node is a member of the last ring that this node has installed, and false if it is only a candidate for
+   * the next ring.
+   */
   readonly isMember: boolean;
-  /** Whether an overdue token is reason enough to probe it. */
+  /** True if the node is probed as soon as the token is overdue. In a large ring, this applies to only a few nodes. */
   readonly isProbedFirst: boolean;
 }
 

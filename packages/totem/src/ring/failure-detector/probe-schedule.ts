@@ -15,10 +15,10 @@ const VERIFY_MIN_MS = 100;
 /** The part of the failure timeout after which an unconfirmed node is probed. An idle token confirms it earlier. */
 const RENEW_PART = 0.45;
 
-/** A probe to send. */
+/** A liveness probe that the failure detector wants to send to the node `nodeId`. */
 export interface Probe {
   readonly nodeId: number;
-  /** Whether the last probe to this node has not been answered. */
+  /** True if the node `nodeId` has not answered the previous probe. */
   readonly isRepeat: boolean;
 }
 
