@@ -32,8 +32,9 @@ import {
 } from "./stability.ts";
 
 /**
- * The policy with all rules. membership-policy.ts documents the methods, and checks that this class implements them.
- * Each method passes its event to the rules for broken paths (admission.ts) and for unstable nodes (stability.ts).
+ * The membership policy with all rules enabled. The interface `MembershipPolicy` in membership-policy.ts documents the
+ * methods, and that file checks that this class implements them. Each method passes its event to the rules for broken
+ * paths (admission.ts) and for unstable nodes (stability.ts).
  */
 export class ActivePolicy {
   protected readonly state: PolicyState;
@@ -65,7 +66,8 @@ export class ActivePolicy {
   }
 
   timedOut(nodeIds: readonly number[], timeout: "consensus" | "failure", ring: RingSnapshot): void {
-    // A node that is behind reads joins late. The failure detector allows for such delays by itself.
+    // An overloaded node reads joins late, so its consensus timeout is no evidence of a broken path (spec totem 6.9). A
+    // failure timeout still counts, because the failure detector allows for such delays.
     if (timeout === "consensus" && ring.defersJudgement) return;
     const { state } = this;
     const judged = nodeIds.filter((id) => id !== state.nodeId && !state.ignores(id));
@@ -104,7 +106,8 @@ export class ActivePolicy {
   reconfigured(ring: RingSnapshot): readonly Action[] {
     const { state } = this;
     if (ring.config.quarantineMs === NO_QUARANTINE) {
-      // No further decision is made, so the present separations would otherwise last forever.
+      // With `quarantine_time: 0`, the policy never decides again which nodes to ignore. Without this reset, the nodes
+      // that are ignored now would be ignored forever.
       state.resetQuarantine();
       state.request({ type: "ignore", separations: state.quarantine.separations });
     }

@@ -6,7 +6,10 @@ import type { Situation } from "./situation.ts";
 
 type Decision = readonly [members: number[], ignored: number[]];
 
-/** Returns the log of node 1 of three after these decisions. */
+/**
+ * Returns the log lines of node 1 of three after these decisions. Each decision gives the ring's members and the
+ * ignored nodes.
+ */
 function logOf(separation: Separation, ...decisions: readonly Decision[]): string[] {
   const lines: string[] = [];
   const log = new AdmissionLog(1, new Reachability(1), { log: (_, text) => lines.push(text) });

@@ -18,7 +18,10 @@ import type { Separation } from "./quarantine.ts";
 import type { Reachability } from "./reachability.ts";
 import { isMajority, type Situation } from "./situation.ts";
 
-/** A warning about a node that is kept out. It is logged once, when it has been true for its delay. */
+/**
+ * A warning about a node that is kept out of the ring. The warning is logged once, after its condition has been true
+ * for `delayMs`.
+ */
 interface Warning {
   readonly kind: "oneWay" | "leftToC" | "probation" | "refused";
   readonly text: string;
@@ -32,11 +35,14 @@ export class AdmissionLog {
   readonly #nodeId: number;
   readonly #reachability: Reachability;
   readonly #environment: LogEnvironment;
-  /** The current warning about each node. */
+  /** The current warning about each node, by node id: its kind, when its condition began, and whether it was logged. */
   readonly #warnings = new Map<number, { kind: Warning["kind"]; sinceMs: number; isLogged: boolean }>();
-  /** The quarantines whose end has not been logged, by subject, with the harms that have been. */
+  /**
+   * The quarantines whose beginning has been logged but whose end has not, keyed by `subjectOf`. `harms` holds the
+   * reasons that have already been logged for the quarantine, so that each reason is logged once.
+   */
   readonly #quarantines = new Map<string, { report: QuarantineReport; harms: Set<string> }>();
-  /** The nodes that this one ignores, as `separationsChanged` last reported them. */
+  /** The nodes whose ring packets this node is ignoring, as of the last call to `separationsChanged`. */
   #separations: ReadonlyMap<number, Separation> = new Map();
 
   constructor(nodeId: number, reachability: Reachability, environment: LogEnvironment) {
@@ -52,8 +58,9 @@ export class AdmissionLog {
   }
 
   /**
-   * Logs the nodes that the sender of a join has newly found to be unlisted. Call it before `Reachability` records the
-   * join, because that replaces the sender's earlier report, which shows what is new.
+   * Logs a warning for each node that is in this node's node list, but that the join newly reports as missing from its
+   * sender's node list. Call this method before `Reachability` records the join. Recording replaces the sender's
+   * previous report, which is needed to tell which entries are new.
    */
   joinReceived({ systemFrom, unlisted }: Join, now: Situation): void {
     const { report } = this.#reachability.observe(systemFrom);
@@ -64,7 +71,10 @@ export class AdmissionLog {
         );
   }
 
-  /** Logs the end of a one-way path, if the packet that `Reachability` has just recorded counted as an answer. */
+  /**
+   * Logs that a one-way path works again, if the packet that `Reachability` has just recorded shows that the peer
+   * receives this node's packets. Nothing is logged unless the warning about the path was logged too.
+   */
   answered(nodeId: number, now: Situation): void {
     const warning = this.#warnings.get(nodeId);
     if (warning?.kind !== "oneWay" || this.#reachability.observe(nodeId).answeredMs < now.nowMs) return;
@@ -72,12 +82,17 @@ export class AdmissionLog {
     if (warning.isLogged) this.#environment.log("notice", repairedText(nodeId));
   }
 
-  /** Forgets the warnings about the members of a new ring. `review` cannot, because a complete ring sends no hellos. */
+  /**
+   * Discards the warnings about the members of a new ring. `review` cannot be relied on for this, because it runs on
+   * the hello timer, and that timer stops when no node is kept out any more.
+   */
   installed(members: readonly number[]): void {
     for (const id of members) this.#warnings.delete(id);
   }
 
-  /** Logs the warnings that have become due. Call it at each hello. */
+  /**
+   * Logs each warning whose condition has now lasted for its delay. Call this method whenever the hello timer expires.
+   */
   review(now: Situation): void {
     const nodeIds = new Set([...this.#reachability.hello(now).keys(), ...this.#warnings.keys()]);
     for (const id of nodeIds) {
@@ -96,7 +111,11 @@ export class AdmissionLog {
     }
   }
 
-  /** Reports the beginning and the end of a quarantine, on both sides. Call it after each decision. */
+  /**
+   * Logs the beginning and the end of each quarantine and notifies the application, whether this node is in the
+   * majority or is the node that is kept out. Call this method after each `Quarantine.decide`.
+   * @param after the nodes that this node ignores as a result of that decision
+   */
   separationsChanged(after: ReadonlyMap<number, Separation>, now: Situation): void {
     const current = new Map(quarantineReports(after, now.quarantineMs).map((one) => [subjectOf(one), one]));
     for (const [subject, { report }] of this.#quarantines) {
@@ -121,9 +140,9 @@ export class AdmissionLog {
   #warningAbout(id: number, now: Situation): Warning | null {
     const peer = this.#reachability.observe(id);
     if (!peer.isHeard(now)) return null;
-    // Nodes that ignore each other look as if a firewall were between them.
+    // A node that is ignored on purpose looks like a node behind a firewall, so a warning would be misleading.
     if (now.quarantineMs !== NO_QUARANTINE && this.#separations.has(id)) return null;
-    // A path that returns is one-way until the first answer.
+    // A path that has just been repaired looks one-way until the peer's first answer arrives, so delay the warning.
     const delayMs = now.lifetimeMs / 2;
     if (this.#isOneWay(id)) {
       const refusal = sendRefusalText(id, this.#environment.sendError?.(id));
@@ -158,7 +177,10 @@ export class AdmissionLog {
     return state.name === "oneWay" || report.get(this.#nodeId) === "unheard";
   }
 
-  /** Whether several nodes reach this one, and none hears it. */
+  /**
+   * Returns true if this node is alone in its ring and receives packets from at least two peers, but none of those
+   * peers receives this node's packets. The fault is then probably on this host.
+   */
   #isUnheard(now: Situation): boolean {
     const heard = now.peers.filter((id) => this.#reachability.observe(id).isHeard(now));
     return now.members.length === 1 && heard.length > 1 && heard.every((id) => this.#isOneWay(id));
@@ -174,8 +196,11 @@ function subjectOf({ kind, nodeIds }: QuarantineReport): string {
 }
 
 /**
- * Whether a quarantine has really ended, now that its separations are gone. Those of a node that is kept out expire
- * whenever it hears nothing, and after a partition the ordinary verdicts take over. There, only a new ring shows the end.
+ * Returns true if a quarantine has really ended, given that this node no longer ignores the nodes in `report`.
+ *
+ * The end of ignoring is not always the end of the quarantine. A quarantined node stops ignoring the majority whenever
+ * it hears nothing from the majority for a while. After a quarantine for a partition, the ordinary rules for broken
+ * paths continue to keep the node out. In such cases, only a new ring shows that the quarantine is over.
  */
 function isOver(report: QuarantineReport, now: Situation): boolean {
   if (report.kind === "alone") return true;

@@ -7,19 +7,33 @@ import type { RingSnapshot } from "./ring-snapshot.ts";
 import type { Situation } from "./situation.ts";
 
 /**
- * The policy's handling of broken paths (spec totem 6.7). These functions pass the evidence to `Reachability`, and
- * request the hellos, joins and probes that reveal when a path works again.
+ * Connects the ring's events to the rules for broken network paths (spec totem 6.7). The header of reachability.ts
+ * explains the problem, and the terms *verdict*, *report* and *hello*.
+ *
+ * The functions in this file pass each join and merge detect to `Reachability`, which decides whether a node is kept
+ * out of the ring. The functions also request the hellos, joins and probes that reveal when a broken path works again.
  */
 
-/** The part of the hello interval after which a hello with news may follow the last one. */
+/**
+ * The minimum time between two checks for a changed report, as a fraction of the hello interval. A changed report is
+ * sent after this short time instead of a whole interval.
+ */
 const NEWS_PART = 1 / 20;
-/** One probe of so many is as long as a full datagram, because a path with a wrong MTU drops only long packets. */
+/**
+ * Every fourth stability probe is padded to a full datagram, because a path with a wrong MTU drops only long packets.
+ */
 const PADDED_EVERY = 4;
 
-/** A merge detect or a hello of any ring, or a mcast of another ring. A mcast has no report. */
+/**
+ * A packet that shows which ring its sender is in: a merge detect or a hello from any ring, or a mcast packet from
+ * another ring. `report` is null for a mcast packet.
+ */
 export type RingPacket = MergeDetect | (Omit<MergeDetect, "report"> & { readonly report: null });
 
-/** Records a merge detect, a hello or a foreign mcast. */
+/**
+ * Records that a merge detect, a hello or another ring's mcast packet has arrived, as evidence about the path from its
+ * sender.
+ */
 export function noteRingPacket(policy: PolicyState, packet: RingPacket, ring: RingSnapshot): void {
   const { systemFrom, ringId, report } = packet;
   const isForeign = !sameRing(ringId, ring.ringId);
@@ -35,7 +49,10 @@ export function noteRingPacket(policy: PolicyState, packet: RingPacket, ring: Ri
   if (ring.state === "gather" && isForeign && report !== null) judgeUnlisted(policy, ring);
 }
 
-/** Records a join. The log compares the join with the old evidence first, and then looks at the new evidence. */
+/**
+ * Records a join message as evidence about its sender's paths. The admission log is called twice: before the join is
+ * recorded, to find what is new in it, and afterwards, to detect a repaired one-way path.
+ */
 export function noteJoin(policy: PolicyState, join: Join, ring: RingSnapshot): void {
   const sender = join.systemFrom;
   if (sender !== policy.nodeId) {
@@ -52,7 +69,10 @@ export function noteJoin(policy: PolicyState, join: Join, ring: RingSnapshot): v
     sendJoinOutsideRing(policy, sender, [sender], ring);
 }
 
-/** Records that the new members are about to replace the old members. */
+/**
+ * Called when RECOVERY is complete and the new ring is about to be installed. Updates the policy's state for the new
+ * members, and puts the excluded peers that missed many probes on probation.
+ */
 export function noteRecovered(policy: PolicyState, ring: RingSnapshot): void {
   const now = policy.situation(ring);
   const suspects = now.peers.filter((id) => policy.quarantine.blame.isSuspect(id));
@@ -62,7 +82,11 @@ export function noteRecovered(policy: PolicyState, ring: RingSnapshot): void {
   policy.hello.dueMs = ring.nowMs;
 }
 
-/** See `MembershipPolicy.mayAdmit`. */
+/**
+ * Returns true if a packet from `nodeId` may make that node a candidate for the next ring. Implements
+ * `MembershipPolicy.mayAdmit`.
+ * @param join the packet, or null if the packet is a merge detect or another ring's mcast packet
+ */
 export function mayAdmit(
   policy: PolicyState,
   nodeId: number,
@@ -75,22 +99,26 @@ export function mayAdmit(
   }
   if (join !== null && isFutile(join, ring)) return false;
   const now = policy.situation(ring);
-  // A node that ignores this node would not answer a join. If it has sent a join, it no longer ignores this node.
+  // Start no merge with a peer that ignores this node, because the peer would not answer our join. A join from the peer
+  // shows that it has stopped ignoring this node.
   if (join === null && !ring.members.includes(nodeId) && policy.quarantine.isIgnoredBy(nodeId, now))
     return false;
   return policy.reachability.mayAdmit(nodeId, now);
 }
 
 /**
- * Whether a join comes from outside a running ring, and excludes a member or its own sender. Entering GATHER for such a
- * join would only produce the same ring again.
+ * Returns true if a join comes from outside a running ring, and its failed list contains a member of that ring or the
+ * join's own sender. Entering GATHER for such a join would only produce the same ring again.
  */
 function isFutile({ systemFrom, failed }: Join, { state, members }: RingSnapshot): boolean {
   if (state !== "operational" || members.includes(systemFrom)) return false;
   return failed.some((id) => id === systemFrom || members.includes(id));
 }
 
-/** Sends one node a join that proposes that node and the members. */
+/**
+ * Sends a join to `nodeId` alone, without entering GATHER. The join proposes that node and the members of the current
+ * ring, and has the given failed list.
+ */
 function sendJoinOutsideRing(
   policy: PolicyState,
   nodeId: number,
@@ -105,13 +133,16 @@ function sendJoinOutsideRing(
     failed,
     ringSequence: ring.ringId.sequence,
     unlisted,
-    // The node is heard, whatever the verdict on it.
+    // This node does receive the recipient's packets, so do not report the recipient as unheard, whatever its verdict.
     unheard: without(unheard, [nodeId]),
   };
   policy.request({ type: "sendJoin", to: nodeId, join });
 }
 
-/** Returns the lists to append to a join that is being sent, and records them as the reasons of its failed list. */
+/**
+ * Returns the lists of unlisted and unheard nodes to append to an outgoing join. Also records which nodes on the failed
+ * list are unheard, so that later joins give the same reason for excluding them.
+ */
 export function recordJoinReport(
   policy: PolicyState,
   ring: RingSnapshot,
@@ -122,14 +153,20 @@ export function recordJoinReport(
 }
 
 /**
- * Whether a node is to be excluded because it is not in the node list. A member that a reload has removed sees only
- * silence, and keeps its quorum until its timeouts expire. By default, the remaining members therefore wait as long.
+ * Returns true if a node must be excluded at once because it is not in the node list.
+ *
+ * A current member is excluded at once only with `trustPortUnreachable`. A member that a reload has removed sees only
+ * silence, and keeps its quorum until its timeouts expire. By default, the remaining members therefore wait for the
+ * same timeouts.
  */
 export function isRemoved(policy: PolicyState, nodeId: number, { config, members }: RingSnapshot): boolean {
   return !policy.isListed(nodeId) && (config.trustPortUnreachable || !members.includes(nodeId));
 }
 
-/** Gives the verdict `unlisted` to the candidates that are not in the node list. The verdict then excludes them. */
+/**
+ * Marks as `unlisted` each candidate that must be excluded because it is not in the node list. The exclusion rules then
+ * put those candidates on the failed list. Logs a warning for a newly marked node that is not a member.
+ */
 export function judgeUnlisted(policy: PolicyState, ring: RingSnapshot): void {
   for (const id of ring.gather.processors.filter((one) => isRemoved(policy, one, ring))) {
     const isNews = policy.reachability.judgeUnlisted(id, policy.situation(ring));
@@ -138,8 +175,9 @@ export function judgeUnlisted(policy: PolicyState, ring: RingSnapshot): void {
 }
 
 /**
- * Brings the hello timer forward after new evidence, or starts the timer if a node is kept out. Hellos are sent only in
- * OPERATIONAL; in GATHER the joins serve instead.
+ * Schedules an early check of whether to send a hello, the announcement of which nodes this node hears and keeps out.
+ * Does nothing unless the hello timer is already running or some node is kept out. Hellos are sent only in OPERATIONAL;
+ * in GATHER, joins carry the reports instead.
  */
 export function scheduleHello(policy: PolicyState, ring: RingSnapshot): void {
   if (ring.state !== "operational") return;
@@ -148,12 +186,16 @@ export function scheduleHello(policy: PolicyState, ring: RingSnapshot): void {
   policy.request({ type: "setTimer", timer: "hello", atMs });
 }
 
-/** Sends a hello if one is due or has news, so that a path that has come back is known within a few round trips. */
+/**
+ * Called when the hello timer expires. Multicasts this node's report on its paths if the hello interval has passed or
+ * the report has changed. Sending changes early makes a repaired path known to all nodes within a few round trips.
+ */
 export function helloTimerExpired(policy: PolicyState, ring: RingSnapshot): void {
   const { reachability, hello } = policy;
   const { nowMs } = ring;
   hello.checkedMs = nowMs;
-  // A C node answers with a join, which would end the ring for members that have not installed it yet.
+  // Postpone the hello. A node that runs C Corosync would answer it with a join, which would end the new ring for the
+  // members that have not installed that ring yet.
   if (ring.members.length > 1 && ring.isBeingInstalled) {
     scheduleHello(policy, ring);
     return;
@@ -165,7 +207,8 @@ export function helloTimerExpired(policy: PolicyState, ring: RingSnapshot): void
     report.size !== hello.report.size || [...report].some(([id, status]) => hello.report.get(id) !== status);
   if (hasNews || nowMs >= hello.dueMs) {
     policy.request({ type: "sendHello", report });
-    // A proposal is a unicast, and would bring back a node that receives no multicasts.
+    // Skip the peers that answer no multicast probes. The join is a unicast, so it could bring back a node that
+    // receives no multicasts.
     const proposed = reachability.peersNeedingProposal.filter(
       (id) => !policy.quarantine.blame.probesOf(id).isDown,
     );
@@ -178,7 +221,10 @@ export function helloTimerExpired(policy: PolicyState, ring: RingSnapshot): void
   if (reachability.needsHellos(now)) policy.request({ type: "setTimer", timer: "hello", atMs: hello.dueMs });
 }
 
-/** Probes a node if it is on probation. Each answer brings the next probe, and each hello replaces a lost probe. */
+/**
+ * Sends the next probe to a node if the node is on probation, which means that its path must pass a test before it may
+ * rejoin. Called for each answer, and also with each hello so that a lost probe does not stop the test.
+ */
 export function continueProbation(
   policy: PolicyState,
   nodeId: number,
@@ -190,7 +236,10 @@ export function continueProbation(
   sendProbe(policy, [nodeId], probation.nextProbe(ring.nowMs), ring);
 }
 
-/** Sends the stability probe that has this number in its series. */
+/**
+ * Sends a stability probe, which measures packet loss and carries this node's opinions of its peers.
+ * @param number the probe's position in its series, which determines whether the probe is padded to a full datagram
+ */
 export function sendProbe(
   policy: PolicyState,
   to: readonly number[] | "all",

@@ -11,11 +11,11 @@ import {
 import { Blame } from "./blame.ts";
 
 const FIVE_NODES = { peers: [2, 3, 4, 5] };
-/** Enough for an accusation. */
+/** A stall time that is long enough to get the blamed peer accused. */
 const LONG_STALL_MS = 3 * FAILOVER_MS;
 const LATER = situation({ nowMs: START_MS + QUARANTINE_MS });
 
-/** The view of node 1 after each peer has missed so many of the latest probes. */
+/** Returns node 1's `Blame` after each peer has missed the given number of recent probes. */
 function afterMisses(misses: Record<number, number>, facts: Facts = {}): Blame {
   const blame = new Blame();
   const now = situation(facts);

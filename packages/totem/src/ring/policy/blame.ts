@@ -3,28 +3,39 @@ import { HarmRecord, type Interval } from "./harm-record.ts";
 import { ProbeHistory } from "./probe-history.ts";
 import type { Situation } from "./situation.ts";
 
-/** A peer is a suspect if it has missed at least `SUSPECT_FACTOR` * baseline + `CHANCE_MISSES` probes. */
+/**
+ * A peer is suspected of stalling the ring if the number of recent probes that it has missed is at least
+ * `SUSPECT_FACTOR` * baseline + `CHANCE_MISSES`. The baseline is the number of misses that is normal in this cluster.
+ */
 const SUSPECT_FACTOR = 3;
 const CHANCE_MISSES = 4;
 
-/** What this node has observed about one peer. */
+/** What this node has observed about one peer: its answers to probes, and the stall time that it is blamed for. */
 class Observed {
   probes = new ProbeHistory();
   harm = new HarmRecord();
 }
 
 /**
- * This node's own view of which peers harm the ring (spec totem 6.8). Missing probes is not penalized in itself: the
- * misses only determine which peer is charged for a stall.
+ * Decides which peers this node blames when the ring stalls (spec totem 6.8).
  *
- * A peer's misses are compared with those of the majority, so no peer is blamed when all paths are equally bad. This
- * also keeps a node whose own connection is bad from blaming the others, because all its paths look equally bad.
+ * A stall stops all nodes alike, so the stall itself does not show which node causes it. Packet loss alone is no reason
+ * to exclude a node either, because retransmissions often keep the ring going.
+ *
+ * This class therefore uses missed probes only to decide which peer is charged for the time of a stall. A peer is a
+ * *suspect* if it misses far more probes than the majority of the nodes do. No peer is blamed when all paths are
+ * equally bad. That also keeps a node with a bad connection from blaming its peers, because all its paths look equally
+ * bad.
+ *
+ * For example, node 1 of five finds that nodes 2, 3, 4 and 5 have missed 0, 1, 3 and 20 of the last 32 probes. The
+ * majority with the fewest misses is nodes 1, 2 and 3, so the baseline is 1. A suspect needs 3 * 1 + 4 = 7 misses, so
+ * only node 5 is charged.
  */
 export class Blame {
   readonly #nodes = new Map<number, Observed>();
   /**
-   * The number of misses that counts as normal. It is the highest in the majority that consists of this node and the
-   * peers with the fewest misses.
+   * The number of missed probes that counts as normal. To find it, take the smallest majority that consists of this
+   * node and the peers with the fewest misses. The baseline is the highest number of misses in that majority.
    */
   #baseline = 0;
 
@@ -48,13 +59,17 @@ export class Blame {
     this.#record(nodeId).probes.answered();
   }
 
-  /** Forgets the results of probes, because no more are sent and they would become outdated. */
+  /** Discards all probe results. Called when probing stops, because the results would become outdated. */
   forgetProbes(): void {
     for (const node of this.#nodes.values()) node.probes = new ProbeHistory();
     this.#baseline = 0;
   }
 
-  /** Ends one probe interval, and adds the stall time beyond the allowed pause to the penalties of the peers to blame. */
+  /**
+   * Ends one probe interval: records which peers have answered, recomputes the baseline, and updates the penalties.
+   * `excessMs`, the stall time beyond the allowed pause, is added to the penalty of each peer that is blamed for the
+   * stall. `deliveredMs` is subtracted from every penalty.
+   */
   endInterval({ excessMs, deliveredMs }: Pick<Interval, "excessMs" | "deliveredMs">, now: Situation): void {
     for (const id of without([...this.#nodes.keys()], now.peers)) this.#nodes.delete(id);
     const peers = now.peers.map((id) => this.#record(id));
@@ -72,8 +87,11 @@ export class Blame {
   }
 
   /**
-   * The suspects to charge for the current stall. A suspect that is down fully explains the stall, so in that case the
-   * suspects that only lose some packets are not charged. Otherwise those with at least half the misses of the worst are.
+   * Returns the peers to charge for the current stall. Only candidates are considered that miss far more probes than
+   * the majority, and have missed at least one of the last five.
+   *
+   * If some of these suspects are down (five misses in a row), only they are charged, because a node that is down fully
+   * explains the stall. Otherwise, every suspect is charged that has at least half as many misses as the worst suspect.
    */
   #culprits({ gather }: Situation): readonly number[] {
     const suspects = proposedMembers(gather).filter(

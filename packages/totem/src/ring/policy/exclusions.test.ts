@@ -23,7 +23,7 @@ function evidence(peers: Peers, facts: Facts = {}): Evidence {
 const excluded = (peers: Peers, facts?: Facts) => chooseExclusions(evidence(peers, facts));
 const unstable = (...ids: number[]): Facts => ({ instabilityOf: (id) => Number(ids.includes(id)) });
 
-/** A peer whose latest join has this failed list. */
+/** Returns the facts about a peer whose latest join has this failed list. */
 function failing(failed: readonly number[], fields: Partial<Join> = {}): Partial<Peer> {
   return { attempt: { ...new Attempt(), join: joinOf(0, { failed, ...fields }) } };
 }
@@ -32,7 +32,7 @@ function reporting(...unheard: number[]): Partial<Peer> {
   return { report: new Map(unheard.map((id) => [id, "unheard"])) };
 }
 
-/** A peer that reports broken paths, and has acted on them. */
+/** Returns the facts about a peer that reports broken paths, and has put the nodes behind them on its failed list. */
 const cutFrom = (...ids: number[]) => ({ ...reporting(...ids), ...failing(ids) });
 
 describe("a candidate (spec totem 6.7)", () => {
@@ -185,7 +185,10 @@ describe("nodes that are a majority and all reach each other (spec totem 6.7)", 
   const areConnected = (ids: readonly number[], cuts: readonly Path[]) =>
     !cuts.some((cut) => cut.every((id) => ids.includes(id)));
 
-  /** Whom a node keeps when these cuts have been reported. Each reporter has acted on its first one. */
+  /**
+   * Returns the candidates that a node keeps when these broken paths have been reported. Each reporter has put the
+   * other end of its first broken path on its failed list.
+   */
   function keptBy(nodeId: number, cuts: readonly Path[], facts: Facts): readonly number[] {
     const peers: Peers = {};
     for (const id of ALL) {

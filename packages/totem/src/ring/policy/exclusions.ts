@@ -6,21 +6,38 @@ import type { Observation } from "./peer.ts";
 import { isMajority, type Situation } from "./situation.ts";
 
 /**
- * Chooses the candidates that cannot be in the next ring (spec totem 6.7). Totem would find each of them too, but only
- * after a consensus timeout, during which no messages flow. A wrong choice costs one more ring, and is never unsafe:
- * failed lists only grow, and a ring is formed only by nodes whose lists are equal.
+ * Chooses the candidates that cannot be in the next ring (spec totem 6.7). A *candidate* is a node that GATHER proposes
+ * for the next ring and has not put on its failed list.
+ *
+ * Totem finds an unreachable candidate only through a consensus timeout, during which no messages flow. Totem also
+ * combines the failed lists of all nodes. If the two ends of a broken path exclude each other, the remaining nodes may
+ * therefore exclude both. A node that loses packets can even get a healthy node excluded.
+ *
+ * The four rules in this file exclude candidates without waiting for a timeout, and let nodes with the same evidence
+ * make the same choice. A wrong choice costs one more ring, but is never unsafe: failed lists only grow, and a ring is
+ * formed only by nodes whose lists are equal.
+ *
+ * For example, node 5 of five reports that it hears neither node 2 nor node 3, and puts both on its failed list. All
+ * five nodes are members, and are equally stable. Plain Totem at node 1 would adopt that list and lose two nodes. Rule
+ * 3 excludes only node 5, because node 5 is involved in the most conflicts.
  */
 
-/** What the choice is based on. */
+/**
+ * The input of the rules that exclude candidates: the state of the ring, this node's id, and what is known about each
+ * peer.
+ */
 export interface Evidence extends Situation {
   readonly nodeId: number;
   observe(nodeId: number): Observation;
 }
 
-/** Two candidates that cannot be in one ring. */
+/** The ids of two candidates that cannot be in the same ring, because the network path between them is broken. */
 type Conflict = readonly [reporter: number, reported: number];
 
-/** Returns the candidates that are not on the failed list yet, but belong there. */
+/**
+ * Returns the candidates for the next ring that must be added to the failed list. Each of the four rules is applied to
+ * the candidates that the earlier rules have left.
+ */
 export function chooseExclusions(evidence: Evidence): readonly number[] {
   const candidates = proposedMembers(evidence.gather);
   const excluded: number[] = [];
@@ -31,7 +48,10 @@ export function chooseExclusions(evidence: Evidence): readonly number[] {
   return excluded;
 }
 
-/** Rule 1: the candidates on which this node has a verdict, and those that are forming a ring without this node. */
+/**
+ * Exclusion rule 1: returns the candidates that cannot share a ring with this node. Either this node has found its path
+ * to the candidate broken, or the candidate is forming a ring without this node.
+ */
 function separatedFromThisNode(candidates: readonly number[], { observe }: Evidence): readonly number[] {
   return candidates.filter(
     (id) => observe(id).state.name !== "reachable" || observe(id).attempt.excludesThisNode,
@@ -43,11 +63,12 @@ function falseAccusers(candidates: readonly number[], evidence: Evidence): reado
 }
 
 /**
- * Rule 2: whether `author` has put a living node on its failed list although it is itself the less stable of the two.
- * Totem would adopt that list, and so exclude the wrong node.
+ * Exclusion rule 2: returns true if `author` has put a live node on its failed list, although `author` is the less
+ * stable of the two nodes. Totem would adopt that list, and so exclude the wrong node.
  *
- * If neither node is clearly less stable, the failed list is normally believed. It is not believed if its author has
- * since been in another ring, or has excluded so many nodes that no majority remains.
+ * If neither node is clearly less stable, the failed list is normally believed. In two cases it is not: if `author` has
+ * been in another ring since the current ring was formed, or if `author` has excluded so many nodes that no majority
+ * remains.
  */
 function isFalseAccuser(author: number, evidence: Evidence): boolean {
   const { observe, instabilityOf, isAnswering, gather, joinsSinceMs } = evidence;
@@ -60,7 +81,8 @@ function isFalseAccuser(author: number, evidence: Evidence): boolean {
   const mayHaveLeft = (id: number) =>
     evidence.state === "operational" && !hasGivenUp && !join.unheard.includes(id);
   const isAlive = (id: number) => observe(id).heardMs > joinsSinceMs || (isAnswering(id) && !mayHaveLeft(id));
-  // A node from outside the majority is not defended against a majority member, whose host would be fenced in its place.
+  // If the author is a member of a majority ring, do not exclude it in favour of a node from outside that ring. The
+  // author's host would be fenced, whereas the outside node is only delayed.
   const wronged = join.failed.filter(
     (id) =>
       others.includes(id) && isAlive(id) && (isInMajority(id, evidence) || !isInMajority(author, evidence)),
@@ -73,13 +95,17 @@ function isFalseAccuser(author: number, evidence: Evidence): boolean {
 }
 
 /**
- * Rule 3: one side of each conflict, which is a broken path that a candidate has reported. Nothing is chosen until a
- * reporter has put the other side on its failed list, because until then the path may have been repaired. Then all
- * known conflicts are considered together, so that the choice does not depend on the order in which the joins arrive.
+ * Exclusion rule 3: returns one end of each *conflict*, which is a broken path between two candidates that one of them
+ * has reported.
+ *
+ * Nothing is excluded until some reporter has put the other end on its failed list, because until then the path may
+ * have been repaired. From then on, all known conflicts are considered together, so that the choice does not depend on
+ * the order in which the joins arrive.
  */
 function inConflict(candidates: readonly number[], evidence: Evidence): readonly number[] {
   const { observe } = evidence;
-  // C adopts the first failed list that arrives. If this node chose the other side, both would be excluded.
+  // C Corosync adopts the first failed list that arrives. If this node chose the other end of the path, both ends would
+  // be excluded.
   if (candidates.some((id) => observe(id).kind === "c")) return [];
   const conflicts = candidates.flatMap((reporter) =>
     [...observe(reporter).report]
@@ -93,11 +119,13 @@ function inConflict(candidates: readonly number[], evidence: Evidence): readonly
 }
 
 /**
- * Chooses the candidates to exclude so that no conflict is left, while preserving a majority whose nodes all reach each
- * other. Reports arrive one by one, and an exclusion cannot be undone. The search for that majority therefore also
- * treats a path with many missed probes as a conflict, because it may be reported next.
+ * Returns the candidates to exclude so that no broken path remains between the other candidates, while trying to
+ * preserve a majority whose nodes all reach each other.
  *
- * All nodes that have the same evidence make the same choice, except that none excludes itself.
+ * Reports of broken paths arrive one by one, and an exclusion cannot be undone. The search for that majority therefore
+ * also treats a path with many missed probes as broken, because that path may be reported next.
+ *
+ * All nodes that have the same evidence make the same choice, except that a node never excludes itself.
  */
 function resolve(
   conflicts: readonly Conflict[],
@@ -114,9 +142,11 @@ function resolve(
 }
 
 /**
- * Finds a majority that has no conflict among its nodes, or returns an empty list. If `excludeByRank` leaves no
- * majority, it is repeated with each of the excluded nodes spared in turn. With up to five nodes this finds a majority
- * whenever there is one. With more it may not, but an exact search would take exponential time.
+ * Returns a majority of the cluster that has no broken path among its nodes, or an empty list if none is found.
+ *
+ * If `excludeByRank` leaves no majority, the search repeats it with each of the excluded nodes spared in turn. With up
+ * to five nodes, this finds a majority whenever one exists. With more nodes the search can miss a majority, but an
+ * exact search would take exponential time.
  */
 function connectedMajority(
   conflicts: readonly Conflict[],
@@ -132,13 +162,20 @@ function connectedMajority(
 }
 
 /**
- * Excludes one candidate at a time until no conflict is left. In order of precedence, it chooses a node that has
- * stopped sending joins, is not a majority member, is less stable, has more conflicts, comes from the smaller ring, or
- * has the higher id. A chosen node that still sends joins stays after all, if every node with which it conflicts was
- * excluded later.
+ * Returns the candidates to exclude so that no conflict (a broken path between two candidates) is left. Nodes that have
+ * a conflict are chosen one at a time. Each criterion breaks the ties of the one before:
  *
- * A node's `rivals` are the nodes with which it conflicts.
- * @param spared candidates that stay, and have no conflict with each other
+ * 1. The node has stopped sending joins.
+ * 2. The node is not a member of this node's ring, if that ring holds a majority.
+ * 3. The node is less stable.
+ * 4. The node has more conflicts.
+ * 5. The node comes from the smaller ring.
+ * 6. The node has the higher id.
+ *
+ * Finally, a chosen node is kept after all if it still sends joins, and all its `rivals` (the nodes with which it
+ * conflicts) were excluded later.
+ *
+ * @param spared candidates that must not be excluded. They must have no conflict with each other.
  */
 function excludeByRank(
   conflicts: readonly Conflict[],
@@ -150,7 +187,8 @@ function excludeByRank(
   const rankOf = (id: number) => ({
     id,
     rivals: new Set<number>(),
-    // A member counts as in this node's ring, unless it has restarted and was heard in a later one.
+    // The sequence number of the ring that the candidate comes from. A member counts as coming from this node's ring,
+    // unless the member has restarted and was heard in a later ring.
     ring: Math.max(observe(id).ringSequence, members.includes(id) ? ringSequence : 0),
     isResponsive: id === nodeId || isResponsive(id, evidence),
     isInMajority: isInMajority(id, evidence),
@@ -190,9 +228,12 @@ function excludeByRank(
 }
 
 /**
- * Rule 4: handles the failed lists that our nodes send from other rings. Totem does not adopt such a list, and its
- * author cannot shorten it, so the nodes would disagree until the consensus timeout. This node therefore adopts the
- * list. If the list contains a member of this node's ring, it excludes the author instead.
+ * Exclusion rule 4: returns the candidates to exclude because of a failed list from another ring, if the list's author
+ * runs this implementation.
+ *
+ * Totem does not adopt such a list, and the author cannot shorten it, so the nodes would disagree until the consensus
+ * timeout. This node therefore adopts the list. If the list contains a member of this node's ring, this node excludes
+ * the author instead.
  */
 function disputed(candidates: readonly number[], evidence: Evidence): readonly number[] {
   const { nodeId, observe, members, gather } = evidence;
@@ -212,22 +253,25 @@ function disputed(candidates: readonly number[], evidence: Evidence): readonly n
 }
 
 /**
- * Whether a node is a majority member: it is in this node's ring, and that ring holds a majority. Excluding such a node
- * gets its host fenced, whereas excluding a node from another ring only delays its return.
+ * Returns true if a node is a member of this node's ring, and that ring holds a majority of the cluster. Excluding such
+ * a node gets its host fenced, whereas excluding a node from another ring only delays its return.
  */
 function isInMajority(id: number, evidence: Evidence): boolean {
   return evidence.members.includes(id) && isMajority(evidence.members.length, evidence);
 }
 
 /**
- * Whether a member sends no joins. It may be cut off and still quorate, so only a timeout may exclude it, and not another
- * node's report.
+ * Returns true if `id` is another member of this node's ring, and has sent no join recently. Such a member may be cut
+ * off and still consider itself quorate. Only a timeout may exclude it; another node's report is not enough.
  */
 function isSilentMember(id: number, { nodeId, members, observe, joinsSinceMs }: Evidence): boolean {
   return id !== nodeId && members.includes(id) && observe(id).heardMs <= joinsSinceMs;
 }
 
-/** Whether a candidate still sends joins. Members get a grace period, because they send none outside GATHER. */
+/**
+ * Returns true if a candidate for the next ring is still sending joins. A current member also counts as responsive just
+ * after GATHER has begun, because members send no joins before they enter GATHER.
+ */
 export function isResponsive(id: number, { members, observe, joinsSinceMs, isGatherNew }: Evidence): boolean {
   return observe(id).heardMs > joinsSinceMs || (isGatherNew && members.includes(id));
 }

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { type Facts, QUARANTINE_MS, START_MS, situation } from "../../../test/situation.ts";
 import { HarmRecord, type Interval } from "./harm-record.ts";
 
-/** A failover of 8 s and 8 s more, without the 3 s that are allowed. */
+/** The penalty at which a peer is accused: a failover of 8 s plus the margin of 8 s, minus the allowed pause of 3 s. */
 const LIMIT_MS = 13_000;
 const CLEAN = { misses: 0, isDown: false, hasMissedLast: false, hasRecovered: true };
 const missed = (misses: number) => ({ ...CLEAN, misses, hasMissedLast: true, hasRecovered: false });

@@ -2,11 +2,14 @@ import { invariantViolated } from "@corosync/support";
 import { PROBES_KEPT, type ProbeHistory } from "./probe-history.ts";
 import { pauseLimitMs, type Situation } from "./situation.ts";
 
-/** What one probe interval has shown about a node. */
+/** The measurements about one peer from one interval between stability probes. */
 export interface Interval {
-  /** The time beyond the allowed pause for which the node has stalled the ring. */
+  /**
+   * The stall time to charge to the peer for this interval, in milliseconds. Only the part of a stall beyond the
+   * allowed pause (normally the token timeout) is charged.
+   */
   readonly excessMs: number;
-  /** The time for which the ring has delivered. */
+  /** How long the ring was delivering messages during this interval, in milliseconds. */
   readonly deliveredMs: number;
   readonly isSuspect: boolean;
   readonly probes: Pick<ProbeHistory, "misses" | "isDown" | "hasMissedLast" | "hasRecovered">;
@@ -15,20 +18,33 @@ export interface Interval {
 type Limits = Pick<Situation, "nowMs" | "failoverMs" | "allowedPauseMs" | "quarantineMs">;
 
 /**
- * One peer's penalty, and the accusation that it can lead to. The penalty grows by the part of each stall beyond the
- * allowed pause, and shrinks by a second for each second in which the ring delivers. When it reaches the penalty limit,
- * the peer is accused until it has had no relapse for the quarantine time.
+ * Tracks how long one peer has stalled the ring, and decides when this node *accuses* the peer, which is the first step
+ * towards a quarantine (spec totem 6.8).
+ *
+ * A single crash must not lead to a quarantine, but many stalls in quick succession must. The peer therefore has a
+ * *penalty* that works like a leaky bucket. The penalty grows by the part of each stall beyond the allowed pause, and
+ * shrinks by one second for each second in which the ring delivers messages. When the penalty reaches the penalty
+ * limit, the peer is accused until its fault has not recurred for `quarantine_time`.
+ *
+ * For example, with three nodes and the default settings, the allowed pause is 3.65 s and the penalty limit is 12.4 s.
+ * A single stall of just over 16 s reaches the limit. A stall of 8 s adds only 4.35 s, which 4.35 s of delivery cancel.
  */
 export class HarmRecord {
   #penaltyMs = 0;
-  /** The most misses that the peer has had since it was accused, and when it was accused or last relapsed. */
+  /**
+   * The current accusation, or null if the peer is not accused. `mostMisses` is the highest number of missed probes
+   * since the accusation began. `faultMs` is when the accusation began or the peer's fault last recurred.
+   */
   #accusation: { mostMisses: number; faultMs: number } | null = null;
 
   get isAccused(): boolean {
     return this.#accusation !== null;
   }
 
-  /** Whether the peer has neither a penalty nor an accusation, so that no probes are needed to end them. */
+  /**
+   * True if the peer has no penalty and is not accused. Otherwise probing must continue, because both end only through
+   * probe intervals.
+   */
   get isClear(): boolean {
     return this.#penaltyMs === 0 && this.#accusation === null;
   }
@@ -39,7 +55,8 @@ export class HarmRecord {
         `a probe interval has an invalid duration: ${excessMs} ms of stall beyond the allowed pause, and ${deliveredMs} ms of delivery`,
       );
     this.#penaltyMs = Math.max(0, this.#penaltyMs + excessMs - deliveredMs);
-    // A single stall that lasts for the pause limit reaches the penalty limit, because the allowed pause is not charged.
+    // The penalty limit is the pause limit minus the allowed pause. The allowed pause is not charged, so a single stall
+    // reaches the penalty limit exactly when it has lasted for the pause limit.
     if (this.#penaltyMs >= pauseLimitMs(now) - now.allowedPauseMs) {
       this.#accusation = { mostMisses: 0, faultMs: now.nowMs };
       this.#penaltyMs = 0;
@@ -48,16 +65,17 @@ export class HarmRecord {
     const accusation = this.#accusation;
     if (accusation === null) return;
     accusation.mostMisses = Math.max(accusation.mostMisses, probes.isDown ? PROBES_KEPT : probes.misses);
-    // A missed probe is a relapse, which restarts the quarantine time, only if the peer has at least half as many
-    // misses as at its worst. A much lighter fault, such as a brief pause of a virtual machine, must not keep it out.
+    // A relapse restarts the quarantine time. A missed probe counts as a relapse only if the peer has at least half as
+    // many misses as at its worst. A much lighter fault, such as a brief pause of a virtual machine, must not keep the
+    // peer out.
     if (isSuspect && probes.hasMissedLast && 2 * probes.misses >= accusation.mostMisses)
       accusation.faultMs = now.nowMs;
-    // Also require several answers in a row. A large cluster sends few probes within the quarantine time, and perhaps
-    // none of the padded ones that reveal a wrong MTU.
+    // Require five answers in a row in addition to the quarantine time. A large cluster sends few probes within that
+    // time, and perhaps none of the padded probes that reveal a wrong MTU.
     if (now.nowMs - accusation.faultMs >= now.quarantineMs && probes.hasRecovered) this.pardon();
   }
 
-  /** Ends an accusation. */
+  /** Ends this node's accusation that the peer stalls the ring, if there is one. The penalty is not changed. */
   pardon(): void {
     this.#accusation = null;
   }

@@ -2,7 +2,10 @@ import { describe, expect, it } from "vitest";
 import { byNodeId, opinion } from "../../../test/situation.ts";
 import { isClearlyWorse, rateInstability } from "./instability.ts";
 
-/** The ratings of five nodes. The misses are by observer, and then by the observed node. */
+/**
+ * Returns the instability ratings of five nodes. The missed probes are keyed by the observer, and then by the observed
+ * node.
+ */
 function ratings(misses: Record<number, Record<number, number>>) {
   const opinionsOf = (observed: Record<number, number>) =>
     new Map([...byNodeId(observed)].map(([id, count]) => [id, opinion({ misses: count })]));

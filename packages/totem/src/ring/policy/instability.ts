@@ -1,33 +1,41 @@
 import type { Opinions } from "../../wire/stability-probe.ts";
 
 /**
- * A node whose mean is at least this fraction of the worst mean gets the same rating as the worst node. Otherwise
- * chance would decide which end of a bad path is rated as less stable.
+ * A node gets the same instability rating as the worst node if its mean number of missed probes is at least this
+ * fraction of the worst node's mean. Otherwise chance would decide which end of a bad path is rated as less stable.
  */
 const TIE_PART = 3 / 4;
-/** The number of misses from which a node is rated, because a single lost packet says nothing about it. */
+/**
+ * The minimum total of missed probes for which a node is rated as unstable. A single lost packet says nothing about a
+ * node.
+ */
 const MISSES_MIN = 2;
 /**
- * The margin in comparisons of ratings. The first node to notice a fault reports its misses one probe before the others
- * do, which can give it a rating of this size although it is healthy.
+ * The margin that is allowed when two instability ratings are compared. The first node to notice a fault reports its
+ * missed probes one interval before the other nodes do. That can give the reporting node a rating of this size although
+ * it is healthy.
  */
 const HEAD_START = 1 / 2;
 
-/** Whether one rating exceeds another by more than chance explains. */
+/** Returns true if the instability rating `rating` exceeds `other` by more than chance can explain. */
 export function isClearlyWorse(rating: number, other: number): boolean {
   return rating > 2 * other + HEAD_START;
 }
 
 /**
- * Rates how unstable each node is, from the probes that all nodes have missed (spec totem 6.8).
+ * Rates how unstable each node is, based on the missed probes that all nodes report (spec totem 6.8).
  *
- * A node cannot tell from its own probes which end of a path is at fault. If each node relied on those alone, they
- * would exclude different nodes, and Totem would combine all their failed lists. Every node therefore works from the
- * misses that all nodes report. The nodes with the worst paths are rated and set aside first, so that their losses do
- * not count against the nodes at the other ends of those paths.
+ * A node cannot tell from its own probes which end of a path is at fault. If each node relied on its own probes alone,
+ * the nodes would exclude different peers, and Totem would combine all their failed lists. Every node therefore works
+ * from the misses that all nodes report. The nodes with the worst paths are rated and set aside first, so that their
+ * losses do not count against the nodes at the other ends of those paths.
  *
- * @param opinions the latest opinions of each node that sends any, by its id
- * @returns the mean misses on a node's paths, by node id. Stable nodes are omitted.
+ * For example, node 5 of five has 12 misses on each of its paths, and node 4 has 6 misses on its paths to nodes 1 and
+ * 2. Node 5 is rated 12 and set aside. Over the remaining paths, node 4 has a mean of 4, and nodes 1 and 2 have a mean
+ * of 2, so node 4 is rated 4. No misses remain, so nodes 1 to 3 are stable.
+ *
+ * @param opinions what each node has last reported about its peers, by the id of the reporting node
+ * @returns each unstable node's rating by node id, as a mean number of misses per path. Stable nodes are omitted.
  */
 export function rateInstability(
   nodeIds: readonly number[],

@@ -81,8 +81,8 @@
  * | has quarantined this node                              | failover                                                   |
  * | `split`: the other half of the cluster, after a lossy  | a node of the other half answers ten probes in a row, or   |
  * | path between equal halves has caused a long stall      | 25 s have passed                                           |
- * | `withdrawn`: all nodes, after a quorate ring with C    | all nodes answer again, this node is needed for quorum, or |
- * | nodes has excluded this node                           | three failovers have passed                                |
+ * | `withdrawn` (self-quarantine): all nodes, after a      | all nodes answer again, this node is needed for quorum, or |
+ * | quorate ring with C nodes has excluded this node       | three failovers have passed                                |
  * | `alone`: all nodes, after this node has lost quorum,   | all nodes answer again, or this node's own ring has worked |
  * | because programs need a working ring to act on that    | for one failover                                           |
  *
@@ -104,7 +104,7 @@
  *
  * ## Where the rules are
  *
- * admission.ts and reachability.ts have the first table. stability.ts and quarantine.ts have the second table.
+ * admission.ts and reachability.ts implement the first table. stability.ts and quarantine.ts implement the second.
  * exclusions.ts chooses which candidates to exclude.
  */
 
@@ -123,82 +123,105 @@ export type { Separation } from "./quarantine.ts";
 export type { Action, PeerKind, PolicyTimer, RingSnapshot };
 
 /**
- * The ring reports events and asks for decisions. The policy sees the ring only through the `RingSnapshot` of each call,
- * and never changes the ring. Instead it returns actions, which the ring must carry out in order before its next call:
- * ignore nodes, enter GATHER, send a packet, set a timer, or log a line.
+ * Decides which nodes may be in the ring. The ring reports events to the policy, and asks it for decisions.
+ *
+ * The policy sees the ring only through the `RingSnapshot` of each call, and never changes the ring. Instead, the
+ * policy returns actions: ignore nodes, enter GATHER, send a packet, set a timer, or log a line. The ring must carry
+ * out the actions in order before it calls the policy again.
  */
 export interface MembershipPolicy {
   // ---- Events
 
-  /** A merge detect or a hello of any ring has arrived, or a mcast of another ring. */
+  /** Called when a merge detect or a hello has arrived from any ring, or a mcast packet from another ring. */
   nodeHeard(packet: RingPacket, ring: RingSnapshot): readonly Action[];
 
   /**
-   * A join or a leave message has arrived, possibly from an ignored node.
-   * @param age "overtaken" if the sender has since been heard in a later ring
+   * Called when a join or a leave message has arrived, even from a node whose ring packets are being ignored.
+   * @param age "overtaken" if the join is outdated, because its sender has since been heard in a later ring
    */
   joinReceived(join: Join, age: "current" | "overtaken", ring: RingSnapshot): readonly Action[];
 
-  /** A stability probe or an answer has arrived, possibly from an ignored node. Call `probesToSend` afterwards. */
+  /**
+   * Called when a stability probe or the answer to a probe has arrived, even from a node whose ring packets are being
+   * ignored. Call `probesToSend` afterwards.
+   */
   probeReceived(probe: StabilityProbe, lengthBytes: number, ring: RingSnapshot): readonly Action[];
 
   /**
-   * All members are delivering messages, or have none to deliver. This method is called for almost every token, so it
-   * takes no snapshot and returns no list.
-   * @param nextDueMs from when a lack of progress counts. This time is in the future while the token may be held.
+   * Called when the ring has made progress: all members are delivering messages, or have none to deliver. This method
+   * is called for almost every token, so it takes no snapshot and returns no list of actions.
+   * @param nextDueMs the time from which a lack of progress counts. This time is in the future while an idle token may
+   *   be held.
    * @param silenceLimitMs the token timeout, or the failure timeout if that is shorter
    * @returns when to call `timerExpired("stability")` to report a stall, or null to leave that timer unchanged
    */
   progressMade(nextDueMs: number, silenceLimitMs: number): number | null;
 
-  /** The ring has given up on these candidates, because of a timeout at this node or at another member. */
+  /**
+   * Called when the ring has put these candidates on its failed list because of a timeout, at this node or at another
+   * member.
+   */
   timedOut(nodeIds: readonly number[], timeout: "consensus" | "failure", ring: RingSnapshot): void;
 
   /**
-   * The new ring has reached one of three stages:
+   * Called when a new ring has reached one of three stages:
    *
    * - `committed`: this node has entered COMMIT;
    * - `recovered`: RECOVERY is complete, but the snapshot still has the old members and GATHER's lists;
-   * - `installed`: the services have been told, and this node has entered OPERATIONAL.
+   * - `installed`: the services have been notified, and this node has entered OPERATIONAL.
    */
   ringAdvanced(stage: "committed" | "recovered" | "installed", ring: RingSnapshot): readonly Action[];
 
-  /** A timer of the policy has expired. Call `probesToSend` afterwards. */
+  /**
+   * Called when a timer that the policy requested with the action `setTimer` has expired. Call `probesToSend`
+   * afterwards.
+   */
   timerExpired(timer: PolicyTimer, ring: RingSnapshot): readonly Action[];
 
-  /** This node has lost quorum, and the quorum provider asks for a ring that works, even if it has no other member. */
+  /**
+   * Called when this node has lost quorum and the quorum provider asks for a working ring, even a single-node ring, so
+   * that programs can act on the loss.
+   */
   ownRingRequested(ring: RingSnapshot): readonly Action[];
 
-  /** The configuration in the snapshot has changed. */
+  /** Called when the ring's settings have changed. `ring.config` holds the new settings. */
   reconfigured(ring: RingSnapshot): readonly Action[];
 
   // ---- Decisions
 
   /**
-   * Returns whether a packet may make its sender a candidate. In GATHER, the joins of candidates are always admitted,
-   * and so is a join that excludes this node.
-   * @param join the packet, or null if the packet is a merge detect or a mcast of another ring
+   * Returns true if a packet may make its sender a candidate for the next ring. In GATHER, a join is always admitted if
+   * its sender has already been proposed, or if the join excludes this node.
+   * @param join the packet, or null if the packet is a merge detect or a mcast packet from another ring
    */
   mayAdmit(nodeId: number, join: Join | null, ring: RingSnapshot): boolean;
 
   /**
-   * Returns the nodes that are kept out but must become candidates, because the next ring needs them for quorum. Also
-   * makes the verdicts on unlisted candidates. Call it whenever the ring enters GATHER, before `exclusions`.
+   * Returns, as `needed`, the nodes that are kept out but must become candidates, because the next ring needs them for
+   * quorum. Also marks the candidates that are not in the node list for exclusion. Call this method whenever the ring
+   * enters GATHER, before `exclusions`.
    */
   reviewCandidates(ring: RingSnapshot): {
     readonly needed: readonly number[];
     readonly actions: readonly Action[];
   };
 
-  /** Returns the candidates that cannot be in the next ring, so that no timeout has to find them. */
+  /**
+   * Returns the candidates that cannot be in the next ring, so that the ring can put them on its failed list without
+   * waiting for a timeout.
+   */
   exclusions(ring: RingSnapshot): Exclusions;
 
-  /** Returns the verdicts to append to a join that is being sent, and remembers that they explain its failed list. */
+  /**
+   * Returns the lists of unlisted and unheard nodes to append to an outgoing join. The lists tell other nodes the
+   * reasons for the join's failed list, and the policy remembers those reasons until the next ring.
+   */
   joinReport(ring: RingSnapshot): Pick<Join, "unlisted" | "unheard">;
 
   /**
-   * Returns the stability probes or the answer that the last event has made due. This is a separate call because a
-   * probe carries this node's opinions, and those may change if the event's actions make the ring enter GATHER.
+   * Returns the actions that send the stability probes, or the answer to a probe, that the last event has made due.
+   * This is a separate call because a probe carries this node's opinions of its peers, and the opinions may change if
+   * the event's actions make the ring enter GATHER.
    */
   probesToSend(ring: RingSnapshot): readonly Action[];
 
@@ -207,22 +230,29 @@ export interface MembershipPolicy {
   /** Returns what the policy knows about a node. */
   observe(nodeId: number): PeerObservation;
 
-  /** This node's verdicts, by node id. */
+  /** The faults that this node has found on its own paths to peers, by node id. */
   readonly verdicts: ReadonlyMap<number, PathFault>;
 }
 
-/** The candidates that are not on the failed list yet, but belong there. A node can be in several lists. */
+/**
+ * The candidates for the next ring that must be added to the failed list, grouped by reason. A node can be in several
+ * lists.
+ */
 export interface Exclusions {
   /**
-   * The ignored candidates that can be excluded without a timeout. A member that may still consider itself quorate is
-   * left to the timeouts. If a member has quarantined this node, the list has all other candidates.
+   * The candidates whose ring packets this node ignores, and that can be excluded without a timeout. A member that may
+   * still consider itself quorate is left to the timeouts. If a member has quarantined this node, the list holds all
+   * other candidates.
    */
   readonly separated: readonly number[];
-  /** Candidates at one end of a broken path, and candidates whose own failed list is wrong. */
+  /**
+   * The candidates that are excluded because of a broken network path, and the candidates that have wrongly put a
+   * healthy node on their own failed list.
+   */
   readonly unreachable: readonly number[];
   /**
-   * Candidates that are not in the node list. Members count only with `trustPortUnreachable`, and are otherwise left to
-   * the timeouts. After `reviewCandidates`, these candidates are also `unreachable`.
+   * The candidates that are not in the node list. Current members are included only with `trustPortUnreachable`, and
+   * are otherwise left to the timeouts. After `reviewCandidates`, these candidates also appear in `unreachable`.
    */
   readonly removed: readonly number[];
 }
@@ -233,13 +263,13 @@ export interface PeerObservation {
   readonly kind: PeerKind;
   /** False if the policy has found that the node is not in the node list. */
   readonly isListed: boolean;
-  /** This node's verdict on the path to the node, or null if it has none. */
+  /** The fault that this node has found on its path to the peer, or null if the path is not known to be broken. */
   readonly verdict: PathFault | null;
-  /** When the node's last join or packet from another ring arrived, or `LONG_AGO`. */
+  /** When the peer's last join, or last packet from another ring, arrived. `LONG_AGO` if none has been recorded. */
   readonly heardMs: number;
   /** Whether the node has shown that it receives this node's packets, and has not indicated otherwise since. */
   readonly hearsThisNode: boolean;
-  /** The node's latest join since the last ring was installed. */
+  /** The peer's latest join message since the last ring was installed, or null if there is none. */
   readonly latestJoin: Join | null;
   /** What the node has last reported about its paths to other nodes. */
   readonly report: Report;

@@ -6,7 +6,10 @@ import { chooseOpposed } from "./opposition.ts";
 const ACCUSED = opinion({ accusation: "stalls" });
 const SUSPECT = opinion({ isSuspect: true });
 
-/** Whom node 1 of five opposes. The findings are by observer, and then by the observed node. */
+/**
+ * Returns the nodes for whose quarantine node 1 of five votes. The findings are keyed by the observer, and then by the
+ * observed node.
+ */
 function opposed(findings: Record<number, Record<number, Opinion>>, quarantined: readonly number[] = []) {
   const maps = new Map([...byNodeId(findings)].map(([id, observed]) => [id, byNodeId(observed)]));
   return Object.fromEntries(chooseOpposed(1, [4, 2, 5, 3], maps, (id) => quarantined.includes(id)));

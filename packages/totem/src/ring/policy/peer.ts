@@ -4,7 +4,10 @@ import { isPathFault, type PathFault, type PeerStatus, type Report } from "../..
 import { LONG_AGO } from "../times.ts";
 import type { Situation } from "./situation.ts";
 
-/** Which implementation a peer runs: C Corosync, or this one. */
+/**
+ * Which implementation a peer runs: `c` for C Corosync, `ours` for this implementation, or `unknown` if no join from
+ * the peer has shown it yet.
+ */
 export type PeerKind = "unknown" | "c" | "ours";
 
 /** Whether this status in a report means that the reporter would not form a ring with the peer. */
@@ -18,20 +21,20 @@ export function showsHearing(status: PeerStatus | undefined): boolean {
 }
 
 /**
- * This node's own finding about the path to a peer. Every state except `reachable` is a verdict: it keeps the peer out,
- * and returns to `reachable` at `untilMs` unless it is renewed.
+ * This node's own finding about the network path to a peer. Every state except `reachable` is called a *verdict*. A
+ * verdict keeps the peer out of the ring, and reverts to `reachable` at `untilMs` unless it is renewed.
  *
- * | from        | to          | when                                                             |
- * |-------------|-------------|------------------------------------------------------------------|
- * | `reachable` | `unheard`   | a ring could not be formed with it, and it was not heard         |
- * | `reachable` | `oneWay`    | the same, but it was heard and did not answer                    |
- * | `reachable` | `oneWay`    | it is heard during its probation, but answers nothing            |
- * | any         | `unlisted`  | it is a candidate, but not in the node list                      |
- * | `unlisted`  | `unheard`   | it is added to the node list                                     |
- * | `unheard`   | `oneWay`    | it is heard                                                      |
- * | `unheard`   | `reachable` | one of its joins is heard, which does not name this node unheard |
- * | `oneWay`    | `unheard`   | it is no longer heard                                            |
- * | `oneWay`    | `reachable` | it answers: its hello or join shows that it hears this node      |
+ * | from        | to          | when                                                                       |
+ * |-------------|-------------|----------------------------------------------------------------------------|
+ * | `reachable` | `unheard`   | no ring could be formed with the peer, and the peer was not heard          |
+ * | `reachable` | `oneWay`    | no ring could be formed, and the peer was heard but did not answer         |
+ * | `reachable` | `oneWay`    | the peer is heard during its probation, but answers nothing                |
+ * | any         | `unlisted`  | the peer is a candidate, but is not in the node list                       |
+ * | `unlisted`  | `unheard`   | the peer is added to the node list                                         |
+ * | `unheard`   | `oneWay`    | the peer is heard                                                          |
+ * | `unheard`   | `reachable` | a join of the peer arrives, and does not report this node as unheard       |
+ * | `oneWay`    | `unheard`   | the peer is no longer heard                                                |
+ * | `oneWay`    | `reachable` | the peer answers: its hello or join shows that it receives this node       |
  */
 export type PeerState =
   | { readonly name: "reachable" }
@@ -41,36 +44,43 @@ export const REACHABLE: PeerState = { name: "reachable" };
 
 /** What is known about a peer's part in the attempt to form the next ring. It is reset when a ring is installed. */
 export class Attempt {
-  /** The peer's latest join. */
+  /** The peer's latest join message since the last ring was installed, or null if there is none. */
   join: Join | null = null;
   /** Whether the peer is known to be forming a ring without this node. */
   excludesThisNode = false;
-  /** Whether the peer is a member, but has since been in a later ring without some members, as after a restart. */
+  /**
+   * True if the peer is a member of this node's ring, but has since been in a later ring that lacked some of the
+   * members. This happens after a restart, for example.
+   */
   hasLeftRing = false;
   /**
-   * Whether this node's joins report the peer as unheard, to explain why it is on the failed list. The peer stays on
-   * that list until the next ring, so the explanation stays too, even if the verdict ends.
+   * True if this node's joins report the peer as unheard, to explain why the peer is on the failed list. The peer stays
+   * on that list until the next ring, so the flag stays set even if the peer is heard again.
    */
   isReportedUnheard = false;
 }
 
-/** What `Reachability` knows about another node. */
+/** Everything that `Reachability` knows about another node and the network path to it. */
 export class Peer {
   state = REACHABLE;
   /** When the peer's last join or packet from another ring arrived, and the peer's ring sequence at that time. */
   heardMs = LONG_AGO;
   ringSequence = 0;
-  /** When the peer last showed that it hears this node, or `LONG_AGO` if it has since indicated that it does not. */
+  /**
+   * When the peer last showed that it receives this node's packets. `LONG_AGO` if the peer has never shown that, or has
+   * since indicated that it does not receive them.
+   */
   answeredMs = LONG_AGO;
   /** When an attempt to merge with the peer last failed. */
   failedToMergeMs = LONG_AGO;
-  /** The peer's latest report, and when that report expires. */
+  /** What the peer has last reported about its paths to other nodes. The report expires at `reportUntilMs`. */
   report: Report = new Map();
   reportUntilMs = LONG_AGO;
   attempt = new Attempt();
   /**
-   * The peer's probation, or null. It is created when a ring is installed without the peer while the peer is a suspect,
-   * and is removed when the peer becomes a member again.
+   * The test that the path to the peer must pass before the peer may rejoin, or null if no test is needed. The
+   * probation is created when a ring is installed without the peer while the peer is missing far more probes than other
+   * nodes. It is removed when the peer becomes a member again.
    */
   probation: Probation | null = null;
 
@@ -80,17 +90,24 @@ export class Peer {
    */
   constructor(public kind: PeerKind = "unknown") {}
 
-  /** Makes a verdict, or replaces it. */
+  /**
+   * Records that the path to the peer has the fault `name`, replacing any earlier verdict. The verdict expires after
+   * `lifetimeMs` unless it is renewed.
+   */
   judge(name: PathFault, { nowMs, lifetimeMs }: Situation): void {
     this.state = { name, untilMs: nowMs + lifetimeMs };
   }
 
-  /** Renews the verdict, if there is one. */
+  /**
+   * Restarts the lifetime of the verdict that the path to the peer is broken. Does nothing if the peer is reachable.
+   */
   renew(now: Situation): void {
     if (this.state.name !== "reachable") this.judge(this.state.name, now);
   }
 
-  /** Replaces the report. */
+  /**
+   * Stores what the peer reports about its paths, replacing its earlier report. The report expires after `lifetimeMs`.
+   */
   believe(report: Report, { nowMs, lifetimeMs }: Situation): void {
     this.report = report;
     this.reportUntilMs = nowMs + lifetimeMs;
@@ -106,7 +123,7 @@ export class Peer {
   }
 }
 
-/** A view of a peer that cannot change it. */
+/** A read-only view of what this node knows about a peer. */
 export type Observation = Readonly<Omit<Peer, "judge" | "renew" | "believe" | "attempt">> & {
   readonly attempt: Readonly<Attempt>;
 };

@@ -8,62 +8,93 @@ import { Reachability } from "./reachability.ts";
 import type { RingSnapshot } from "./ring-snapshot.ts";
 import { isMajority, type Situation } from "./situation.ts";
 
-/** The number of a candidate's joins that may be lost before it counts as gone. */
+/**
+ * The number of consecutive joins from a candidate that may be lost before the candidate counts as no longer sending
+ * joins.
+ */
 const JOINS_LOST_MAX = 4;
-/** What each member adds to the interval of hellos. A node then receives at most 50 a second from its ring. */
+/**
+ * The minimum interval between two hellos, per member of the ring. With this spacing, a node receives at most 50
+ * periodic hellos a second from its ring.
+ */
 const HELLO_SPACING_PER_NODE_MS = 20;
-/** The least number of hellos within a lifetime, so that random loss does not end a verdict. */
+/**
+ * The minimum number of hellos that are sent within the lifetime of a verdict (a finding that a path is broken). Hellos
+ * renew the verdict, so random packet loss must not be able to drop all of them.
+ */
 const HELLOS_PER_LIFETIME = 6;
-/** Stability probes need this time to tell a bad path from chance, however short Totem's timeouts are. */
+/**
+ * The lower bound of `Situation.failoverMs`. Stability probes need this much time to tell a bad path from random loss,
+ * however short Totem's timeouts are.
+ */
 const FAILOVER_MIN_MS = 4000;
 
 /**
- * What the policy may ask about the node list, the quorum provider and the transport. None of these functions touches
- * the ring. Only `ping` has an effect: the transport reports the last answer and sends the next ping in one call.
+ * The functions through which the policy queries the node list, the quorum provider and the transport. None of these
+ * functions changes the ring. Only `ping` has a side effect: it returns whether the last ping was answered, and also
+ * sends the next ping.
  */
 export type PolicyEnvironment = Pick<
   RingEnvironment,
   "peers" | "isListed" | "wouldBeQuorate" | "fragmentBytes" | "portOf" | "sendError" | "ping"
 >;
 
-/** The hellos that this node sends while a node is kept out (spec totem 6.7). */
+/**
+ * The schedule of the hellos, which announce this node's view of its paths while some node is kept out of the ring
+ * (spec totem 6.7).
+ */
 class HelloState {
   /** The report of the last hello, and when the next hello is due even if the report stays the same. */
   report: Report = new Map();
   dueMs = 0;
-  /** When the report was last checked for news. */
+  /** When this node last checked whether its report had changed since the last hello. */
   checkedMs = 0;
 }
 
-/** What `probesToSend` has to send next. */
+/** The stability probes, or the answer to a probe, that the next call to `probesToSend` must send. */
 type DueProbes =
   | { readonly type: "none" }
   /** The answer to a probe that has just arrived. */
   | { readonly type: "answer"; readonly to: number; readonly sentMs: number; readonly paddedBytes: number }
-  /** The probes of the next interval, unless there is no longer a reason for probes. */
+  /** The probes that begin the next probe interval. They are not sent if probing is no longer needed. */
   | { readonly type: "nextInterval" };
 
-/** The progress of the ring, and the stability probes that a lack of progress causes (spec totem 6.8). */
+/**
+ * Tracks whether the ring is delivering messages, and the stability probes that are sent when it stalls
+ * (spec totem 6.8).
+ */
 class StallState {
-  /** Since when progress is due. This time lies in the future while the token may be held. */
+  /**
+   * The time from which a lack of progress counts as a stall. This time lies in the future while an idle token may be
+   * held.
+   */
   sinceMs = 0;
   /** When probes were last sent, and when there was last a reason for probes. Null while no probes are being sent. */
   probing: { sentMs: number; neededMs: number } | null = null;
   due: DueProbes = { type: "none" };
-  /** The number of the last probe, which decides whether the next probe is padded. */
+  /**
+   * The serial number of the last stability probe, which determines whether the next probe is padded to a full
+   * datagram.
+   */
   probeCount = 0;
-  /** What measures the path to each peer: its answers to probes, or else the transport's pings, if there are any. */
+  /**
+   * How packet loss to each peer is measured, by node id: by stability probes if the peer is known to answer them, and
+   * otherwise by the transport's pings. A peer has no entry if neither is available.
+   */
   readonly measuredBy = new Map<number, "probes" | "pings">();
 }
 
-/** The variables of the policy. The functions in admission.ts and stability.ts work on them. */
+/** The mutable state of the membership policy. The functions in admission.ts and stability.ts operate on this state. */
 export class PolicyState {
   readonly reachability: Reachability;
   readonly admissionLog: AdmissionLog;
   readonly hello = new HelloState();
   quarantine: Quarantine;
   stall = new StallState();
-  /** The actions that the present call will return. */
+  /**
+   * The actions that have been requested during the current call to the policy, and that the call will return to the
+   * ring.
+   */
   readonly #actions: Action[] = [];
 
   constructor(
@@ -80,7 +111,7 @@ export class PolicyState {
     });
   }
 
-  /** Appends an action to the result of the present call. */
+  /** Adds an action to the list that the current call to the policy will return to the ring. */
   request(action: Action): void {
     this.#actions.push(action);
   }
@@ -90,7 +121,9 @@ export class PolicyState {
     return this.#actions.splice(0);
   }
 
-  /** Forgets all penalties, accusations and separations, and stops probing. */
+  /**
+   * Discards all state about unstable nodes (penalties, accusations and the set of ignored nodes), and stops probing.
+   */
   resetQuarantine(): void {
     this.quarantine = this.#newQuarantine();
     this.stall = new StallState();
@@ -118,7 +151,7 @@ export class PolicyState {
     const peers = environment.peers();
     const lostJoinsMs = (spacingMs: number) =>
       JOINS_LOST_MAX * (config.joinMs + spacingMs) + config.sendJoinMs;
-    // An idle C ring is heard only once in this time.
+    // An idle ring of C Corosync nodes sends only one merge detect in this time, and nothing else that outsiders hear.
     const mergeDetectIntervalMs = config.holdMs + config.mergeMs;
     return {
       nowMs,
@@ -132,7 +165,7 @@ export class PolicyState {
         HELLOS_PER_LIFETIME * helloIntervalMs(ring),
       ),
       joinsSinceMs: nowMs - lostJoinsMs(ring.joinSpacingMs),
-      // The first join of a GATHER goes to all without spacing.
+      // Ignore the join spacing here, because the first join of a GATHER is sent to all nodes without that delay.
       isGatherNew: nowMs - gather.enteredMs < lostJoinsMs(0),
       defersJudgement: ring.defersJudgement,
       isOverloaded: ring.isOverloaded,
@@ -140,11 +173,13 @@ export class PolicyState {
       peers,
       wouldBeQuorate: (nodeIds) =>
         environment.wouldBeQuorate?.(nodeIds) ?? isMajority(nodeIds.length, { peers }),
-      // With a failure timeout, the first exclusion may be due before many probes have been sent.
+      // Give the worst rating to a node that the failure detector finds silent. With a failure timeout, the first
+      // exclusion may be due before enough stability probes have been sent to rate the node.
       instabilityOf: (nodeId) =>
         ring.silent.includes(nodeId) ? PROBES_KEPT : quarantine.instabilityOf(nodeId, peers),
       isBadPath: (one, other) => quarantine.isBadPath(one, other),
-      // The failure detector has no answers from a C member, which also sends no joins while it waits in COMMIT.
+      // For a member that is measured by pings, rely on the pings alone. Such a member may run C Corosync, which does
+      // not answer the failure detector, and sends no joins while it waits in COMMIT.
       isAnswering: (nodeId) =>
         ring.members.includes(nodeId) && stall.measuredBy.get(nodeId) !== "pings"
           ? ring.answering.includes(nodeId) && !blame.probesOf(nodeId).hasMissedLast
@@ -156,7 +191,7 @@ export class PolicyState {
   }
 }
 
-/** The interval at which a hello is repeated if it has no news. */
+/** Returns the interval, in milliseconds, at which this node repeats its hello while the report in it is unchanged. */
 export function helloIntervalMs({ config, members }: RingSnapshot): number {
   return Math.max(config.mergeMs, HELLO_SPACING_PER_NODE_MS * members.length);
 }

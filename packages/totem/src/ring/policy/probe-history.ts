@@ -1,18 +1,27 @@
-/** The number of recent probes that are remembered. */
+/** The number of recent stability probes whose results are remembered for each peer. */
 export const PROBES_KEPT = 32;
-/** The number of misses from which a path is bad enough to explain a stall, even if all other paths are as bad. */
+/**
+ * The number of missed probes, among the last `PROBES_KEPT`, at which a path is bad enough to explain a stall of the
+ * ring. This threshold is absolute: it applies even if all other paths are equally bad.
+ */
 export const BAD_PATH_MISSES = PROBES_KEPT / 4;
 /** A peer is down after `DOWN_PROBES` misses in a row, and up after `UP_PROBES` answers in a row. */
 const DOWN_PROBES = 5;
 const UP_PROBES = 10;
-/** The number of latest probes that show the present state of a path, and how many misses among them are no chance. */
+/**
+ * The last `LATEST_PROBES` probes show the current state of a path. The path counts as failing if at least
+ * `FAILING_MISSES` of them were missed.
+ */
 const LATEST_PROBES = 5;
 const FAILING_MISSES = 2;
-/** The number of answers in a row that end an outage. Two are too few: a very lossy path sometimes delivers two. */
+/**
+ * The number of consecutive answered probes that end an outage. Two would be too few, because a very lossy path
+ * sometimes delivers two answers in a row.
+ */
 const REPAIR_PROBES = 3;
 /**
- * The number of intervals that the answers received so far can cover. Jitter can put two answers into one interval and
- * none into the next, so the second answer is carried over.
+ * The maximum number of answers that are counted towards the current and the next probe interval. Jitter can put two
+ * answers into one interval and none into the next, so the second answer is carried over.
  */
 const CREDIT_MAX = 2;
 
@@ -25,15 +34,18 @@ export class ProbeHistory {
   readonly #results: boolean[] = [];
   /** How many probes have been sent since the last outage ended. */
   #sinceRepair = 0;
-  /** How many intervals the answers received so far still cover. */
+  /**
+   * The number of answers that have arrived but have not been counted for a probe interval yet. Each interval uses up
+   * one answer.
+   */
   #credit = 0;
 
-  /** Records an answer that has come in time. */
+  /** Records that the peer has answered a probe in time. */
   answered(): void {
     this.#credit = Math.min(this.#credit + 1, CREDIT_MAX);
   }
 
-  /** Ends the interval of one probe. */
+  /** Ends the current probe interval, and records its probe as answered or missed. */
   endInterval(): void {
     this.#results.unshift(this.#credit > 0);
     if (this.#results.length > PROBES_KEPT) this.#results.pop();
@@ -43,7 +55,10 @@ export class ProbeHistory {
     this.#sinceRepair = isRepaired ? REPAIR_PROBES : this.#sinceRepair + 1;
   }
 
-  /** The number of misses since the last outage, such as a reboot, ended. It describes the path as it is now. */
+  /**
+   * The number of remembered probes that the peer has missed since its last outage, such as a reboot, ended. Unlike
+   * `misses`, this describes the path as it is now.
+   */
   get missesSinceRepair(): number {
     return this.#missesAmong(this.#sinceRepair);
   }
@@ -84,7 +99,10 @@ export class ProbeHistory {
     return this.#results.slice(0, count).filter((isAnswered) => !isAnswered).length;
   }
 
-  /** Whether the latest `count` probes all had this result, not counting the `skipped` very latest. */
+  /**
+   * Returns true if the latest `count` probes were all answered (or all missed, if `isAnswered` is false). The newest
+   * `skipped` probes are left out first.
+   */
   #endsWith(isAnswered: boolean, count: number, skipped = 0): boolean {
     const latest = this.#results.slice(skipped, skipped + count);
     return latest.length === count && !latest.includes(!isAnswered);

@@ -22,7 +22,10 @@ const IGNORED = opinion({ isIgnored: true });
 const ACCUSED = opinion({ accusation: "stalls", isOpposed: true });
 const QUARANTINED = opinion({ isOpposed: true, quarantine: "stalls", isIgnored: true });
 
-/** Node 1, of three unless the facts differ. It decides anew after each event. */
+/**
+ * The quarantine logic of node 1, in a cluster of three by default. The node decides again which peers to ignore after
+ * each event.
+ */
 class Node {
   readonly #peers = new Map<number, Peer>();
   readonly quarantine = new Quarantine(1, (id) => this.#peers.get(id) ?? new Peer("ours"));

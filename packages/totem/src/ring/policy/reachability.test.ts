@@ -89,7 +89,10 @@ class Node {
     return this;
   }
 
-  /** Tries in vain to form a ring with nodes that it does not hear. Node 2 names `unheardBy2` in its last join. */
+  /**
+   * Simulates a failed attempt to form a ring with nodes that node 1 does not hear. Node 2 reports the nodes in
+   * `unheardBy2` as unheard in its last join.
+   */
   missNodes(ids: readonly number[], unheardBy2: readonly number[] = []): this {
     this.enterGather([...this.members, ...ids]).pass(LIFETIME_MS);
     this.timeOut(...ids);

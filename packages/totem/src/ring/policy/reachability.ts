@@ -1,30 +1,40 @@
 /**
- * Decides which nodes can share a ring when some paths are broken and others work (spec totem 6.7, which defines the
- * terms and has an example).
+ * Decides which nodes can share a ring when some network paths are broken and others work (spec totem 6.7, which
+ * defines the terms).
  *
- * Totem starts a merge with every node that any member hears, and repeats it endlessly if another member cannot reach
- * that node. To prevent this, a node remembers which path made the first attempt fail. That finding is a *verdict*.
- * Nodes tell each other their verdicts in *reports*, which are appended to joins and to merge detects. A merge detect
- * with a report is a *hello*. A peer of another ring is kept out for one of these reasons:
+ * Totem starts a merge with every node that any member hears. If another member cannot reach that node, the merge fails
+ * after a timeout, and Totem repeats it endlessly. To prevent this, a node remembers which path made the first attempt
+ * fail. That finding is a *verdict*. Nodes tell each other their verdicts in *reports*, which are appended to joins and
+ * to merge detects. A merge detect with a report is a *hello*.
  *
- * | `whyKeptOut`  | meaning                                      | is renewed by                 | ends when                 |
- * |---------------|----------------------------------------------|-------------------------------|---------------------------|
- * | a `PathFault` | this node has a verdict on the node          | hearing it, here or elsewhere | it answers (`PeerState`)  |
- * | `reported`    | it or a member reports a verdict on the path | the reporter's hellos, joins  | one omits the verdict     |
- * | `failedMerge` | a merge with it has just failed              | (is not renewed)              | 1/8 lifetime has passed   |
- * | `leftToC`     | a C member, which reports nothing, decides   | (lasts while one is a member) | that member hears it      |
- * | `probation`   | it was a suspect, and this ring is quorate   | (does not expire)             | it answers reliably       |
- * | `refuses`     | it keeps this node out, for one of the above | its hellos and joins          | one accepts this node     |
+ * For example, the path between nodes 2 and 3 breaks, and nodes 1 and 3 form a ring. Node 3 has the verdict `unheard`
+ * on node 2, and repeats that verdict in every hello. Node 1 still hears node 2, but starts no merge, because
+ * `whyKeptOut` returns `reported`.
  *
- * In OPERATIONAL, a verdict or report expires if it is not renewed for `Situation.lifetimeMs`. No node stays out after
- * the network is repaired, for these reasons:
+ * A peer in another ring is kept out for one of these reasons:
  *
- * 1. A node sends hellos on a timer while it keeps a node out, or hears that another one does.
- * 2. These hellos show that the paths work, which ends every verdict, and they trigger the probes that end every
+ * | `whyKeptOut`  | meaning                                      | ends when                                             |
+ * |---------------|----------------------------------------------|-------------------------------------------------------|
+ * | a `PathFault` | this node has a verdict on the peer          | the peer shows that it hears this node (`PeerState`)  |
+ * | `reported`    | the peer or a member reports a broken path   | the reporter's next hello or join omits the verdict   |
+ * | `failedMerge` | a merge with the peer has just failed        | an eighth of `Situation.lifetimeMs` has passed        |
+ * | `leftToC`     | a C member, which sends no reports, decides  | the C member hears the peer, or leaves the ring       |
+ * | `probation`   | the peer missed probes; this ring is quorate | the peer answers probes reliably (there is no expiry) |
+ * | `refuses`     | the peer keeps this node out, as above       | a hello or join of the peer accepts this node         |
+ *
+ * In OPERATIONAL, a verdict or report also expires if it is not renewed for `Situation.lifetimeMs`. A verdict is
+ * renewed while this node or another node hears the peer. A report, including a refusal, is renewed by its sender's
+ * hellos and joins.
+ *
+ * No node stays out after the network is repaired, for these reasons:
+ *
+ * 1. A node sends hellos on a timer while it keeps a peer out, or hears that another node does.
+ * 2. These hellos show that the paths work, which ends every verdict. The hellos also trigger the probes that end every
  *    probation. Only a new fault causes a new verdict.
- * 3. Each further reason in the table depends only on those above it, so they end in turn. Totem then merges the rings.
+ * 3. Each further reason in the table depends only on the reasons above it, so the reasons end in turn. Totem then
+ *    merges the rings.
  *
- * C nodes answer a hello with a join, as they do any merge detect.
+ * A C Corosync node answers a hello with a join, as it does any merge detect.
  */
 
 import { invariantViolated, Probation } from "@corosync/support";
@@ -37,22 +47,26 @@ import { chooseExclusions, type Evidence, isResponsive } from "./exclusions.ts";
 import { Attempt, keepsOut, type Observation, Peer, REACHABLE, showsHearing } from "./peer.ts";
 import type { Situation } from "./situation.ts";
 
-/** Why a node of another ring is not proposed. The table above explains each reason. */
+/**
+ * The reason why this node starts no merge with a peer in another ring. The table at the top of this file explains each
+ * reason.
+ */
 export type KeptOutReason = PathFault | "reported" | "failedMerge" | "leftToC" | "probation" | "refuses";
 
 /**
- * How long to wait after a failed merge, as a fraction of the lifetime. Joins from the failed attempt may still arrive
- * during this time, and their failed lists would make the next attempt fail too.
+ * How long to wait after a failed merge before trying again, as a fraction of `Situation.lifetimeMs`. Joins from the
+ * failed attempt may still arrive during this time, and their failed lists would make the next attempt fail too.
  */
 const LATE_JOINS_PART = 1 / 8;
 /**
- * To pass its probation, a peer must answer `PROOF_ANSWERS` probes in a row, and lose at most `PROOF_GAPS` of the
- * recent ones (spec totem 6.8). Retransmissions could complete a merge with a lossy node, but programs such as
- * Pacemaker would then stall in their own state transfer, and sbd would reset healthy hosts.
+ * A peer that was excluded while it was losing packets is on probation. To be admitted again, the peer must answer
+ * `PROOF_ANSWERS` probes in a row, and lose at most `PROOF_GAPS` of the last 80 probes (spec totem 6.8).
+ * Retransmissions could complete a merge with a lossy node, but programs such as Pacemaker would then stall in their
+ * own state transfer, and sbd would reset healthy hosts.
  */
 const PROOF_ANSWERS = 20;
 const PROOF_GAPS = 10;
-/** What is known about a node for which there is no record. */
+/** The default observation, which is used for any node about which nothing has been recorded. */
 const STRANGER: Observation = new Peer();
 
 export class Reachability {
@@ -63,19 +77,22 @@ export class Reachability {
     this.#nodeId = nodeId;
   }
 
-  // ---- the questions
+  // ---- Decisions
 
-  /** Whether to propose a ring with a node that has been heard. */
+  /**
+   * Returns true if a node whose packet has arrived may be proposed for the next ring: the node is already a member, or
+   * there is no reason to keep it out.
+   */
   mayAdmit(nodeId: number, now: Situation): boolean {
     return now.members.includes(nodeId) || this.whyKeptOut(nodeId, now) === null;
   }
 
-  /** The candidates that are not on the failed list yet, but cannot be in the next ring. */
+  /** Returns the candidates that are not on the failed list yet, but cannot be in the next ring. */
   exclusions(now: Situation): readonly number[] {
     return chooseExclusions(this.#evidence(now));
   }
 
-  /** Why this node keeps a node of another ring out, or null if it does not. */
+  /** Returns the reason why this node starts no merge with a peer in another ring, or null if a merge is allowed. */
   whyKeptOut(nodeId: number, now: Situation): KeptOutReason | null {
     const fault = this.#faultOf(nodeId, now);
     if (fault !== null) return fault;
@@ -93,26 +110,29 @@ export class Reachability {
   }
 
   /**
-   * The probation that a peer has to pass before it is admitted, or null if there is none. C nodes are exempt, because
-   * they answer no probes. Probation is also waived while this ring lacks quorum or is changing, because the peer may
-   * be needed.
+   * Returns the test of its path that a formerly lossy peer must still pass before it is admitted, or null if no test
+   * applies. C Corosync nodes are exempt, because they answer no probes. Probation is also waived while this ring lacks
+   * quorum or is changing, because the peer may be needed.
    */
   probationOf(nodeId: number, now: Situation): Probation | null {
     const { probation, kind } = this.observe(nodeId);
-    // A peer whose implementation is unknown is not exempt. If it runs C, it soon reveals that by answering the first
-    // hello with a join.
+    // A peer whose implementation is unknown is not exempt. If the peer runs C Corosync, it soon reveals that by
+    // answering the first hello with a join.
     if (probation === null || probation.isPassed || kind === "c") return null;
     const applies =
       now.quarantineMs !== NO_QUARANTINE && now.state === "operational" && now.wouldBeQuorate(now.members);
     return applies ? probation : null;
   }
 
-  /** The nodes on probation to propose in GATHER, because the ring is about to lose its quorum without them. */
+  /**
+   * Returns the peers on probation that must be proposed in GATHER although their paths have not passed the test yet.
+   * The list is empty unless the next ring would lack quorum with its current candidates.
+   */
   neededFromProbation(now: Situation): readonly number[] {
-    // Propose only peers that were heard recently. If this node is the one that is cut off, it has heard none for the
-    // whole allowed pause, and waiting for them would let it keep its quorum for another timeout.
+    // Propose only peers that were heard recently. If this node is the one that is cut off, it has heard no peer for
+    // the whole allowed pause. Waiting for those peers would let this node keep its quorum for another timeout.
     const sinceMs = now.nowMs - now.allowedPauseMs / 2;
-    // Probation is waived in GATHER, so ask which peers it kept out of the ring that has just ended.
+    // Probation is waived in GATHER, so ask which peers were kept out by probation in the ring that has just ended.
     const waiting = now.peers.filter(
       (id) =>
         this.observe(id).heardMs > sinceMs &&
@@ -129,15 +149,18 @@ export class Reachability {
     return members.some((member) => this.#areSeparated(member, nodeId)) ? "reported" : null;
   }
 
-  // ---- evidence
+  // ---- Recording evidence
 
-  /** Records a packet of another ring. */
+  /**
+   * Records that a join, or a packet from another ring, has arrived from `nodeId`.
+   * @param ringSequence the sequence number of the sender's ring
+   */
   heard(nodeId: number, ringSequence: number, now: Situation): void {
     const peer = this.#record(nodeId, now);
     peer.heardMs = now.nowMs;
     peer.ringSequence = ringSequence;
-    // A peer that this ring refused has ended its attempt to merge by putting our members on its failed list. Forget
-    // that join once the peer is in a later ring, or its failed list would spoil the next merge.
+    // A peer that this ring refused has ended its attempt to merge by putting this ring's members on its failed list.
+    // Forget that join once the peer is in a later ring, or its failed list would spoil the next merge.
     const isOutside = now.state === "operational" && !now.members.includes(nodeId);
     if (isOutside && (peer.attempt.join?.ringSequence ?? ringSequence) < ringSequence)
       peer.attempt.join = null;
@@ -149,13 +172,16 @@ export class Reachability {
   }
 
   /**
-   * Records a hello, or a merge detect, whose report is empty. If it is from another ring, call `heard` first: that
-   * turns the verdict `unheard` into `oneWay`, which is the only one that an answer ends.
+   * Records the report in a hello. A plain merge detect counts as a hello with an empty report.
+   *
+   * If the packet is from another ring, call `heard` first. `heard` changes the sender's state from `unheard` to
+   * `oneWay`, and `oneWay` is the only state that a hello can change back to `reachable`.
    */
   helloReceived(nodeId: number, report: Report, now: Situation): void {
     const peer = this.#record(nodeId, now);
     for (const [id, status] of report) {
-      // While the sender hears a node it might propose that node, so a verdict on it is still needed.
+      // While the sender hears node `id`, the sender might propose that node, so this node's verdict on it is still
+      // needed.
       if (showsHearing(status)) this.#peers.get(id)?.renew(now);
     }
     peer.believe(report, now);
@@ -167,8 +193,8 @@ export class Reachability {
   joinReceived(join: Join, now: Situation): void {
     const { systemFrom, processors, failed, unheard } = join;
     const peer = this.#record(systemFrom, now);
-    // The sender is in GATHER, where it answers no hellos. Drop the verdict, and let the attempt to form a ring show
-    // whether the sender hears this node.
+    // The sender is in GATHER, where it answers no hellos. Treat the sender as reachable again, and let the attempt to
+    // form a ring show whether the sender hears this node.
     if (peer.state.name === "unheard" && !unheard.includes(this.#nodeId)) peer.state = REACHABLE;
     this.heard(systemFrom, join.ringSequence, now);
     peer.kind = isFromC(join) ? "c" : "ours";
@@ -182,14 +208,18 @@ export class Reachability {
     if (failed.includes(this.#nodeId)) this.#excludedBy(join, now);
   }
 
-  /** Records that an ignored node runs C. It may have been one of ours when it was last heard. */
+  /**
+   * Records that a node whose ring packets are being ignored runs C Corosync. The node may have been running this
+   * implementation when its last join was recorded.
+   */
   foundToRunC(nodeId: number, now: Situation): void {
     this.#record(nodeId, now).kind = "c";
   }
 
   /**
-   * Handles candidates with which no agreement was reached. Each gets a verdict, unless it has left or has shown that
-   * it hears this node.
+   * Called when an attempt to form a ring has timed out without agreement with these candidates. Marks each candidate
+   * as `oneWay` if its packets have arrived, and otherwise as `unheard`. A candidate is skipped if it is already
+   * marked, has sent a leave message, or has shown that it hears this node.
    */
   timedOut(nodeIds: readonly number[], now: Situation): void {
     const sinceMs = listeningSinceMs(now);
@@ -203,7 +233,10 @@ export class Reachability {
     }
   }
 
-  /** Gives the verdict `unlisted` to a candidate that is not in the node list. Returns whether the verdict is new. */
+  /**
+   * Marks a candidate as `unlisted`, because it is not in the node list. Returns true if the candidate was not marked
+   * so already.
+   */
   judgeUnlisted(nodeId: number, now: Situation): boolean {
     const peer = this.#record(nodeId, now);
     const isNews = peer.state.name !== "unlisted";
@@ -211,19 +244,25 @@ export class Reachability {
     return isNews;
   }
 
-  /** Records the present failed list, which is about to be sent in a join. */
+  /**
+   * Called before the current failed list is sent in a join. Records which nodes on that list this node cannot reach,
+   * so that `joinReport` keeps reporting them until the next ring is installed.
+   */
   failedListSent(now: Situation): void {
     for (const id of without(now.gather.failed, [this.#nodeId, ...now.gather.leavers])) {
       const peer = this.#record(id, now);
-      // This includes entries that were adopted from a member, so that the others learn whether anyone hears the node.
+      // This includes the entries that were adopted from another member's failed list, so that the other nodes learn
+      // whether any node still hears the excluded node.
       const isUnheard = peer.heardMs < listeningSinceMs(now) && !now.defersJudgement;
       if (peer.state.name !== "reachable" || isUnheard) peer.attempt.isReportedUnheard = true;
     }
   }
 
   /**
-   * Records that a ring with these members is being installed. `now` still describes the old ring.
-   * @param suspects the peers that miss far more probes than others. Those that are not members are put on probation.
+   * Called when a ring with these members is being installed. Clears the verdicts on the members and on the nodes that
+   * no node hears, and renews the remaining verdicts. `now` still describes the old ring.
+   * @param suspects the peers that miss far more probes than other peers. Each suspect that is not among `members` is
+   *   put on probation.
    */
   installed(members: readonly number[], now: Situation, suspects: readonly number[] = []): void {
     const absent = without(now.gather.processors, members).filter((id) => this.#isAbsent(id, members, now));
@@ -243,7 +282,10 @@ export class Reachability {
     }
   }
 
-  /** Drops the verdicts and reports that have not been renewed in time. Call it before each hello. */
+  /**
+   * Discards this node's findings of broken paths, and the peers' reports, that have not been renewed in time. Call
+   * this method before each hello.
+   */
   expire(now: Situation): void {
     for (const [id, peer] of this.#peers) {
       if (peer.reportUntilMs <= now.nowMs) peer.report = STRANGER.report;
@@ -256,15 +298,21 @@ export class Reachability {
     }
   }
 
-  // ---- what this node tells the others
+  // ---- Reports to other nodes
 
-  /** Whether to send hellos, because this node or another one keeps a node out. */
+  /**
+   * Returns true if this node must multicast hellos (reports on its paths), because this node or a peer is keeping some
+   * node out of its ring.
+   */
   needsHellos(now: Situation): boolean {
     const reports = [this.hello(now), ...[...this.#peers.values()].map(({ report }) => report)];
     return reports.some((report) => [...report.values()].some(keepsOut));
   }
 
-  /** The report for the next hello. It covers the members, the peers with a verdict, and the peers that are heard. */
+  /**
+   * Returns the report for this node's next hello. The report gives a status for each member, each peer whose path is
+   * known to be broken, and each other peer that was heard recently.
+   */
   hello(now: Situation): Report {
     const report = new Map<number, PeerStatus>();
     for (const id of without(now.members, [this.#nodeId])) report.set(id, "member");
@@ -279,7 +327,10 @@ export class Reachability {
     return report;
   }
 
-  /** The report for the next join. A join has no list for one-way paths, so those peers are reported as unheard. */
+  /**
+   * Returns the unlisted and the unheard peers to report in the next join. A join has no list for one-way paths, so a
+   * peer behind a one-way path is reported as unheard.
+   */
   joinReport(now: Situation): Pick<Join, "unlisted" | "unheard"> {
     const named = [...this.#peers]
       .filter(([, { state, attempt }]) => state.name !== "reachable" || attempt.isReportedUnheard)
@@ -289,9 +340,9 @@ export class Reachability {
   }
 
   /**
-   * The peers that must be sent a join which proposes them: those that run our daemon, have the verdict `oneWay`, and
-   * send no hellos. When its path is repaired, such a peer may hear a member's message first and enter GATHER. There it
-   * answers no hellos, but it does answer such a join.
+   * The peers that must be sent a join which proposes them. These peers run this implementation, are behind a one-way
+   * path, and send no hellos. When its path is repaired, such a peer may hear a member's message first and enter
+   * GATHER. In GATHER the peer answers no hellos, but it does answer such a join.
    */
   get peersNeedingProposal(): readonly number[] {
     return [...this.#peers]
@@ -301,9 +352,9 @@ export class Reachability {
       .map(([id]) => id);
   }
 
-  // ---- explanations
+  // ---- Observations
 
-  /** This node's own verdicts, by node id. */
+  /** The faults that this node has found on its own paths to peers, by node id. */
   get verdicts(): ReadonlyMap<number, PathFault> {
     const verdicts = new Map<number, PathFault>();
     for (const [id, { state }] of this.#peers) if (state.name !== "reachable") verdicts.set(id, state.name);
@@ -314,9 +365,9 @@ export class Reachability {
     return this.#peers.get(nodeId) ?? STRANGER;
   }
 
-  // ---- details
+  // ---- Helpers
 
-  /** Whether one of two other nodes has reported a verdict on the path between them. */
+  /** Returns true if either of two peers has reported that the path between them is broken. */
   #areSeparated(one: number, other: number): boolean {
     return (
       isPathFault(this.observe(one).report.get(other)) || isPathFault(this.observe(other).report.get(one))
@@ -326,7 +377,7 @@ export class Reachability {
   #record(nodeId: number, { members }: Situation): Peer {
     const known = this.#peers.get(nodeId);
     if (known !== undefined) return known;
-    // A verdict on this node would put it on its own failed list.
+    // This node must have no record of itself, because a verdict in that record would put it on its own failed list.
     if (nodeId === this.#nodeId) invariantViolated(`node ${nodeId} records evidence about itself`);
     // Limit the map, because packets can carry any number of different node ids.
     if (this.#peers.size >= 2 * PROCESSOR_COUNT_MAX)
@@ -346,16 +397,18 @@ export class Reachability {
   }
 
   /**
-   * Whether a C node may have excluded this node because it does not hear it. C gives no reasons, but it needs a
-   * consensus timeout to reach that conclusion. If it excludes this node sooner, it is only reacting to another failed
-   * list, perhaps this node's own. A verdict on the C node would then exclude it from the next attempt too, which would
-   * cause the same reaction again.
+   * Returns true if the join comes from a C Corosync node that may have excluded this node because it does not hear
+   * this node.
+   *
+   * C Corosync gives no reasons, but it needs a consensus timeout to reach that conclusion. A C node that excludes this
+   * node sooner is only reacting to another failed list, perhaps this node's own. Marking the path to the C node as
+   * broken would then exclude the C node from the next attempt too, which would cause the same reaction again.
    */
   #mayHaveTimedOut(join: Join, { nowMs, gather, lifetimeMs }: Situation): boolean {
     return isFromC(join) && join.failed.includes(this.#nodeId) && nowMs - gather.startedMs >= lifetimeMs / 2;
   }
 
-  /** The report that a join implies. */
+  /** Converts a join into a report on its sender's paths, in the form that a hello carries. */
   #reportOf({ systemFrom, processors, failed, unlisted, unheard }: Join, now: Situation): Report {
     const peer = this.observe(systemFrom);
     const report = new Map<number, PeerStatus>();
@@ -372,9 +425,9 @@ export class Reachability {
   }
 
   /**
-   * Handles a join that excludes this node, by recording that all its candidates will form a ring without this node.
-   * Candidates whose joins do not arrive here cannot say so themselves. If this node waited for them, it would keep its
-   * quorum for another consensus timeout.
+   * Handles a join that has this node on its failed list, by recording that all candidates of that join will form a
+   * ring without this node. Candidates whose own joins do not arrive here cannot say so themselves. If this node waited
+   * for them, it would keep its quorum for another consensus timeout.
    */
   #excludedBy(join: Join, now: Situation): void {
     const { systemFrom } = join;
@@ -384,8 +437,8 @@ export class Reachability {
     const isDoubtful =
       now.instabilityOf(systemFrom) > 0 || !now.members.includes(systemFrom) || !now.wouldBeQuorate(proposed);
     for (const id of proposed) {
-      // If the sender is unstable, is not a member, or proposes a ring without quorum, the others may not follow it. Do
-      // not give up on members that still answer this node because of such a join.
+      // If the sender is unstable, is not a member, or proposes a ring without quorum, the other nodes may not adopt
+      // its failed list. Such a join is no reason to give up on members that still answer this node.
       if (isDoubtful && id !== systemFrom && now.members.includes(id) && now.isAnswering(id)) continue;
       const peer = this.#record(id, now);
       if (!peer.refuses(this.#nodeId)) peer.believe(new Map(peer.report).set(this.#nodeId, "refused"), now);
@@ -397,9 +450,11 @@ export class Reachability {
   }
 
   /**
-   * Whether an excluded candidate has left, or is heard by no node within reach. No verdict on it is needed, because no
-   * node would propose it, and a verdict would delay its return. A C member does not report which nodes it hears, so it
-   * is assumed to hear any candidate from outside the old ring.
+   * Returns true if an excluded candidate has left cleanly, or is heard by no node that this node can reach. Such a
+   * candidate need not be kept out: no node would propose it, and keeping it out would delay its return.
+   *
+   * A C Corosync member does not report which nodes it hears, so it is assumed to hear any candidate from outside the
+   * old ring.
    */
   #isAbsent(nodeId: number, newMembers: readonly number[], now: Situation): boolean {
     if (now.gather.leavers.has(nodeId)) return true;
@@ -414,9 +469,9 @@ export class Reachability {
 }
 
 /**
- * The time since which a packet of a candidate must have arrived for the candidate to count as heard. It is no later
- * than the start of this GATHER, because packets of other rings arrive only occasionally, and the last one may be the
- * one that started this GATHER.
+ * Returns the time since which a packet must have arrived from a candidate for that candidate to count as heard. The
+ * time is never later than the start of this GATHER. Packets from other rings arrive only occasionally, and the last
+ * such packet may be the one that started this GATHER.
  */
 function listeningSinceMs({ gather, nowMs, lifetimeMs }: Situation): number {
   return Math.min(gather.startedMs, nowMs - lifetimeMs);

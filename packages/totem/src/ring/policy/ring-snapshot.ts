@@ -10,19 +10,22 @@ export interface RingSnapshot {
   readonly nowMs: number;
   readonly config: TotemConfig;
   readonly state: MembershipState;
-  /** The ring that is installed or, from COMMIT on, being formed. */
+  /** The id of the installed ring or, from the COMMIT state on, of the ring that is being formed. */
   readonly ringId: RingId;
-  /** The members of `ringId`. */
+  /** The members of the ring that `ringId` identifies. During COMMIT and RECOVERY, that is the ring being formed. */
   readonly newMembers: readonly number[];
   /** The members of the last installed ring. */
   readonly members: readonly number[];
-  /** The search for the next ring. */
+  /**
+   * The state of the GATHER phase, in which nodes agree on the next ring. `processors` holds the proposed nodes, and
+   * `failed` the excluded nodes.
+   */
   readonly gather: {
     readonly processors: readonly number[];
     readonly failed: readonly number[];
-    /** The nodes whose leave message was heard. */
+    /** The nodes from which a leave message has arrived, announcing a clean shutdown. */
     readonly leavers: ReadonlySet<number>;
-    /** When the last ring ended. */
+    /** When the last installed ring ended, and the current membership change began. */
     readonly startedMs: number;
     /** When this node last entered GATHER from another state. */
     readonly enteredMs: number;
@@ -35,13 +38,18 @@ export interface RingSnapshot {
   readonly isHelloTimerArmed: boolean;
   /** How long a node may be silent: the token timeout, or the failure timeout if that is shorter. */
   readonly silenceLimitMs: number;
-  /** The time between two joins that go to all nodes. It is 0 in a small cluster. */
+  /** The interval between two joins that are sent to all nodes, in milliseconds. The value is 0 in a small cluster. */
   readonly joinSpacingMs: number;
   /** The length of the longest mcast packet, in bytes. */
   readonly mcastBytesMax: number;
-  /** Whether this node's timers run so late that a peer's silence is no evidence (spec totem 6.9). */
+  /**
+   * True if this node is overloaded and its timers are running late. A peer's silence is then no evidence of a broken
+   * path (spec totem 6.9).
+   */
   readonly defersJudgement: boolean;
-  /** Whether this node's timers have been running late for so long that the log says so. */
+  /**
+   * True if this node's timers have been running late for so long that the log reports a shortage of processor time.
+   */
   readonly isOverloaded: boolean;
   /** The nodes that have answered every probe of the failure detector that they have had time to answer. */
   readonly answering: readonly number[];

@@ -6,7 +6,10 @@ const alone = (facts: Facts = {}) => situation({ members: [1], ...facts });
 const joinOfC = (failed: readonly number[], processors = [1, 2, 3]) =>
   joinOf(2, { processors, failed, unlisted: null });
 
-/** Node 1 of three, after a join of node 2, which runs C. By default, the join excludes node 1. */
+/**
+ * Returns the self-quarantine state of node 1 of three after a join from node 2, which runs C Corosync. By default, the
+ * join excludes node 1.
+ */
 function after(join = joinOfC([1]), now = alone()): SelfQuarantine {
   const selfQuarantine = new SelfQuarantine(1);
   selfQuarantine.cJoinReceived(join, now);

@@ -3,14 +3,22 @@ import { proposedMembers } from "../node-set.ts";
 import type { Situation } from "./situation.ts";
 
 /**
- * The length of a self-quarantine, in failovers (token + consensus). Each attempt to merge over a broken path stalls the
- * other nodes for about one failover, so they have service for most of the time, whatever their timeouts are.
+ * How long a node keeps itself out of a ring with C Corosync members, in failovers (token + consensus). Each attempt to
+ * merge over a broken path stalls the other nodes for about one failover. Waiting for three failovers gives those nodes
+ * service for most of the time, whatever their timeouts are.
  */
 const SILENT_FAILOVERS = 3;
 
 /**
- * Keeps this node silent for a while after a quorate ring with C members has excluded it (spec totem 6.8). A C node ends
- * its ring for every outsider that it hears, and cannot be told to ignore one, so only silence protects such a ring.
+ * Keeps this node silent for a while after a quorate ring with C Corosync members has excluded it (spec totem 6.8).
+ * This *self-quarantine* is reported with the kind `withdrawn`.
+ *
+ * A C node ends its ring whenever it hears a node from outside, and cannot be told to ignore a node. Only the silence
+ * of the excluded node can therefore protect such a ring.
+ *
+ * For example, nodes 2 and 3 run C Corosync, and the path between nodes 1 and 3 is broken. Node 1 receives a join from
+ * node 2 that proposes nodes 2 and 3, and lists node 1 as failed. With the default timeouts, node 1 then stays silent
+ * for 24 s before it tries to merge again.
  */
 export class SelfQuarantine {
   readonly #nodeId: number;
@@ -21,7 +29,11 @@ export class SelfQuarantine {
     this.#nodeId = nodeId;
   }
 
-  /** Begins the self-quarantine if the join of a C node excludes this node, or ends it if the proposed ring lacks quorum. */
+  /**
+   * Handles a join from a C Corosync node. If the ring that the join proposes would lack quorum, the self-quarantine
+   * ends, because this node may be needed. Otherwise, the self-quarantine begins or restarts if the join lists this
+   * node as failed.
+   */
   cJoinReceived(join: Join, now: Situation): void {
     if (!now.wouldBeQuorate(proposedMembers(join))) this.#untilMs = null;
     else if (join.failed.includes(this.#nodeId))
@@ -38,11 +50,14 @@ export class SelfQuarantine {
     if (isInQuorateRing || now.peers.every((id) => answering.includes(id))) this.#untilMs = null;
   }
 
-  /** Whether this node must ignore all others, and send them nothing that would end their ring. */
+  /**
+   * Returns true while this node is in self-quarantine. The node must then ignore all peers, and send them nothing that
+   * would end their ring.
+   */
   isSilent(now: Situation): boolean {
     if (this.#untilMs === null || now.nowMs >= this.#untilMs) return false;
-    // Do not stay silent while this node's own candidates would be quorate. The join that excluded it may have come
-    // from an unstable node that the others do not follow.
+    // Do not stay silent while this node's own candidates would be quorate. The join that excluded this node may have
+    // come from an unstable node whose failed list the other nodes do not adopt.
     return !now.wouldBeQuorate(proposedMembers(now.gather));
   }
 }

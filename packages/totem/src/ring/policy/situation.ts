@@ -1,64 +1,91 @@
 import type { MembershipState } from "../ring-state.ts";
 
-/** The state of the ring at the time of a call to `Reachability`. Times are in milliseconds of this node's clock. */
+/**
+ * The input of the membership policy's rules: the current state of the ring, combined with the policy's own
+ * measurements. Times are in milliseconds of this node's clock.
+ */
 export interface Situation {
   readonly nowMs: number;
   readonly state: MembershipState;
-  /** The members of the last installed ring, and the sequence of the current ring id. */
+  /** The members of the last installed ring. `ringSequence` is the sequence number of the current ring id. */
   readonly members: readonly number[];
   readonly ringSequence: number;
-  /** The search for the next ring. */
+  /**
+   * The state of the GATHER phase, in which nodes agree on the next ring. `processors` holds the proposed nodes, and
+   * `failed` the excluded nodes.
+   */
   readonly gather: {
     readonly processors: readonly number[];
     readonly failed: readonly number[];
-    /** The nodes whose leave message was heard. */
+    /** The nodes from which a leave message has arrived, announcing a clean shutdown. */
     readonly leavers: ReadonlySet<number>;
-    /** When the last ring ended. */
+    /** When the last installed ring ended, and the current membership change began. */
     readonly startedMs: number;
   };
   /**
-   * How long a verdict, a report or a received packet counts as evidence. It is the consensus timeout, but at least
-   * long enough for several hellos or merge detects to arrive.
+   * How long evidence about a path stays valid: this node's finding that the path is broken, a peer's report, or a
+   * received packet. The value is the consensus timeout, but at least long enough for several hellos or merge detects
+   * to arrive.
    */
   readonly lifetimeMs: number;
-  /** A candidate that has not been heard since this time has stopped sending joins. */
+  /**
+   * The cutoff time for joins. A candidate from which no packet has arrived since this time counts as having stopped
+   * sending joins.
+   */
   readonly joinsSinceMs: number;
   /** Whether GATHER has only just begun, so that a member may not have sent a join yet. */
   readonly isGatherNew: boolean;
-  /** Whether this node is so far behind that a peer's silence is no evidence (spec totem 6.9). */
+  /**
+   * True if this node is overloaded and its timers are running late. A peer's silence is then no evidence of a broken
+   * path (spec totem 6.9).
+   */
   readonly defersJudgement: boolean;
-  /** Whether this node has been behind for so long that the log says so. */
+  /**
+   * True if this node's timers have been running late for so long that the log reports a shortage of processor time.
+   */
   readonly isOverloaded: boolean;
   /** Whether a node is in the node list. */
   isListed(nodeId: number): boolean;
-  /** The other nodes of the node list. */
+  /** The ids of all nodes in the node list except this node, whether or not they are members of the ring. */
   readonly peers: readonly number[];
   /** Whether a ring of these nodes would have quorum. */
   wouldBeQuorate(nodeIds: readonly number[]): boolean;
   /**
-   * A node's instability, as computed by `rateInstability`. It is 0 for a stable node, and has the highest possible
-   * value for one that is quarantined or has just fallen silent.
+   * Returns a node's instability, the rating of its packet loss that `rateInstability` computes. The rating is 0 for a
+   * stable node. A node that is quarantined or has just fallen silent gets the highest possible rating.
    */
   instabilityOf(nodeId: number): number;
-  /** Whether either of two nodes says that the other misses many of its probes. */
+  /** Returns true if either of the two nodes reports that the other has missed many of its recent stability probes. */
   isBadPath(one: number, other: number): boolean;
   /** Whether a candidate has answered its recent probes. */
   isAnswering(nodeId: number): boolean;
-  /** The length of a failover, which is the stall that one crash causes: token + consensus, but at least 4 s. */
+  /**
+   * The length of a *failover*, which is the stall that one crash causes: the token timeout plus the consensus timeout,
+   * but at least 4 s.
+   */
   readonly failoverMs: number;
-  /** The pause that the administrator has allowed: the failure timeout, or else the token timeout. */
+  /**
+   * How long the ring may stall before any node is penalized for the stall: the token timeout, or the failure timeout
+   * if that is in effect and shorter.
+   */
   readonly allowedPauseMs: number;
-  /** How long an accused node must go without a relapse before the accusation ends: `totem.quarantine_time`. */
+  /**
+   * The setting `totem.quarantine_time`: how long a node that is accused of stalling the ring must be free of faults
+   * before the accusation ends.
+   */
   readonly quarantineMs: number;
 }
 
 /**
- * How far the pause limit exceeds one failover. It is a fixed time and not a multiple of the failover, because in a
- * large cluster two failovers take longer than a watchdog waits.
+ * The time that `pauseLimitMs` adds to one failover (token + consensus). The margin is a fixed time and not a multiple
+ * of the failover, because in a large cluster two failovers take longer than a watchdog waits.
  */
 const PAUSE_MARGIN_MS = 8000;
 
-/** The pause limit: if a single stall lasts this long, Totem's own timeouts are no longer expected to end it. */
+/**
+ * Returns the *pause limit*, in milliseconds. Once a single stall of the ring has lasted this long, Totem's own
+ * timeouts are no longer expected to end it, and the node that causes it can be quarantined.
+ */
 export function pauseLimitMs({ failoverMs }: Pick<Situation, "failoverMs">): number {
   return failoverMs + PAUSE_MARGIN_MS;
 }

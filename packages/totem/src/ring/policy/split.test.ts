@@ -7,7 +7,7 @@ import { Split } from "./split.ts";
 
 const SPLIT_MS = FAILOVER_MS + 10_000;
 
-/** Node 1, of three unless the situation differs. */
+/** The split logic of node 1, in a cluster of three by default. */
 class Node extends Split {
   constructor(
     readonly now: Situation = situation(),
@@ -21,7 +21,7 @@ class Node extends Split {
     return this.stall(0);
   }
 
-  /** Lets these nodes miss so many probes, with one answer in between. */
+  /** Makes these nodes miss the given number of probes, with one answer in between. */
   lose(count: number, lossy: readonly number[]): this {
     return this.probe(1, lossy)
       .probe(1)

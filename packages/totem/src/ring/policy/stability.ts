@@ -9,28 +9,58 @@ import type { RingSnapshot } from "./ring-snapshot.ts";
 import type { Situation } from "./situation.ts";
 
 /**
- * The policy's handling of unstable nodes (spec totem 6.8). These functions detect stalls, request the stability
- * probes, pass the answers to `Quarantine`, and turn its decisions into actions.
+ * Connects the ring's events to the rules for unstable nodes (spec totem 6.8). The header of quarantine.ts explains how
+ * a quarantine is decided.
+ *
+ * A stalled ring does not show which node is at fault, and a healthy ring should not pay for measurements. Nodes
+ * therefore measure packet loss only from the beginning of a stall until its consequences have ended. The functions in
+ * this file detect stalls, request the *stability probes*, pass the answers to `Quarantine`, and turn its decisions
+ * into actions for the ring.
+ *
+ * For example, with three nodes and a token timeout of 3.65 s, a node detects a stall after 1.8 s without progress. The
+ * node then multicasts a probe every 365 ms, and decides after each interval which peers to ignore. Probing stops once
+ * there has been no reason for it during one failover, which is 8 s.
  */
 
-/** After this time without progress an interval no longer reduces penalties, even if the ring is not yet stalled. */
+/**
+ * After this time without progress, the ring no longer counts as delivering messages, even if it does not count as
+ * stalled yet. The peers' penalties for earlier stalls then stop shrinking.
+ */
 const DELIVERY_GAP_MS = 1000;
-/** How many probes are sent within the time after which the ring counts as stalled. */
+/**
+ * The number of probe intervals that fit into `stallLimitMs`, the time without progress after which the ring counts as
+ * stalled.
+ */
 const PROBES_PER_STALL = 5;
-/** The longest wanted interval. A quarantine ends after a number of probes, and a long token timeout must not prolong it. */
+/**
+ * The maximum interval between stability probes, unless the size of the cluster requires a longer one. Ending a
+ * quarantine takes a certain number of probes, so a long token timeout must not stretch the interval.
+ */
 const INTERVAL_MAX_MS = 500;
-/** What each peer adds to the interval. A node then sends at most 50 probes and answers a second. */
+/**
+ * The minimum interval between stability probes, per peer. With this spacing, a node sends at most 50 probes and
+ * answers a second.
+ */
 const INTERVAL_PER_PEER_MS = 40;
-/** An answer that takes longer has waited in a queue. */
+/**
+ * If the answer to a probe takes longer than this, the probe or the answer is assumed to have waited in the queue of a
+ * saturated link.
+ */
 const QUEUED_MS = 500;
-/** The `sentMs` of an answer that only carries news. No probe was sent then, so it does not count as a measurement. */
+/**
+ * The `sentMs` of an unsolicited answer, which a node sends only to announce that its opinions of its peers have
+ * changed. No probe was sent at this time, so the receiver does not count the packet as an answered probe.
+ */
 const ANSWERS_NO_PROBE = Number.POSITIVE_INFINITY;
 
 function isEnabled({ config }: RingSnapshot): boolean {
   return config.quarantineMs !== NO_QUARANTINE;
 }
 
-/** The time without progress after which the ring counts as stalled. */
+/**
+ * Returns how long the ring may make no progress before it counts as stalled, in milliseconds.
+ * @param silenceLimitMs the token timeout, or the failure timeout if that is shorter
+ */
 function stallLimitMs(silenceLimitMs: number): number {
   return silenceLimitMs / 2;
 }
@@ -39,13 +69,19 @@ function isStall(stallMs: number, ring: RingSnapshot): boolean {
   return stallMs >= stallLimitMs(ring.silenceLimitMs);
 }
 
-/** See `MembershipPolicy.progressMade`. */
+/**
+ * Records that the ring has made progress, and that a lack of progress counts again from `dueMs`. Returns when to check
+ * for a stall, or null if probing is already under way. Implements `MembershipPolicy.progressMade`.
+ */
 export function expectProgress({ stall }: PolicyState, dueMs: number, silenceLimitMs: number): number | null {
   stall.sinceMs = dueMs;
   return stall.probing === null ? dueMs + stallLimitMs(silenceLimitMs) : null;
 }
 
-/** Handles the beginning of a stall, or the end of a probe interval. */
+/**
+ * Called when the stability timer expires. If probing has not begun, the ring has just stalled, and probing starts.
+ * Otherwise a probe interval has ended, and its results are evaluated.
+ */
 export function stabilityTimerExpired(policy: PolicyState, ring: RingSnapshot): void {
   if (!isEnabled(ring)) return;
   const { stall } = policy;
@@ -63,7 +99,7 @@ export function stabilityTimerExpired(policy: PolicyState, ring: RingSnapshot): 
   }
 
   const elapsedMs = nowMs - probing.sentMs;
-  // After a pause of this process, the answers have not been read yet.
+  // If this process was paused, the answers have not been read yet, so the interval must not count as missed probes.
   const wasPaused = elapsedMs > intervalMs(now) + stallLimitMs(ring.silenceLimitMs);
   if (wasPaused) stall.sinceMs = nowMs;
   else endInterval(policy, elapsedMs, ring, now);
@@ -74,7 +110,8 @@ export function stabilityTimerExpired(policy: PolicyState, ring: RingSnapshot): 
 }
 
 /**
- * Evaluates the probe interval that has just ended.
+ * Evaluates the probe interval that has just ended. Charges the stall time to the peers that are to blame, and reviews
+ * any split, self-quarantine or stay in a single-node ring.
  * @param elapsedMs the length of the interval
  */
 function endInterval(policy: PolicyState, elapsedMs: number, ring: RingSnapshot, now: Situation): void {
@@ -85,14 +122,18 @@ function endInterval(policy: PolicyState, elapsedMs: number, ring: RingSnapshot,
   const deliveredMs = isStall(stallMs, ring) || stallMs >= DELIVERY_GAP_MS ? 0 : elapsedMs;
   quarantine.blame.endInterval({ excessMs, deliveredMs }, now);
   quarantine.split.review(stallMs, now);
-  // Without pings, the answers of a C node are only assumed, and say nothing about its path.
+  // Consider only the peers that are really measured. Without pings, a C Corosync node is merely assumed to answer,
+  // which says nothing about its path.
   const answering = [...stall.measuredBy.keys()].filter((id) => quarantine.blame.probesOf(id).isUp);
   quarantine.selfQuarantine.review(answering, now);
   const deliversAlone = ring.state === "operational" && ring.members.length === 1 && ring.isSynchronized;
   quarantine.ownRing.review(answering, deliversAlone, now);
 }
 
-/** See `MembershipPolicy.probesToSend`. */
+/**
+ * Requests the stability probes, or the answer to a probe, that the last event has made due. Implements
+ * `MembershipPolicy.probesToSend`.
+ */
 export function sendDueProbes(policy: PolicyState, ring: RingSnapshot): void {
   const { due } = policy.stall;
   policy.stall.due = { type: "none" };
@@ -112,12 +153,16 @@ function beginNextInterval(policy: PolicyState, ring: RingSnapshot): void {
   } else stopProbing(policy, stall.sinceMs + stallLimitMs(ring.silenceLimitMs), ring);
 }
 
-/** Begins a stay in a ring of this node's own, unless the present ring works. */
+/**
+ * Makes this node ignore all peers and form a single-node ring, so that programs can act on a loss of quorum. Does
+ * nothing if the current ring works, or if `quarantine_time` is 0.
+ */
 export function formOwnRing(policy: PolicyState, ring: RingSnapshot): void {
   const { quarantine, stall } = policy;
   // A ring with a lossy member can complete its synchronization, and still be too slow for Pacemaker.
   const isLossy = ring.members.some((id) => quarantine.blame.probesOf(id).isLossy);
-  // A synchronization that only waits for a quorum device is no stall. A new ring would have to wait all over again.
+  // A synchronization that is only waiting for a quorum device does not count as a stall. A new ring would have to wait
+  // for the device all over again.
   const works = ring.state === "operational" && !isLossy && !isStall(ring.nowMs - stall.sinceMs, ring);
   if (works || !isEnabled(ring)) return;
   quarantine.ownRing.begin(policy.situation(ring));
@@ -125,12 +170,19 @@ export function formOwnRing(policy: PolicyState, ring: RingSnapshot): void {
   enforceSeparations(policy, ring);
 }
 
-/** Whether this node is too far behind to measure others. It continues if only probes can end a penalty or a separation. */
+/**
+ * Returns true if this node is too overloaded to measure its peers reliably, and should send no probes
+ * (spec totem 6.9). Probing continues nevertheless while a peer has a penalty, is accused or is ignored, because only
+ * probes can end those states.
+ */
 function defersProbes({ quarantine }: PolicyState, ring: RingSnapshot): boolean {
   return ring.defersJudgement && quarantine.blame.isClear && quarantine.separations.size === 0;
 }
 
-/** @param nextCheckMs when to look for a stall again */
+/**
+ * Stops sending stability probes, and discards their results.
+ * @param nextCheckMs when to check for a stall again
+ */
 function stopProbing(policy: PolicyState, nextCheckMs: number, ring: RingSnapshot): void {
   policy.stall.probing = null;
   policy.stall.measuredBy.clear();
@@ -153,15 +205,15 @@ function startProbing(policy: PolicyState, ring: RingSnapshot, now: Situation): 
 }
 
 function probeAll(policy: PolicyState, ring: RingSnapshot, now: Situation): void {
-  // Probes travel as messages do, because a node may receive the token and yet no multicasts.
+  // Multicast the probe in the same way as a message, because a node may receive the token and yet no multicasts.
   sendProbe(policy, "all", ++policy.stall.probeCount, ring);
   policy.request({ type: "setTimer", timer: "stability", atMs: ring.nowMs + intervalMs(now) });
 }
 
 /**
- * Sends these nodes an answer, which carries this node's opinions.
- * @param sentMs the time in the probe that is answered, or `ANSWERS_NO_PROBE`
- * @param paddedBytes the length of that probe, so that a padded probe tests the way back too
+ * Sends the nodes in `to` an answer to a stability probe. The answer carries this node's opinions of its peers.
+ * @param sentMs the timestamp in the probe that is answered, or `ANSWERS_NO_PROBE` for an unsolicited answer
+ * @param paddedBytes the length of that probe, so that a padded probe tests the return path too
  */
 function answer(policy: PolicyState, to: readonly number[], sentMs: number, paddedBytes = 0): void {
   const probe = { sender: policy.nodeId, isAnswer: true, sentMs, opinions: policy.quarantine.opinions };
@@ -169,8 +221,9 @@ function answer(policy: PolicyState, to: readonly number[], sentMs: number, padd
 }
 
 /**
- * Pings a node through the transport, and returns whether it has answered the last time. That stands in for the probes
- * until the node has shown that it answers them, which C does not.
+ * Sends a transport-level ping to a node, and returns true if the node answered the previous ping. Pings take the place
+ * of stability probes until the node has shown that it answers probes, which C Corosync never does. From then on, this
+ * function sends nothing and returns false.
  */
 function exchangePing(policy: PolicyState, nodeId: number): boolean {
   if (policy.stall.measuredBy.get(nodeId) === "probes") return false;
@@ -184,7 +237,10 @@ function exchangePing(policy: PolicyState, nodeId: number): boolean {
   return kind === "c" && state.name === "reachable";
 }
 
-/** Handles a stability probe or an answer, in any state. */
+/**
+ * Handles a received stability probe, or the answer to a probe, in any membership state. Schedules the answer to a
+ * probe, counts an answer that has arrived in time, and records the sender's opinions.
+ */
 export function noteProbe(
   policy: PolicyState,
   { sender, isAnswer, sentMs, opinions }: StabilityProbe,
@@ -208,8 +264,8 @@ export function noteProbe(
     scheduleHello(policy, ring);
   } else if (isAnswer && sentMs <= nowMs && nowMs - sentMs < stallLimitMs(ring.silenceLimitMs))
     quarantine.blame.answered(sender);
-  // Padded probes would keep a narrow line full. Restarting the count postpones the next one while answers wait in a
-  // queue.
+  // Padded probes would keep a slow link saturated. While answers are being delayed in a queue, restart the count to
+  // postpone the next padded probe.
   if (isAnswer && nowMs - sentMs > QUEUED_MS) stall.probeCount = 0;
   if (quarantine.opinionsReceived(sender, opinions, nowMs)) {
     decideSeparations(policy, ring);
@@ -217,14 +273,18 @@ export function noteProbe(
   }
 }
 
-/** Records a join if it is from a C node, even from one that is ignored. Such a join can begin or end a self-quarantine. */
+/**
+ * Handles a join if its sender runs C Corosync, even if this node is ignoring the sender. Such a join can begin or end
+ * this node's self-quarantine.
+ */
 export function noteJoinIfFromC(policy: PolicyState, join: Join, ring: RingSnapshot): void {
   if (!isFromC(join) || !policy.environment.peers().includes(join.systemFrom)) return;
   policy.stall.measuredBy.delete(join.systemFrom);
   const now = policy.situation(ring);
   const { selfQuarantine } = policy.quarantine;
   if (isEnabled(ring)) selfQuarantine.cJoinReceived(join, now);
-  // The silence cannot wait for the next probe, or this node would end the ring that is forming without it.
+  // A self-quarantine must take effect now and not after the next probe interval. Otherwise this node would end the
+  // ring that is forming without it.
   if (!policy.ignores(join.systemFrom) && !selfQuarantine.isSilent(now)) return;
   policy.reachability.foundToRunC(join.systemFrom, now);
   decideSeparations(policy, ring);
@@ -243,22 +303,28 @@ export function decideSeparations(policy: PolicyState, ring: RingSnapshot): void
     startProbing(policy, ring, now);
 }
 
-/** Returns the nodes that are kept out but are needed after a failure, so that no ring lacks quorum meanwhile. */
+/**
+ * Returns the nodes that are on probation or in quarantine, but are needed for quorum now that the ring is changing.
+ * Proposing these nodes for the very next ring avoids an intermediate ring without quorum.
+ */
 export function neededNodes(policy: PolicyState, ring: RingSnapshot): readonly number[] {
   const { quarantine, reachability } = policy;
   const { gather } = ring;
   const onProbation = without(reachability.neededFromProbation(policy.situation(ring)), [
     ...quarantine.separations.keys(),
   ]);
-  // C does not adopt the failed list of another ring, and would wait for its consensus timeout. A later merge is faster.
+  // Leave out the quarantined C Corosync nodes. Such a node does not adopt the failed list of another ring, and would
+  // wait for its consensus timeout, so a later merge is faster.
   const quarantined = [...quarantine.separations].flatMap(([id, { kind }]) =>
     kind === "quarantined" && reachability.observe(id).kind !== "c" ? id : [],
   );
   if (quarantined.length === 0) return onProbation;
-  // The ring is about to enter GATHER, where opponents that are down no longer count. That may end a quarantine.
+  // The ring is about to enter GATHER, where the quarantine votes of nodes that are down no longer count. That may end
+  // a quarantine.
   decideSeparations(policy, { ...withCandidates(ring, onProbation), state: "gather" });
-  // A node that is down may be back in a moment. But after a timeout, this node may be the one that is cut off, and must
-  // not keep its quorum for another one.
+  // A quarantined node that is down may be back in a moment, so it is normally worth waiting for. But if a node has
+  // been excluded by a timeout, this node may be the one that is cut off, and must not keep its quorum for another
+  // timeout.
   const mayWait = gather.failed.every((id) => gather.leavers.has(id));
   const released = quarantined.filter(
     (id) => !policy.ignores(id) && (mayWait || !quarantine.blame.probesOf(id).isDown),
@@ -273,7 +339,7 @@ export function withCandidates(ring: RingSnapshot, nodeIds: readonly number[]): 
   return { ...ring, gather: { ...ring.gather, processors } };
 }
 
-/** Asks the ring to enter GATHER if the last decision excludes a candidate. */
+/** Asks the ring to enter GATHER if a node that is now ignored must be put on the failed list. */
 function enforceSeparations(policy: PolicyState, ring: RingSnapshot): void {
   if (policy.quarantine.exclusions(policy.situation(ring)).length > 0)
     policy.request({ type: "enterGather" });
