@@ -1,20 +1,29 @@
 /** The checker of message agreement (spec totem 19), for the ring's tests, the simulator and the lab. */
 
-/** What one member saw, in order. Equal events have equal texts. */
+/** The events that one member of a ring has delivered, in order. The same event has the same text at every member. */
 export interface History {
   readonly member: string;
   readonly events: readonly string[];
 }
 
-/** What one member saw from one configuration to the next. */
+/** The events that one member has delivered between one configuration change and the next. */
 export interface View extends History {
-  /** Recognizes the member's own join, if it joined during the view. Earlier events are not compared. */
+  /**
+   * Returns true for the event of the member's own join, if the member joined during the view. Events before the join
+   * are not compared.
+   */
   readonly isJoin?: ((event: string) => boolean) | undefined;
-  /** Whether a documented defect of C explains that this member lacks an event, which belongs before `events[index]`. */
+  /**
+   * Returns true if a documented defect of C Corosync explains why this member lacks `event`, which belongs before
+   * `events[index]`.
+   */
   readonly mayLack?: (event: string, index: number) => boolean;
 }
 
-/** M2: events that both members saw came in the same order. Returns the first difference, or null. */
+/**
+ * Checks that the events which both members have delivered came in the same order (property M2 of spec totem 19).
+ * Returns a description of the first difference, or null if there is none.
+ */
 export function orderDifference(one: History, other: History): string | null {
   const positions = new Map(one.events.map((event, index) => [event, index]));
   let last = 0;
@@ -27,7 +36,10 @@ export function orderDifference(one: History, other: History): string | null {
   return null;
 }
 
-/** M5: members that pass through the same configurations see the same events. Returns the first difference, or null. */
+/**
+ * Checks that two members that passed through the same configurations have delivered the same events (property M5 of
+ * spec totem 19). Returns a description of the first difference, or null if there is none.
+ */
 export function viewDifference(one: View, other: View): string | null {
   const afterJoins = ({ events }: View) =>
     1 + Math.max(...[one, other].map(({ isJoin }) => (isJoin ? events.findIndex(isJoin) : -1)));
@@ -53,13 +65,17 @@ function describe({ member, events }: History, index: number): string {
 /** The number of views that are remembered. */
 const VIEWS_MAX = 400;
 
-/** Compares the views of any number of members as they end. */
+/**
+ * Checks that all members deliver the same events between the same configuration changes. Each member's view is added
+ * when the view ends.
+ */
 export class ViewAgreement {
   readonly #longest = new Map<string, View>();
 
   /**
-   * @param path names the configurations that the member passed through
-   * @returns the first difference from another member on that path, or null
+   * Adds a member's finished view, and compares it with the longest earlier view that has the same `path`.
+   * @param path a key that identifies the configurations which the member passed through
+   * @returns a description of the first difference, or null if there is none
    */
   add(path: string, view: View): string | null {
     const known = this.#longest.get(path);

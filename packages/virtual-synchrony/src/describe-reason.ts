@@ -1,10 +1,16 @@
-/** The words for membership reasons. A tool that knows the names of the nodes makes its sentences from the data. */
+/**
+ * Turns membership reasons into English phrases. A tool that knows the names of the nodes calls these functions instead
+ * of showing the daemon's text, which has only node ids.
+ */
 import type { CauseKind, LeftKind, Reason } from "./membership-reason.ts";
 
-/** A reason that may not have a text yet. The text is used for a kind that only a newer daemon knows. */
+/**
+ * A membership reason whose `text` is optional. The text is needed only as a fallback, for a kind that only a newer
+ * daemon knows.
+ */
 type Facts<Kind extends string> = Omit<Reason<Kind>, "text"> & { readonly text?: string };
 
-/** The name of a node as it is to be shown. */
+/** A function that returns the name to show for a node id. */
 type NodeName = (nodeId: number) => string;
 
 export const byId: NodeName = (nodeId) => `node ${nodeId}`;
@@ -16,7 +22,10 @@ const EVIDENCE = {
   silent: "failure_timeout expired",
 } as const;
 
-/** Says why a node started to form a new ring. */
+/**
+ * Returns a clause that explains why a node started to form a new ring, such as "node 3 shut down". The clause can
+ * follow the word "because".
+ */
 export function describeCause({ kind, by, ms, evidence = [], text }: Facts<CauseKind>, name = byId): string {
   const nodes = by.map(name).join(", ");
   const unanswered = [...new Set(evidence)].map((one) => {
@@ -41,7 +50,10 @@ export function describeCause({ kind, by, ms, evidence = [], text }: Facts<Cause
   return texts[kind] ?? text;
 }
 
-/** Says why nodes have left, without naming those nodes. */
+/**
+ * Returns a phrase that explains why nodes have left the ring, such as "not heard for 8.1 s". The phrase does not name
+ * those nodes, because callers show it in parentheses after their names.
+ */
 export function describeLeft({ kind, by, ms, text }: Facts<LeftKind>, name = byId): string {
   const nodes = by.map(name).join(", ");
   const texts: Record<LeftKind, string> = {

@@ -9,11 +9,11 @@ import type {
 import { nextQueueLevel } from "./process-group.ts";
 
 /**
- * Process groups in memory, for programs on one host and for tests of services. A subclass decides when a
- * message is delivered and to whom, and so defines the order.
+ * The base class for implementations of `ProcessGroups` that need no network, for programs on one host and for tests of
+ * services. A subclass decides when each message is delivered and to which nodes, and so defines the total order.
  */
 export abstract class MemoryGroups implements ProcessGroups {
-  /** The same limit as on a real ring. */
+  /** The size of the largest message, in bytes: 1 MiB, the same limit as on a network ring. */
   readonly maxMessageBytes = 1024 * 1024;
   queueLevel: QueueLevel = "low";
   readonly #receivers = new Map<string, GroupReceiver[]>();
@@ -45,7 +45,11 @@ export abstract class MemoryGroups implements ProcessGroups {
     };
   }
 
-  /** Between two tokens of this node, every other member has had one and has caught up. */
+  /**
+   * Calls `done` with true when every member has the messages delivered so far, or with false if the membership changes
+   * first. This class waits for two token visits, because between them every other member has had the token and has
+   * caught up.
+   */
   whenSafe(done: (isSafe: boolean) => void): void {
     const waiter = { done };
     let tokens = 0;
@@ -61,15 +65,20 @@ export abstract class MemoryGroups implements ProcessGroups {
     this.#listeners.push(listener);
   }
 
-  /** Queues a message that this node multicasts. Returns false when there is no room. */
+  /**
+   * Called for each message that this node multicasts. The subclass must queue the message for delivery and return
+   * true, or return false if its queue is full.
+   */
   protected abstract queue(group: string, bytes: Uint8Array, queue: "current" | "normal"): boolean;
 
-  /** The number of callbacks that are waiting for a token. */
+  /** The number of `afterToken` callbacks that are waiting for the next token visit. */
   get waitingWorks(): number {
     return this.#works.length;
   }
 
-  /** Runs the callbacks that were waiting for a token. */
+  /**
+   * Runs the callbacks that were registered with `afterToken`. A subclass calls this method to simulate a token visit.
+   */
   protected tokenPassed(): void {
     const works = this.#works;
     this.#works = [];
@@ -92,7 +101,10 @@ export abstract class MemoryGroups implements ProcessGroups {
       for (const receiver of receivers) receiver.configurationChanged?.(change);
   }
 
-  /** Reports how full the queue is now, in percent. */
+  /**
+   * Updates `queueLevel`, and notifies the listeners if the level has changed. A subclass calls this method with the
+   * percentage of its send queue that is in use.
+   */
   protected filled(percent: number): void {
     const level = nextQueueLevel(this.queueLevel, percent);
     if (level === this.queueLevel) return;

@@ -1,23 +1,24 @@
 import { byId, seconds } from "./describe-reason.ts";
 
 /**
- * A fact that a node has noted in its membership history, because it may explain a failure.
+ * A fact that a node has recorded in its membership history, because the fact may explain a failure.
  *
- * | kind | what the node saw |
+ * | kind | what the node observed |
  * |---|---|
- * | `paused` | its process did not run for `ms` milliseconds |
- * | `noCarrier`, `interfaceDown` | the interface with its `address` on a `link` had no carrier, or did not run for another reason |
- * | `addressMissing` | no interface had that address |
- * | `carrierLost` | that interface had lost its carrier about `ms` milliseconds earlier, and had it again |
- * | `delayed` | round trips to `nodeIds` on a knet `link` took `ms` milliseconds, because of the link or of a host |
- * | `lossy` | at least `percent` of the recent pings to `nodeIds` on a knet `link` were lost |
- * | `portClosed` | the addresses of `nodeIds` had answered "port unreachable" for `ms` milliseconds |
- * | `undecryptable` | `nodeIds` were outside its ring, and kept sending packets that it could not decrypt |
- * | `diskStalled` | it could not store a ring id in time, so the others may have gone on without it |
- * | `quorumExpired` | its candidates for the next ring, `nodeIds`, lacked the votes, and `ms` later no ring had decided on quorum |
- * | `quorumLost` | it lost quorum; `withoutDeviceVote` is present if it had a quorum device, which gave no vote |
- * | `quorumRegained` | it had quorum again, although no node had joined |
- * | `previousExit` | at its start: the previous daemon had exited with `code`, or had not recorded its exit in `boot` |
+ * | `paused` | The node's process did not run for `ms` milliseconds. |
+ * | `noCarrier` | The network interface with the node's `address` on `link` had no carrier. |
+ * | `interfaceDown` | That interface was not running for another reason. |
+ * | `addressMissing` | No interface had the node's `address` on `link`. |
+ * | `carrierLost` | The interface `device` had lost its carrier about `ms` milliseconds earlier, and the carrier had returned. |
+ * | `delayed` | Round trips to `nodeIds` on a knet `link` took `ms` milliseconds, because of the link or of a host. |
+ * | `lossy` | At least `percent` of the recent pings to `nodeIds` on a knet `link` were lost. |
+ * | `portClosed` | The addresses of `nodeIds` had answered "port unreachable" for `ms` milliseconds. |
+ * | `undecryptable` | `nodeIds` were outside the ring, and kept sending packets that the node could not decrypt. |
+ * | `diskStalled` | The node could not store a ring id in time, so the other members may have continued without it. |
+ * | `quorumExpired` | The candidates for the next ring, `nodeIds`, lacked the votes for quorum, and no ring had decided on quorum `ms` milliseconds later. |
+ * | `quorumLost` | The node lost quorum. `withoutDeviceVote` is present if the node had a quorum device that gave no vote. |
+ * | `quorumRegained` | The node regained quorum, although no node had joined. |
+ * | `previousExit` | Recorded at startup: the previous daemon had exited with `code`. If `code` is null, that daemon recorded no exit. |
  */
 export type MembershipObservation =
   | { readonly kind: "paused"; readonly ms: number }
@@ -25,7 +26,7 @@ export type MembershipObservation =
       readonly kind: "noCarrier" | "interfaceDown" | "addressMissing";
       readonly link: number;
       readonly address: string;
-      /** The name of the interface, if it is known. */
+      /** The name of the network interface, such as `eth0`, or null if the name is not known. */
       readonly device: string | null;
     }
   | {
@@ -54,21 +55,30 @@ export type MembershipObservation =
   | {
       readonly kind: "previousExit";
       readonly code: number | null;
-      /** The node on which a program asked for the daemon to be killed, as `corosync-cfgtool -k` does. */
+      /**
+       * The id of the node on which a program asked for the daemon to be killed, as `corosync-cfgtool -k` does. Absent
+       * if there was no such request.
+       */
       readonly killedBy?: number;
-      /** Absent if the daemon recorded its exit, or if the boot is not known. */
+      /**
+       * The boot of the host during which the previous daemon died. Absent if that daemon recorded its exit, or if the
+       * boot is not known.
+       */
       readonly boot?: {
-        /** The id that `journalctl -b` takes. */
+        /** The Linux boot id. Pass it to `journalctl -b` to read the log of that boot. */
         readonly id: string;
-        /** Whether the host has booted again since. */
+        /** True if the host has rebooted since the previous daemon ran. */
         readonly hasEnded: boolean;
       };
     };
 
-/** How a daemon's run ended. */
+/** How the previous daemon on a node ended: its exit code, which node had it killed, or the boot in which it died. */
 export type PreviousExit = Omit<Extract<MembershipObservation, { kind: "previousExit" }>, "kind">;
 
-/** Says what a node saw, without naming that node. */
+/**
+ * Returns a clause that describes an observation, such as "eth0 had no carrier (link 0)". The clause does not name the
+ * observing node.
+ */
 export function describeObservation(seen: MembershipObservation, name = byId): string {
   switch (seen.kind) {
     case "paused":
@@ -103,7 +113,10 @@ export function describeObservation(seen: MembershipObservation, name = byId): s
   }
 }
 
-/** Says how a daemon ended, as the rest of a sentence whose subject is that daemon. */
+/**
+ * Returns a phrase that describes how a daemon ended, such as "exited with status 1". The caller puts the subject, such
+ * as "the daemon", before the phrase.
+ */
 export function describeExit({ code, boot, killedBy }: PreviousExit, name = byId): string {
   if (killedBy !== undefined) return `was killed at the request of ${name(killedBy)}`;
   if (code !== null) return code === 0 ? "was shut down" : `exited with status ${code}`;

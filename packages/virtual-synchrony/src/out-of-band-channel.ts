@@ -1,7 +1,7 @@
 /**
- * Every kind of message beside the ring, with the byte that begins it (spec totem 2.11).
- * - `isAnswered`: a datagram of this kind makes its receiver send another, so their rate is limited
- * - `isFromAnyone`: it is accepted from nodes that are not listed
+ * The kinds of datagram on the out-of-band channel. `code` is the first byte of the datagram (spec totem 2.11).
+ * - `isAnswered`: the receiver replies to a datagram of this kind, so the rate of these datagrams is limited
+ * - `isFromAnyone`: a datagram of this kind is accepted even from a node that is not in the nodelist
  *
  * The codes 16 and 17 belong to replay protection, which the transport handles (spec replay 5).
  */
@@ -21,45 +21,60 @@ const BLOB_KINDS = {
 /** The first byte of an announcement, which replay protection has to recognize (spec replay 5). */
 export const ANNOUNCEMENT_CODE = DATAGRAM_KINDS.announcement.code;
 
-/** A message that fits into one packet, and may be lost. */
+/** The kinds of out-of-band message that fit into one packet. Such a message is not retransmitted, and may be lost. */
 export type DatagramKind = "echo" | "echoReply" | "offer" | "decline" | "announcement";
-/** Bytes that a node fetches from another, in chunks and with retries. */
+/**
+ * The kinds of large data (blobs) that a node can fetch from another node outside the ring. A blob is transferred in
+ * chunks, with retries.
+ */
 export type BlobKind = "report" | "configuration" | "history";
 
-/** `kind u8 | id u32 | index u16 | count u16`. The count is 0 in a request, and that of all chunks in a chunk. */
+/**
+ * The length of the header of a blob's request or chunk: `kind u8 | id u32 | index u16 | count u16`. `count` is 0 in a
+ * request. In a chunk, `count` is the total number of chunks.
+ */
 const HEADER_BYTES = 9;
-/** With headers and encryption, a chunk fits into the smallest MTU of IPv6. */
+/**
+ * The maximum payload of one chunk of a blob. With headers and encryption, a chunk still fits into the smallest MTU of
+ * IPv6.
+ */
 const CHUNK_BYTES = 1000;
-/** The chunks that one request gets, so that the answers of many nodes fit into the socket's buffer. */
+/**
+ * The number of chunks that are sent in reply to one request. The number is small, so that the replies of many nodes
+ * fit into the socket's buffer.
+ */
 const WINDOW_CHUNKS = 8;
 const REQUEST_INTERVAL_MS = 200;
 /** A fetch fails when this many requests in a row have brought no new chunk. */
 const REQUESTS_MAX = 25;
-/** The limits on what one node can make this one do in a second, for example with replayed packets. */
+/**
+ * The rate limits for each peer: how many of its requests this node answers in a second, and how many blobs this node
+ * creates for it. The limits protect against floods, for example of replayed packets.
+ */
 const ANSWERS_PER_SECOND = 200;
 const BLOBS_PER_SECOND = 4;
 
-/** What the channel uses of its ring member. */
+/** The clock, timers and packet transport that the out-of-band channel needs from the local node. */
 export interface ChannelHost {
-  /** The longest datagram, with its kind. */
+  /** The maximum length of a datagram in bytes, including the first byte, which gives its kind. */
   readonly datagramBytes: number;
-  /** Milliseconds of a monotonic clock. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   now(): number;
-  /** Returns a function that cancels the timer. */
+  /** Runs `task` once after `delayMs`. Returns a function that cancels the timer. */
   setTimer(delayMs: number, task: () => void): () => void;
   /** Returns a random integer in 0..limit-1. */
   random(limit: number): number;
-  /** Whether a node is another configured one. */
+  /** Returns true if `nodeId` is in the nodelist and is not this node. */
   isPeer(nodeId: number): boolean;
-  /** Sends a datagram to a node, or to all others if `nodeId` is null. */
+  /** Sends a datagram to one node, or to all other nodes if `nodeId` is null. */
   send(nodeId: number | null, datagram: Uint8Array): void;
 }
 
-/** A blob that is being fetched. */
+/** The handle of a running transfer, as returned by `OutOfBandChannel.fetch`. */
 export interface BlobFetch {
-  /** Whether any part of it has arrived. */
+  /** True once at least one chunk of the requested data has arrived. */
   readonly hasBegun: boolean;
-  /** Ends the fetch without a result. */
+  /** Cancels the transfer. The `done` callback of the fetch is not called. */
   cancel(): void;
 }
 
@@ -70,7 +85,7 @@ interface Transfer {
   readonly chunks: Uint8Array[];
   /** The number of chunks, or 0 until the first has arrived. */
   count: number;
-  /** The index that the latest request named. */
+  /** The index of the first chunk that the latest request asked for. */
   requested: number;
   fruitlessRequests: number;
   cancelTimer: () => void;
@@ -78,13 +93,14 @@ interface Transfer {
 
 interface Source {
   readonly make: (done: (blob: Uint8Array) => void) => void;
-  /** What each node has last asked for. Its blob is null while it is being made. */
+  /** The blob that each peer has last requested, by node id. `blob` is null while `make` is still producing it. */
   readonly copies: Map<number, { readonly id: number; blob: Uint8Array | null }>;
 }
 
 /**
- * The channel beside the ring. Its messages reach configured nodes in other rings, and pass while the ring stands still.
- * They are encrypted like the ring's packets, and a node that runs C Corosync ignores them.
+ * The out-of-band channel, which sends messages directly between nodes, outside the ring's total order. The messages
+ * reach configured nodes in other rings, and are delivered even while the ring is stalled. They are encrypted like the
+ * ring's packets. A node that runs C Corosync ignores them.
  */
 export class OutOfBandChannel {
   readonly #host: ChannelHost;
@@ -94,7 +110,7 @@ export class OutOfBandChannel {
   >();
   readonly #sources = new Map<BlobKind, Source>();
   readonly #transfers = new Map<number, Transfer>();
-  /** What each node has made this one do in the present second. */
+  /** How many answers and blobs each peer has requested in the current second, by node id, for the rate limits. */
   readonly #usage = new Map<number, { answers: number; blobs: number }>();
   #secondEndMs = Number.NEGATIVE_INFINITY;
   #closed = false;
@@ -103,17 +119,20 @@ export class OutOfBandChannel {
     this.#host = host;
   }
 
-  /** The longest payload of a datagram. */
+  /** The maximum payload of a datagram, in bytes. */
   get payloadBytes(): number {
     return this.#host.datagramBytes - 1;
   }
 
-  /** Sets the one handler of a kind. The payload is valid only during its call. */
+  /**
+   * Sets the handler for received datagrams of a kind, replacing any earlier handler. `payload` is valid only during
+   * the call to the handler.
+   */
   on(kind: DatagramKind, handler: (nodeId: number, payload: Uint8Array, address: string) => void): void {
     this.#handlers.set(kind, handler);
   }
 
-  /** Sends a datagram to a node, or to all others if `nodeId` is null. */
+  /** Sends a datagram to one node, or to all other nodes if `nodeId` is null. */
   send(nodeId: number | null, kind: DatagramKind, payload: Uint8Array): void {
     const datagram = new Uint8Array(1 + payload.length);
     datagram[0] = DATAGRAM_KINDS[kind].code;
@@ -122,16 +141,18 @@ export class OutOfBandChannel {
   }
 
   /**
-   * Lets other nodes fetch a blob, and forgets the blobs of this kind that they were fetching. `make` is called once
-   * for each fetch. It refuses by not calling `done`.
+   * Lets other nodes fetch blobs of this kind, and discards the blobs of this kind that they were already fetching.
+   * `make` is called once for each fetch, and passes the blob to `done`. To refuse a fetch, `make` does not call
+   * `done`.
    */
   serve(kind: BlobKind, make: (done: (blob: Uint8Array) => void) => void): void {
     this.#sources.set(kind, { make, copies: new Map() });
   }
 
   /**
-   * Fetches a blob. `done` gets null if the transfer makes no progress for 5 s. A node serves one blob of a kind to
-   * another at a time, so end one fetch before the next.
+   * Fetches a blob from another node, and passes it to `done`. `done` receives null if the transfer makes no progress
+   * for 5 s. A node serves only one blob of each kind to each peer at a time, so finish or cancel a fetch before
+   * starting the next fetch of that kind from the same node.
    */
   fetch(nodeId: number, kind: BlobKind, done: (blob: Uint8Array | null) => void): BlobFetch {
     let id = this.#host.random(2 ** 32);
@@ -150,7 +171,7 @@ export class OutOfBandChannel {
     };
   }
 
-  /** Handles a datagram from `address`. One that is malformed or not expected is ignored. */
+  /** Handles a datagram that `nodeId` has sent from `address`. A malformed or unexpected datagram is ignored. */
   receive(nodeId: number, datagram: Uint8Array, address: string): void {
     if (this.#closed) return;
     const isPeer = this.#host.isPeer(nodeId);
@@ -200,7 +221,8 @@ export class OutOfBandChannel {
       this.#end(id, transfer);
       transfer.done(concatenate(transfer.chunks));
     } else if (missing >= transfer.requested + WINDOW_CHUNKS) this.#request(id, transfer);
-    // The request that is still open counts, or the fetch would fail one interval later than promised.
+    // Count the outstanding request as the first without progress. Otherwise the fetch would time out one interval
+    // later than documented.
     else transfer.fruitlessRequests = 1;
   }
 
@@ -229,7 +251,8 @@ export class OutOfBandChannel {
       if (known.blob !== null) this.#sendChunks(nodeId, kind, id, known.blob, first);
       return;
     }
-    // A request for later chunks belongs to a blob that is gone. Those of a new blob would not fit the others.
+    // A request for later chunks refers to a blob that has been discarded. The chunks of a new blob would not match the
+    // chunks that the peer already has.
     if (first > 0 || ++this.#usage.get(nodeId)!.blobs > BLOBS_PER_SECOND) return;
     for (const other of copies.keys()) if (!this.#host.isPeer(other)) copies.delete(other);
     const copy = { id, blob: null as Uint8Array | null };
@@ -267,7 +290,9 @@ export class OutOfBandChannel {
   }
 }
 
-/** The length of the longest blob of a kind. A node that fetches a longer one ignores its chunks. */
+/**
+ * Returns the maximum length of a blob of this kind, in bytes. A node that fetches a longer blob ignores its chunks.
+ */
 export function blobBytesMax(kind: BlobKind): number {
   return BLOB_KINDS[kind].chunksMax * CHUNK_BYTES;
 }

@@ -1,27 +1,47 @@
-/** Says which node is kept out of the ring for being unstable, why, and what ends it. The log and all tools use these words. */
+/**
+ * Describes which node is kept out of the ring for being unstable, why, and when it returns. The log and all tools use
+ * these texts.
+ */
 import { byId, seconds } from "./describe-reason.ts";
 
-/** A quarantine as one node sees it. A newer daemon may report other kinds and harms. */
+/**
+ * One node's report of a quarantine, in which an unstable node is kept out of the ring so that it cannot stall the
+ * other nodes. A newer daemon may report values of `kind` and `harm` that are not listed here.
+ */
 export interface QuarantineReport {
   /**
+   * Which node is kept out, from the point of view of the reporting node:
+   *
    * - `quarantined`: the majority keeps the node in `nodeIds` out;
-   * - `quarantinedBy`: a majority keeps this node out;
-   * - `withdrawn`: this node keeps itself out of a ring with C members;
-   * - `alone`: this node has lost quorum, and stays in a ring of its own so that programs can act on the loss;
-   * - `split`: the ring has stalled, and no majority could decide.
+   * - `quarantinedBy`: a majority keeps the reporting node out;
+   * - `withdrawn`: the reporting node is in self-quarantine. It keeps itself out of a ring that has excluded it,
+   *   because that ring has C Corosync members, which cannot keep a node out;
+   * - `alone`: the reporting node has lost quorum, and stays in a single-node ring so that programs can act on the
+   *   loss;
+   * - `split`: the ring has stalled on a lossy path between two equal halves, and the reporting node ignores the other
+   *   half.
    */
   readonly kind: string;
-  /** What the node that is kept out has caused: `stalls` or `partition`. */
+  /**
+   * The reason for the quarantine: `stalls` if the ring stalled while the node was not answering reliably, or
+   * `partition` if the node is cut off from some of the other nodes.
+   */
   readonly harm: string;
-  /** The nodes on the other side, as far as this node knows them. */
+  /**
+   * The ids of the nodes that the reporting node is ignoring. For the kind `quarantined`, this is the quarantined node.
+   * For the other kinds, these are the nodes from which the reporting node is separated, as far as it knows them.
+   */
   readonly nodeIds: readonly number[];
-  /** This node's quarantine time. */
+  /**
+   * The reporting node's setting `totem.quarantine_time`, in milliseconds: how long a node that has stalled the ring
+   * must be free of faults before it rejoins.
+   */
   readonly ms: number;
 }
 
-/** The beginning or the end of a quarantine. */
+/** The notification that a quarantine, which keeps an unstable node out of the ring, has begun or ended. */
 export interface QuarantineEvent extends QuarantineReport {
-  /** Which of the two it is. */
+  /** Whether the quarantine has begun or ended. */
   readonly event: "began" | "ended";
 }
 
@@ -30,11 +50,19 @@ const HARMS = new Map([
   ["partition", "it is cut off from some of the other nodes"],
 ]);
 
-/** Needs neither quorum nor a file. The time has to be restored, or the node could stall the ring indefinitely. */
+/**
+ * The advice on ending a quarantine by hand. This method needs neither quorum nor a change to corosync.conf. The
+ * setting must be restored afterwards, or the node could stall the ring indefinitely.
+ */
 const ADVICE =
   "To admit the node at once, at the risk of another stall, set totem.quarantine_time to 0 on all nodes and then restore its value, using corosync-cmapctl, cmap.set or ring.reconfigure";
 
-/** Makes a report for each quarantined peer, and one for each way in which this node is separated from its peers. */
+/**
+ * Returns one report for each quarantined peer, and one report for each other kind of separation between this node and
+ * its peers.
+ * @param separations the peers that this node is ignoring, with the reason for each
+ * @param ms this node's `totem.quarantine_time`, in milliseconds
+ */
 export function quarantineReports(
   separations: ReadonlyMap<number, Pick<QuarantineReport, "kind" | "harm">>,
   ms: number,
@@ -49,22 +77,27 @@ export function quarantineReports(
 }
 
 /**
- * The nodes that are kept out as unstable. A ring of a node's own names none, because it only follows from a loss of
- * quorum, and a sound node can lose quorum too.
- * @param reporter the node that made the report
+ * Returns the ids of the nodes that a report shows to be kept out as unstable. The list is empty for the kind `alone`:
+ * a single-node ring only follows from a loss of quorum, and a healthy node can lose quorum too.
+ * @param reporter the id of the node that made the report
  */
 export function keptOutNodes({ kind, nodeIds }: QuarantineReport, reporter: number): readonly number[] {
   if (kind === "alone") return [];
   return kind === "quarantinedBy" || kind === "withdrawn" ? [reporter] : nodeIds;
 }
 
-/** What the node has to be in order to return. */
+/**
+ * Returns the condition on which a quarantine ends: `stable` if the node must be free of faults for the quarantine
+ * time, or `reachable` if a network path must work again.
+ */
 export function quarantinedUntil({ kind, harm }: QuarantineReport): "stable" | "reachable" {
   return kind === "split" || harm === "partition" ? "reachable" : "stable";
 }
 
 /**
- * Returns whole sentences. The first letter is not capitalized, because it may belong to a node's name.
+ * Describes a quarantine, or its end, in complete sentences. The first letter is not capitalized, because it may belong
+ * to a node's name.
+ * @param name returns the name to show for a node id
  * @param reporter the name of the node that made the report
  */
 export function describeQuarantine(
