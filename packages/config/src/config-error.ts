@@ -3,7 +3,10 @@ import { hideEnd, misplacedKey } from "./misplaced-key.ts";
 /** The startup step in which a configuration failed (spec config 3.1). */
 export type ConfigStep = "file" | "logging" | "state-directory" | "totem" | "validation" | "system";
 
-/** Exit codes of the daemon for a configuration that it cannot run with (spec config 10.4). */
+/**
+ * The status with which the daemon exits if it cannot use its configuration: 7 for invalid log settings, 16 for an
+ * unusable state directory, and 8 for any other error (spec config 10.4).
+ */
 export type ConfigExitCode = 7 | 8 | 16;
 
 /** The exit code for an error in each step. */
@@ -16,7 +19,7 @@ export const EXIT_CODES: Readonly<Record<ConfigStep, ConfigExitCode>> = {
   system: 8,
 };
 
-/** Where in a file an error is; lines count from 1. */
+/** A position in a configuration file: the file's path, and a line number that counts from 1. */
 export interface FilePosition {
   readonly file: string;
   readonly line: number;
@@ -78,36 +81,44 @@ export type ConfigErrorCode =
   | "consensus-below-join"
   | "retransmit-interval-too-short";
 
-/** What a `ConfigError` is about. Each code has the fields that apply to it. */
+/** The key, value and limits that a `ConfigError` concerns. Which fields are present depends on the error's `code`. */
 export interface ConfigErrorDetails {
-  /** The key at fault, as cmap names it, or the path of a section. The file need not contain it. */
+  /**
+   * The full name of the key that caused the error, such as `nodelist.node.0.nodeid`, or the path of a section. The key
+   * may be missing from the file.
+   */
   readonly key?: string;
-  /** The value at fault, as text. It is never the cluster's key. */
+  /** The value that caused the error, as text. The cluster's secret key never appears here. */
   readonly value?: string;
   /** Other keys that contribute to the error, the most relevant first. */
   readonly relatedKeys?: readonly string[];
   /** The valid values, key names or transports, if they are a fixed set. */
   readonly allowed?: readonly string[];
-  /** The lowest and the highest valid number, in the unit of the key. */
+  /** The lowest valid number, in the unit of the key. `max` is the highest. */
   readonly min?: number | bigint;
   readonly max?: number | bigint;
   /** The path of the section around a syntax error, or "" at the top level. */
   readonly section?: string;
-  /** The line on which the unclosed section begins. */
+  /** The number of the line on which the unclosed section begins, for the error `missing-closing-brace`. */
   readonly sectionLine?: number;
-  /** The line at fault. Only syntax errors have it; for the others, ask `ConfigMap.position` about `key`. */
+  /**
+   * The file and line that caused the error. Only errors of the step `file` have this field. For other errors, pass
+   * `key` to `ConfigMap.position`.
+   */
   readonly position?: FilePosition;
 }
 
 /**
- * A configuration that cannot be used. `message` is one line for people; programs should use `code`
- * and `details`. Errors of the steps `file` and `logging` occur before logging is set up, so the daemon writes them to
- * stderr. It logs the others.
+ * The error for a configuration that cannot be used. `message` is a single line for people to read; programs should use
+ * `code` and `details`.
+ *
+ * Errors of the steps `file` and `logging` occur before logging is set up, so the daemon writes them to stderr. Errors
+ * of later steps go to the daemon's log.
  */
 export class ConfigError extends Error {
   override readonly name = "ConfigError";
   readonly exitCode: ConfigExitCode;
-  /** The message without its prefix. */
+  /** The error message without its prefix, such as "parse error in config: " or the file name and line number. */
   readonly summary: string;
 
   /** @param prefix what is printed before the summary, such as "parse error in config: " */

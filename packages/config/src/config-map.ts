@@ -14,7 +14,7 @@ export type ReadonlyConfigMap = Omit<
   "set" | "delete" | "setNumber" | "setU64" | "setString" | "store" | "addService"
 >;
 
-/** A line of a file whose value a later line has replaced with another. */
+/** A line of the configuration file that has no effect, because a later line sets the same key to a different value. */
 export interface ReplacedValue {
   readonly key: string;
   readonly position: FilePosition;
@@ -27,8 +27,11 @@ interface Entry {
 }
 
 /**
- * The configuration as typed cmap keys. Keys are sorted by their bytes, and every rule about "the first node" refers to
- * this order (spec config 1.5).
+ * A parsed configuration: a map from dotted key names, such as `totem.token`, to typed values. The names are those of
+ * cmap, the daemon's configuration map.
+ *
+ * Keys are sorted by their bytes, so `nodelist.node.10` comes before `nodelist.node.2`. Every rule about "the first
+ * node" refers to this order (spec config 1.5).
  */
 export class ConfigMap extends TypedMap implements Iterable<[key: string, value: IcmapValue]> {
   readonly #entries = new Map<string, Entry>();
@@ -37,7 +40,7 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
   /** The cached result of `keys`, or null if a key has been added or removed since. */
   #sorted: readonly string[] | null = null;
 
-  /** Used by logs, errors and debuggers: shows everything but the cluster's secret. */
+  /** Returns the keys and values for `console.log` and `util.inspect`, with the secret in `totem.key` hidden. */
   [Symbol.for("nodejs.util.inspect.custom")](): ReadonlyMap<string, unknown> {
     const shown = new Map<string, unknown>();
     for (const [key, value] of this)
@@ -49,7 +52,10 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
     return this.#entries.size;
   }
 
-  /** The sections that name service packages, in file order. cmap has the keys of the last one. */
+  /**
+   * The `service` sections that name a package to load, in file order. The map's `service.*` keys hold only the values
+   * that were set last.
+   */
   get services(): readonly ServiceSection[] {
     return this.#services;
   }
@@ -59,19 +65,19 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
     return this.#replaced;
   }
 
-  /** Adds a section that names a service package. */
+  /** Appends a `service` section to `services`. */
   addService(section: ServiceSection): void {
     this.#services.push(section);
   }
 
-  /** The value under a key, with its type. */
+  /** Returns the value of a key together with its type, or undefined if the key is absent. */
   get(key: string): IcmapValue | undefined {
     return this.#entries.get(key)?.value;
   }
 
   /**
-   * Stores a value; the name of the key is not checked.
-   * @param position where the value comes from; left out for one that no line of a file gives
+   * Stores a value, without checking that the key's name is valid.
+   * @param position the file and line that set the value; omit it for a value that does not come from a file
    */
   set(key: string, value: IcmapValue, position?: FilePosition): void {
     if (!this.#entries.has(key)) this.#sorted = null;
@@ -93,14 +99,18 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
     if (existed) this.#sorted = null;
   }
 
-  /** The line of a file that gave a key its value; undefined when none did. */
+  /**
+   * Returns the file and line that set a key. Returns undefined if the key is absent, or its value does not come from a
+   * file.
+   */
   position(key: string): FilePosition | undefined {
     return this.#entries.get(key)?.position;
   }
 
   /**
-   * Stores a key that came from a file.
-   * @throws LineError when cmap does not allow the name (spec config 1.5)
+   * Stores a value that was read from a file. If an earlier line set the key to a different value, that line is added
+   * to `replaced`.
+   * @throws LineError if the key's name is not valid in cmap (spec config 1.5)
    */
   store(key: string, value: IcmapValue, position: FilePosition): void {
     if (!isValidKey(key)) {
@@ -112,13 +122,13 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
     this.set(key, value, position);
   }
 
-  /** All keys, in the order of their bytes. */
+  /** Returns the names of all keys, sorted by their bytes. */
   keys(): readonly string[] {
     this.#sorted ??= [...this.#entries.keys()].sort((a, b) => (a < b ? -1 : 1));
     return this.#sorted;
   }
 
-  /** The keys that begin with a prefix, in the order of their bytes. */
+  /** Returns the names of the keys that begin with `prefix`, sorted by their bytes. */
   keysUnder(prefix: string): readonly string[] {
     const keys = this.keys();
     let start = 0;
@@ -133,7 +143,7 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
     return keys.slice(start, end);
   }
 
-  /** Keys and values, in the order of the keys' bytes. */
+  /** Yields each key with its value, sorted by the bytes of the keys. */
   *[Symbol.iterator](): Iterator<[key: string, value: IcmapValue]> {
     for (const key of this.keys()) {
       const value = this.get(key);

@@ -13,22 +13,26 @@ export const INTEGER_RANGES: Readonly<Record<IntegerType, { readonly min: number
   u32: { min: 0, max: 0xffff_ffff },
 };
 
-/** The types that a key can have; `str` is any text. */
+/** The types that the value of a configuration key can have. `str` is any text. */
 export type KeyType = IntegerType | "u64" | "str";
 
 /**
- * The effect of a key in this version. A `used` key takes effect. An `own` key is our extension, which C only stores. A
- * `later` key is accepted for a feature that is not implemented yet. A `stored` key is only stored, even by corosync
- * 3.1.7. A `legacy` key belongs to 2.x and no longer has a meaning.
+ * The effect that a configuration key has in this version:
+ *
+ * - `used`: the key takes effect.
+ * - `own`: the key is an extension of this implementation. C Corosync only stores it.
+ * - `later`: the key is accepted, but its feature is not implemented yet.
+ * - `stored`: the key is only stored, even by C Corosync 3.1.7.
+ * - `legacy`: the key belongs to Corosync 2.x and no longer has a meaning.
  */
 export type KeyUse = "used" | "own" | "later" | "stored" | "legacy";
 
 /** A key that `corosync.conf` can have. */
 export interface CatalogueKey {
-  /** Section and name as the file has them, such as `totem.interface.mcastport`. */
+  /** The section and name of the key as they are written in the file, such as `totem.interface.mcastport`. */
   readonly path: string;
   readonly type: KeyType;
-  /** The default, or a description of how it is derived. Null if there is none. */
+  /** The key's default value, or a description of how the default is derived. Null if the key has no default. */
   readonly fallback: string | null;
   readonly meaning: string;
   /** The allowed values, if the key accepts only a fixed set of values. */
@@ -38,8 +42,11 @@ export interface CatalogueKey {
   /** The release of C Corosync that introduced the key, if it is later than 3.1.7. */
   readonly since?: string;
   /**
-   * Why corosync-doctor does not compare the key between nodes: its value is a `secret`, it may differ `perNode`, or a
-   * difference is found `indirectly`, by another check or in the values that follow from it.
+   * The reason why corosync-doctor does not compare this key between nodes. Undefined if the key has no such exemption.
+   *
+   * - `secret`: the value is a secret.
+   * - `perNode`: the value may differ between nodes.
+   * - `indirectly`: a difference is found by another check, or in the values that are derived from this key.
    */
   readonly notCompared?: "secret" | "perNode" | "indirectly";
   readonly use: KeyUse;

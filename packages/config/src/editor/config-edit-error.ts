@@ -1,8 +1,8 @@
-/** An edit of corosync.conf that cannot be made. */
+/** Thrown when a requested edit of corosync.conf cannot be made. */
 export class ConfigEditError extends Error {
   override readonly name = "ConfigEditError";
 
-  /** @param code `name-taken` if a new node has the name of a listed one */
+  /** @param code `name-taken` if a new node has the same name as a node in the nodelist, and `invalid` otherwise */
   constructor(
     readonly code: "invalid" | "name-taken",
     message: string,

@@ -12,7 +12,7 @@ import { setValue } from "./set-value.ts";
 // Edits of the text of corosync.conf. They keep comments, order and indentation, and change only the lines concerned.
 // All of them throw the ConfigError of `parseConfig` for malformed text.
 
-/** A node to add. */
+/** The name and addresses of a node that `addNode` adds to the nodelist. */
 export interface NewNode {
   readonly name: string;
   /** The node's address on each link of the cluster, in the order of the link numbers. */
@@ -23,9 +23,13 @@ export interface NewNode {
 const PLAIN_VALUE = /^[\w.:%-]{1,253}$/;
 
 /**
- * Appends a node with the next id to the nodelist, raises `config_version`, and adapts `two_node`, `expected_votes` and
- * the votes of an `lms` quorum device.
- * @throws ConfigEditError if the name or an address is taken or malformed, or the number of links differs
+ * Returns the text of a corosync.conf with a node appended to the nodelist. The new node's id is the highest existing
+ * id plus 1.
+ *
+ * The edit also increments `config_version`, and adapts `two_node`, `expected_votes` and the votes of a quorum device
+ * that uses the `lms` algorithm.
+ * @throws ConfigEditError if the name or an address is malformed or already in use, or if the node does not have
+ *   exactly one address for each link
  */
 export function addNode(text: string, node: NewNode): string {
   checkOptions(node, { name: STRING, addresses: STRINGS }, ["name", "addresses"]);
@@ -53,11 +57,13 @@ export function addNode(text: string, node: NewNode): string {
 }
 
 /**
- * Removes a node from the nodelist, raises `config_version`, and adapts the same keys as `addNode`, and
- * `auto_tie_breaker_node` and the quorum device's `tie_breaker`. If one of these names no other node, it is removed,
- * so that the lowest id breaks ties.
+ * Returns the text of a corosync.conf with a node removed from the nodelist.
+ *
+ * The edit also increments `config_version` and adapts the same quorum keys as `addNode`. It removes the node's id from
+ * `auto_tie_breaker_node` and from the quorum device's `tie_breaker`. If such a key then names no node, the key is
+ * removed, so that the lowest node id breaks ties.
  * @param name the node's name, one of its addresses, or its id
- * @throws ConfigEditError if there is no such node, or it is the last one
+ * @throws ConfigEditError if there is no such node, or if it is the only node of the cluster
  */
 export function removeNode(text: string, name: string): string {
   checkArgument("name", name, STRING);

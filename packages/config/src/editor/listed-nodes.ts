@@ -8,9 +8,9 @@ import { parseConfig } from "../parser/parse-config.ts";
 /** A `node` section of the nodelist. */
 export interface ListedNode {
   readonly name: string | null;
-  /** Null if the section has none, which udp and udpu allow. */
+  /** The node's id, or null if its section has no `nodeid`. The transports udp and udpu allow that. */
   readonly nodeId: number | null;
-  /** The addresses in the order of their link numbers. */
+  /** The node's addresses or host names (`ring0_addr`, `ring1_addr` and so on), in the order of their link numbers. */
   readonly addresses: readonly string[];
   readonly votes: number;
 }
@@ -22,7 +22,10 @@ interface ListedHost {
   readonly address: string;
 }
 
-/** Returns the nodes of the nodelist, in the order of the file. */
+/**
+ * Parses the text of a corosync.conf, and returns the nodes of its nodelist in file order. Host names are not resolved.
+ * @throws ConfigError if `parseConfig` rejects the text
+ */
 export function listNodes(text: string): readonly ListedNode[] {
   return nodesOf(parseConfig(text));
 }

@@ -32,11 +32,22 @@ const VALUE_SCHEMA = expecting(
 );
 
 /**
- * Returns the text with one key set, or with null removed. Comments and layout stay, and so does `config_version`.
- * @param key as `parseConfig` names it: `totem.token`, `totem.interface.1.mcastport` for link 1, `nodelist.node.0.name`
- *   for the first node. A missing section is added, except for a node. Null also removes a subsection: `quorum.device`.
- * @throws ConfigError if `parseConfig` refuses the text or the result; ConfigEditError if the result would differ from
- *   the text in anything but what was asked
+ * Returns the text of a corosync.conf with one key set to `value`, or removed if `value` is null. Comments and layout
+ * are preserved, and `config_version` is not incremented.
+ *
+ * A missing section is added, except for a `node` section. If `key` names a subsection, such as `quorum.device`, null
+ * removes the whole subsection.
+ * @param key the key's name as in the result of `parseConfig`: for example `totem.token`, `totem.interface.1.mcastport`
+ *   for link 1, or `nodelist.node.0.name` for the first node
+ * @throws ConfigError if `parseConfig` rejects the original or the edited text
+ * @throws ConfigEditError if the edit cannot be made, or would change anything other than the requested key
+ * @example
+ * ```ts
+ * import { setValue } from "@corosync/config";
+ *
+ * const text = "totem {\n  version: 2\n  token: 3000\n}\n";
+ * console.log(setValue(text, "totem.token", 5000)); // the same text, with "token: 5000"
+ * ```
  */
 export function setValue(text: string, key: string, value: string | number | bigint | null): string {
   checkArgument("key", key, KEY_SCHEMA);

@@ -12,31 +12,42 @@ import type { TotemTimers } from "./totem/totem-timers.ts";
 /** A node and its address on one link. */
 export interface ConfiguredMember {
   readonly nodeId: number;
-  /** The node's `name`, or null. */
+  /** The node's `name` in the nodelist, or null if it has none. */
   readonly name: string | null;
   /**
-   * The host name that is looked up again while the node is away. It is null for a fixed address: a numeric one, one
-   * from which the node id is derived, and every address of this node or of the udp transport.
+   * The node's host name, which the daemon resolves again while the node is absent from the cluster. Null if the
+   * address is fixed, which is the case when:
+   *
+   * - the configured address is numeric;
+   * - the node id is derived from the address;
+   * - the member is the local node; or
+   * - the transport is udp.
    */
   readonly hostName: string | null;
-  /** The numeric address. It is null if `hostName` does not resolve, which needs the option `allowUnresolved`. */
+  /**
+   * The node's numeric address. Null if `hostName` does not resolve, which is accepted only with the option
+   * `allowUnresolved`.
+   */
   readonly address: string | null;
   readonly family: IpFamily | null;
 }
 
-/** One link: the only one of udp and udpu, one of up to eight of knet. */
+/**
+ * The settings of a link, which is one network path between the nodes. The transports udp and udpu have exactly one
+ * link, and knet has up to eight.
+ */
 export interface LinkSettings {
   readonly linkNumber: number;
   /** The numeric address of this node on the link, or null if it has none. */
   readonly localAddress: string | null;
   readonly port: number;
-  /** The nodes on the link, in cmap order (spec config 1.5). */
+  /** The nodes that have an address on this link, sorted by the bytes of their configuration keys (spec config 1.5). */
   readonly members: readonly ConfiguredMember[];
   readonly knet: {
     readonly transport: "udp" | "sctp";
     readonly priority: number;
     readonly pingIntervalMs: number;
-    /** The ping interval while the link is not up. */
+    /** The interval between pings while the link is not up, in milliseconds. */
     readonly downPingIntervalMs: number;
     readonly pingTimeoutMs: number;
     readonly pingPrecision: number;
@@ -51,7 +62,7 @@ export interface MulticastSettings {
   readonly broadcast: boolean;
 }
 
-/** A complete, valid configuration. */
+/** A validated corosync.conf, evaluated for one host, with defaults applied and host names resolved. */
 export interface Configuration {
   readonly transport: TransportName;
   readonly totem: TotemTimers;
@@ -61,25 +72,28 @@ export interface Configuration {
   readonly nodeId: number;
   /** This node's entry in the nodelist, or null if the file has no nodelist. */
   readonly localNode: {
-    /** The node's number in the nodelist. */
+    /**
+     * The index of this node's section in the nodelist, counted from 0. This is the N in `nodelist.node.N`, not the
+     * node id.
+     */
     readonly position: number;
     readonly name: string | null;
   } | null;
-  /** The nodes on the first link, this one included, in the order of cmap. */
+  /** The nodes on the first link, including the local node, sorted by the bytes of their configuration keys. */
   readonly members: readonly ConfiguredMember[];
   /**
-   * Whether a nodelist names all members. Without one, the ring may contain other nodes, and the ids in `members` are
-   * provisional until those nodes are heard.
+   * True if the file has a nodelist, which names all members. Without a nodelist, the ring may contain nodes that are
+   * not in `members`, and the id of another node in `members` is provisional until a packet from that node arrives.
    */
   readonly membersListed: boolean;
   /**
-   * The numeric local address that udp and udpu bind (spec config 3.7). It is null if no interface matches, and the
-   * daemon then waits for the node's address in the nodelist.
+   * The numeric local address to which the transports udp and udpu bind (spec config 3.7). Null if no network interface
+   * matches. The daemon then waits until the host has the address that the nodelist gives for this node.
    */
   readonly bindAddress: string | null;
   /**
-   * The host or network address from which `bindAddress` was looked up. It is null if the configuration gives this node
-   * no address, which C detects only at startup.
+   * The configured host or network address that was used to find `bindAddress`. Null if the configuration gives this
+   * node no address, an error that C Corosync detects only at startup.
    */
   readonly wantedBindAddress: string | null;
   /** The port of the first link. */
@@ -96,14 +110,26 @@ export interface Configuration {
   readonly system: SystemSettings;
   /** The keys of the quorum section, which the quorum service reads. */
   readonly quorum: ReadonlyMap<string, IcmapValue>;
-  /** The packages of services to load, in this order. */
+  /** The service packages that the daemon loads, in the order of loading. */
   readonly services: readonly ServiceSection[];
-  /** The whole configuration as cmap keys, including those that evaluation adds. */
+  /**
+   * The whole configuration as dotted keys, as in the daemon's configuration map (cmap). It includes derived keys, such
+   * as the timeouts in effect under `runtime.config.totem`.
+   */
   readonly cmap: ReadonlyConfigMap;
-  /** Our own warnings about keys and values that have no effect. MAIN logs them at startup. */
+  /**
+   * Warnings about keys and values that have no effect. The daemon logs them at startup; C Corosync does not give these
+   * warnings.
+   */
   readonly unusedKeyWarnings: readonly string[];
-  /** Our own warnings about settings that put the cluster at risk. They are logged at startup and at each reload. */
+  /**
+   * Warnings about settings that put the cluster at risk. The daemon logs them at startup and at each reload; C
+   * Corosync does not give these warnings.
+   */
   readonly riskWarnings: readonly string[];
-  /** Warnings for MAIN to log, in this order. */
+  /**
+   * Warnings about outdated settings in the `totem` section. The daemon logs them in this order, under the subsystem
+   * MAIN.
+   */
   readonly warnings: readonly string[];
 }

@@ -6,7 +6,10 @@ export interface InterfaceAddress {
   readonly address: IpAddress;
   readonly netmask: IpAddress;
   readonly loopback: boolean;
-  /** The result of a reverse look-up of the address; null when there is none or it was not made. */
+  /**
+   * The host name that a reverse lookup of the address returned. Null if the address has no name, or no lookup was
+   * made.
+   */
   readonly hostName: string | null;
 }
 

@@ -26,26 +26,33 @@ import { totemWarnings } from "./totem/totem-warnings.ts";
 const NO_CONFIG_VERSION = 0n;
 const NO_DSCP = 0;
 
-/** Options of an evaluation. */
+/** Options that control how strictly a parsed configuration is validated. */
 export interface EvaluationOptions {
-  /** Skips the checks that are made only at startup, as `corosync -t` does. */
+  /** If true, skips the checks that the daemon makes only at startup, as `corosync -t` does. Defaults to false. */
   readonly testOnly?: boolean;
   /**
-   * Accepts another node's host name that does not resolve, as the daemon does when it starts. The member then has no
-   * address. It also finds this node by its address on any link, not only on link 0. By default both are errors, as in C.
+   * If true, relaxes two checks, as the daemon does when it starts:
+   *
+   * - The host name of another node need not resolve. That member's `address` is then null.
+   * - The local node may be identified by its address on any link, not only on link 0.
+   *
+   * Defaults to false, which makes both cases errors, as in C Corosync.
    */
   readonly allowUnresolved?: boolean;
 }
 
-/** The result of an evaluation: a configuration, or an error with all that was known before it. */
+/**
+ * The result of `loadConfig`: either a valid configuration, or the first error together with the log settings and
+ * warnings that were read before the error occurred.
+ */
 export type Evaluation =
   | { readonly configuration: Configuration; readonly error: null }
   | {
       readonly configuration: null;
       readonly error: ConfigError;
-      /** How to log the error; null when logging itself is at fault. */
+      /** The log settings with which to report the error. Null if the error occurred before or while they were read. */
       readonly logging: LogSettings | null;
-      /** Warnings for MAIN to log before the error. */
+      /** Warnings that the daemon logs before the error, under the subsystem MAIN. */
       readonly warnings: readonly string[];
     };
 

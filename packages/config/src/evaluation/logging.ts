@@ -13,7 +13,7 @@ import {
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { LogFiles } from "./environment.ts";
 
-/** The destinations of one subsystem's log, and the priority of each (spec config 9.1, 9.5). */
+/** The log file and the log levels of one subsystem of the daemon, such as TOTEM or CPG (spec config 9.1, 9.5). */
 export interface SubsystemLogSettings {
   /** Least severe level that goes to the log file, and to stderr. */
   readonly fileLevel: LogLevel;
@@ -22,18 +22,21 @@ export interface SubsystemLogSettings {
   readonly logFile: string | null;
 }
 
-/** The logging section, resolved. */
+/** The settings of the `logging` section of corosync.conf, with defaults applied. */
 export interface LogSettings {
   readonly timestamp: "off" | "on" | "hires";
   readonly fileLine: boolean;
   readonly functionName: boolean;
   readonly blackbox: boolean;
-  /** One JSON object per line instead of the C daemon's text (`logging.json`, not a key of the C daemon). */
+  /**
+   * True if the log is written as one JSON object per line instead of plain text. This is `logging.json`, a key that C
+   * Corosync does not have.
+   */
   readonly json: boolean;
   readonly toStderr: boolean;
   readonly toSyslog: boolean;
   readonly syslogFacility: string;
-  /** Settings of subsystems that have none of their own. */
+  /** The log settings for subsystems that have no `logger_subsys` section. */
   readonly topLevel: SubsystemLogSettings;
   readonly subsystems: ReadonlyMap<string, SubsystemLogSettings>;
 }

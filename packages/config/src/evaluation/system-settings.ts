@@ -6,23 +6,29 @@ import type { ReadonlyConfigMap } from "../config-map.ts";
 import { SIGNED_DECIMAL } from "../parser/values.ts";
 import type { ConfigEnvironment } from "./environment.ts";
 
-/** The system section (spec config 2.5). */
+/** The settings of the `system` section of corosync.conf, with defaults applied (spec config 2.5). */
 export interface SystemSettings {
   readonly stateDirectory: string;
   /**
-   * Directory for IPC sockets in the file system instead of abstract names, or null
-   * (`system.ipc_socket_dir`, not a key of the C daemon).
+   * The directory in which the daemon creates the socket files for its clients, or null to use Linux's abstract socket
+   * names. This is `system.ipc_socket_dir`, a key that C Corosync does not have.
    */
   readonly ipcSocketDirectory: string | null;
   /**
-   * The most MiB of events that may be queued for all clients; 0 leaves it to the size of the memory
-   * (`system.ipc_backlog_limit`, not a key of the C daemon).
+   * The maximum size of the unread events that the daemon queues for all its clients together, in MiB. With 0, the
+   * limit is derived from the size of the memory. This is `system.ipc_backlog_limit`, a key that C Corosync does not
+   * have.
    */
   readonly ipcBacklogMebibytes: number;
-  /** What encrypts the ring's packets (`system.crypto_library`, not a key of the C daemon). */
+  /**
+   * The library that encrypts the ring's packets. This is `system.crypto_library`, a key that C Corosync does not have.
+   */
   readonly cryptoLibrary: CryptoLibrary;
   readonly realtimeScheduling: boolean;
-  /** The nice value of the process group, or one end of its range. Null means that it is not set. */
+  /**
+   * The nice value of the daemon's process group, or "max" or "min" for the highest or lowest priority. Null if
+   * `system.priority` is not set.
+   */
   readonly priority: number | "max" | "min" | null;
   readonly moveToRootCgroup: "yes" | "no" | "auto";
 }

@@ -9,15 +9,17 @@ export interface Finding {
   readonly file: string;
   /** The line number, counted from 1, or null if no single line is at fault. */
   readonly line: number | null;
-  /** First character at fault, counting from 1; null without a line. */
+  /** The column at which the faulty text begins, counted from 1. Null if `line` is null. */
   readonly column: number | null;
-  /** The number of characters at fault, or 0 without a line. */
+  /** The length of the faulty text in characters, or 0 if `line` is null. */
   readonly length: number;
-  /** The line itself, or null. */
+  /** The text of the line that the finding concerns, or null if it concerns no single line. */
   readonly source: string | null;
-  /** The key at fault as cmap has it, or null. */
+  /**
+   * The full name of the key that the finding concerns, such as `nodelist.node.0.name`, or null if it concerns no key.
+   */
   readonly key: string | null;
-  /** The problem in one line. For an error, it is the message that the daemon gives. */
+  /** A one-line description of the problem. For an error, this is the message that the daemon prints. */
   readonly text: string;
   /** An explanation of the problem. */
   readonly reason: string;
@@ -32,12 +34,12 @@ export const NO_LINE = { line: null, column: null, length: 0, source: null } as 
 export interface StartFault {
   /** The severity, which is `error` if the daemon does not start. */
   readonly severity: Severity;
-  /** The name of the key in cmap, or null. */
+  /** The full name of the key that causes the problem, such as `quorum.provider`, or null if no key does. */
   readonly key: string | null;
-  /** Undefined when no line is at fault. */
+  /** The file and line that cause the problem, or undefined if no single line does. */
   readonly position: FilePosition | undefined;
   readonly text: string;
   readonly reason: string;
-  /** A likely correction, or null. */
+  /** A likely correction of the problem, or null if there is none. */
   readonly suggestion: string | null;
 }

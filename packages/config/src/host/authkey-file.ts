@@ -10,18 +10,19 @@ const PERMISSION_BITS = 0o7777;
 const WORLD_READABLE = 0o004;
 const GROUP_OR_WORLD_READABLE = 0o044;
 
-/** A key that was read, and any warning about the permissions of its file. */
+/** The result of `readAuthkey`: the cluster's secret key, and any warning about the permissions of its file. */
 export interface AuthkeyFile {
   readonly key: Authkey;
   /**
-   * Text to log when people other than root and this process's user can read the key, else null. Corosync makes no such
-   * check (spec config-and-tools 11), so it is a finding and not an error.
+   * A warning to log if users other than root and this process's user can read the key file, and otherwise null. Unsafe
+   * permissions are not an error, because C Corosync does not check them (spec config-and-tools 11).
    */
   readonly warning: string | null;
 }
 
 /**
- * Reads a key file: its first 4096 bytes, of which at least 128 must exist.
+ * Reads the cluster's secret key from a file such as `/etc/corosync/authkey`. The file must have at least 128 bytes,
+ * and only its first 4096 bytes are used.
  * @throws AuthkeyError if the file cannot be read, or is too short
  */
 export function readAuthkey(path: string): AuthkeyFile {

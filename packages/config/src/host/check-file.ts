@@ -15,14 +15,18 @@ import { sbdWarnings } from "./sbd.ts";
 /** Options of `checkFile`. */
 export interface CheckFileOptions extends LoadConfigOptions {
   /**
-   * Returns the problems that the calling daemon would report at startup about an otherwise valid configuration.
-   * @param configuration the result of evaluating the map, or null if it has errors
+   * Called to add the problems that the calling daemon would report at startup about an otherwise valid configuration.
+   * `checkFile` includes the returned problems in its findings.
+   * @param configuration the result of evaluating `map`, or null if the file has errors
    */
   readonly startFaults?: (
     map: ReadonlyConfigMap,
     configuration: Configuration | null,
   ) => readonly StartFault[];
-  /** The directory in whose `etc` and `proc` to look for sbd and libqb's settings. The default is `/`. */
+  /**
+   * The root directory under which `checkFile` reads `etc` and `proc`, to detect the fencing daemon sbd and the
+   * settings of libqb. Defaults to `/`.
+   */
   readonly hostRoot?: string;
 }
 
@@ -33,7 +37,16 @@ const CHECK_OPTIONS: OptionSchemas<CheckFileOptions> = {
 };
 
 /**
- * Returns all findings about a configuration file on this machine. Names are resolved, and nothing is changed.
+ * Checks a corosync.conf for this machine, and returns its errors, warnings and notes, at most 100 in all. Unlike
+ * `loadConfig`, this function continues after an error where it can. It resolves host names, but changes nothing on the
+ * machine.
+ * @example
+ * ```ts
+ * import { checkFile } from "@corosync/config";
+ *
+ * for (const { severity, line, text } of await checkFile("/etc/corosync/corosync.conf"))
+ *   console.log(`${severity} on line ${line}: ${text}`);
+ * ```
  */
 export async function checkFile(path: string, options: CheckFileOptions = {}): Promise<readonly Finding[]> {
   checkArgument("path", path, STRING);

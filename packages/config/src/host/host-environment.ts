@@ -11,15 +11,28 @@ import type { EvaluationOptions } from "../evaluation/evaluate.ts";
 import { hostFiles } from "./host-files.ts";
 import { anyZoneNameService, type NameService, resolveNames, systemNameService } from "./name-service.ts";
 
-/** Properties of a machine. Those left out are read from the machine this runs on. */
+/**
+ * Describes the machine for which a configuration is evaluated. Omitted properties are taken from the local machine.
+ */
 export interface HostOptions {
-  /** The default is `/etc/corosync/authkey`. */
+  /**
+   * The key file to use if the configuration sets neither `totem.keyfile` nor `totem.key`. Defaults to
+   * `/etc/corosync/authkey`.
+   */
   readonly defaultKeyFile?: string;
-  /** The default is `/var/lib/corosync`. */
+  /**
+   * The state directory to use if the configuration does not set `system.state_dir`. Defaults to `/var/lib/corosync`.
+   */
   readonly defaultStateDirectory?: string;
-  /** The state directory of a running daemon. It is not checked again, because its disk may have stalled. */
+  /**
+   * The state directory that a running daemon already uses. Access to this directory is not checked again, because its
+   * disk may have stalled.
+   */
   readonly currentStateDirectory?: string;
-  /** The directory in which the daemon starts. A relative state directory or log file is checked there. */
+  /**
+   * The directory in which the daemon starts. Relative paths of the state directory and of log files are resolved
+   * against it. Defaults to the current directory.
+   */
   readonly startDirectory?: string;
   readonly hostName?: string;
   readonly interfaces?: readonly InterfaceAddress[];

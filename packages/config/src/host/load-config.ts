@@ -23,11 +23,15 @@ import { hostFiles } from "./host-files.ts";
 /** Options of `loadConfig`. Properties that are left out are taken from this machine. */
 export interface LoadConfigOptions extends HostOptions, EvaluationOptions {
   readonly accounts?: AccountLookup;
-  /** The text or bytes to use instead of those of the file. `uidgid.d` is still read from beside it. */
+  /**
+   * The content of corosync.conf, to use instead of reading the file. The directory `uidgid.d` next to the given path
+   * is still read.
+   */
   readonly content?: string | Uint8Array;
   /**
-   * Accepts a file that may be meant for another host. The file is evaluated for its first node.
-   * Log files, the key file, the state directory and sbd are not checked. Host names are still resolved here.
+   * If true, accepts a file that may be meant for another host, and evaluates it for the first node of its nodelist.
+   * Log files, the key file, the state directory and the fencing daemon sbd are not checked. Host names are still
+   * resolved on this machine. Defaults to false.
    */
   readonly anyHost?: boolean;
 }
@@ -48,8 +52,18 @@ export const LOAD_OPTIONS: OptionSchemas<LoadConfigOptions> = {
 };
 
 /**
- * Reads and evaluates a configuration file on this machine. Names are resolved, and nothing is changed.
- * @returns the configuration, or the first error of the file with what is needed to report it
+ * Reads a corosync.conf, validates it for this machine, and applies the defaults. This function resolves host names,
+ * but changes nothing on the machine.
+ * @returns the configuration, or the file's first error with the settings that are needed to log it. An invalid or
+ *   unreadable file does not reject the promise.
+ * @example
+ * ```ts
+ * import { loadConfig } from "@corosync/config";
+ *
+ * const { configuration, error } = await loadConfig("/etc/corosync/corosync.conf");
+ * if (configuration === null) console.error(error.message);
+ * else console.log(configuration.nodeId, configuration.totem.tokenTimeoutMs);
+ * ```
  */
 export async function loadConfig(path: string, options: LoadConfigOptions = {}): Promise<Evaluation> {
   checkArgument("path", path, STRING);

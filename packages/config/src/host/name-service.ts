@@ -9,11 +9,11 @@ import type { ConfigEnvironment, InterfaceAddress } from "../evaluation/environm
 /** `lookupService` needs a port, although only the host name is used. */
 const ANY_PORT = 0;
 
-/** Forward and reverse name lookups. Neither throws; a failed lookup gives an empty result. */
+/** Looks up host names and addresses. Neither method rejects: a failed lookup gives an empty list or null. */
 export interface NameService {
   /** Returns the addresses of a name, in the order of the system's resolver. */
   addresses(name: string): Promise<readonly IpAddress[]>;
-  /** The name of an address; null when it has none. */
+  /** Returns the host name of an address, or null if the address has no name. */
   hostName(address: IpAddress): Promise<string | null>;
 }
 

@@ -3,7 +3,7 @@ import { type FilePosition, LineError } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import { displayText } from "./byte-text.ts";
 
-/** Looks up users and groups; null when there is no such name. */
+/** Translates the user and group names in `uidgid` sections to numeric ids. */
 export interface AccountLookup {
   /** Returns the id of a user, or null if the name is unknown. */
   userId(name: string): number | null;

@@ -4,19 +4,27 @@ import { byteText, displayText } from "./byte-text.ts";
 
 const TOP_LEVEL_PATH = "";
 const BEFORE_FIRST_LINE = 0;
-/** The longest valid line. C's buffer holds 511 characters, including the newline (spec config 1.1). */
+/**
+ * The maximum length of a line of corosync.conf, in bytes. The line buffer of C Corosync holds 511 characters,
+ * including the newline (spec config 1.1).
+ */
 export const MAX_LINE_BYTES = 510;
 const NEWLINE = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 
 /**
- * Receives the sections and keys of a file. `S` is the state that decides which keys are special; a section hands it on
- * to the sections within it. Every method may throw LineError.
+ * The callbacks that `readSections` calls for the sections and keys of a file. Every method may throw a `LineError`.
+ *
+ * `S` is the reader's state, which decides which keys are treated specially. Each section passes its state on to the
+ * sections nested in it.
  */
 export interface SectionReader<S> {
-  /** The state outside all sections. */
+  /** The reader's state for lines that are outside all sections. */
   readonly topLevel: S;
-  /** Called when a section begins. @param path its dotted path; returns the state that holds within it */
+  /**
+   * Called when a section begins. Returns the reader's state for the lines within the section.
+   * @param path the section's dotted path, such as `totem.interface`
+   */
   enter(path: string, outer: S): S;
   /**
    * Called for each key.
@@ -24,11 +32,14 @@ export interface SectionReader<S> {
    * @param position the line that it is on
    */
   item(path: string, value: string, state: S, position: FilePosition): void;
-  /** Called when a section ends. @param path its dotted path */
+  /**
+   * Called when a section ends.
+   * @param path the section's dotted path, such as `totem.interface`
+   */
   leave(path: string, state: S, lines: SectionLines): void;
 }
 
-/** The lines of a section's two braces, counted from 1. */
+/** The line numbers of a section's opening and closing brace, counted from 1. */
 export interface SectionLines {
   readonly start: number;
   readonly end: number;

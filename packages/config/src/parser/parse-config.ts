@@ -5,9 +5,19 @@ import { readSections } from "./grammar.ts";
 import { MainFileReader, type Section } from "./main-file.ts";
 
 /**
- * Parses the text of a corosync.conf into typed keys, without defaults. It reads and creates no files and resolves no
- * names, so users and groups that `uidgid` gives by name are left out.
+ * Parses the text of a corosync.conf into a map of typed keys, such as `totem.token`. Defaults are not applied; use
+ * `loadConfig` for that.
+ *
+ * This function accesses no files and resolves no names. Users and groups that a `uidgid` section gives by name are
+ * therefore missing from the result.
  * @throws ConfigError for the first line with a syntax error or an invalid value
+ * @example
+ * ```ts
+ * import { parseConfig } from "@corosync/config";
+ *
+ * const keys = parseConfig("totem {\n  cluster_name: orders\n  token: 5000\n}\n");
+ * console.log(keys.string("totem.cluster_name"), keys.number("totem.token")); // orders 5000
+ * ```
  */
 export function parseConfig(text: string): ReadonlyConfigMap {
   return parseText(text).keys;

@@ -3,11 +3,14 @@ import { displayText } from "./byte-text.ts";
 
 /** A `service` section that names a package to load. */
 export interface ServiceSection {
-  /** Name of a package, absolute path or `file:` URL. */
+  /** The module to load: a package name, an absolute path, or a `file:` URL. */
   readonly name: string;
-  /** The other keys of the section, by their path within it, for the service itself. */
+  /**
+   * The settings that are passed to the service: all keys of the section except `name`, by their paths within the
+   * section.
+   */
   readonly settings: ReadonlyMap<string, string>;
-  /** The line of the name. */
+  /** The file and line of the section's `name` key. */
   readonly position: FilePosition;
 }
 

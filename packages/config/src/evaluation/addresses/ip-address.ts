@@ -10,11 +10,11 @@ const MAPPED_PREFIX = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
 /** Version of the internet protocol. */
 export type IpFamily = "ipv4" | "ipv6";
 
-/** An address, comparable by its bytes and written as inet_ntop writes it. */
+/** A numeric IP address. Compare addresses by `bytes`; `text` is formatted as by inet_ntop(3). */
 export interface IpAddress {
   readonly family: IpFamily;
   readonly text: string;
-  /** 4 or 16 bytes. */
+  /** The address in network byte order: 4 bytes for IPv4, or 16 bytes for IPv6. */
   readonly bytes: Uint8Array;
 }
 

@@ -4,7 +4,10 @@ import type { ConfigEnvironment } from "../environment.ts";
 import { isRingAddress, nodeKeys } from "../node-keys.ts";
 import { type IpAddress, mappedIpv4, parseIpAddress } from "./ip-address.ts";
 
-/** Which families a name is resolved to, and which comes first (`totem.ip_version`). */
+/**
+ * The values of `totem.ip_version`: the IP versions to which host names are resolved, in order of preference. For
+ * example, `ipv6-4` prefers an IPv6 address and falls back to IPv4.
+ */
 export type IpVersion = "ipv4" | "ipv6" | "ipv4-6" | "ipv6-4";
 
 /** Returns the addresses for a configured name or numeric address, in the resolver's order. */

@@ -9,7 +9,10 @@ import type { TotemDraft } from "./totem-draft.ts";
 import { totemError } from "./totem-errors.ts";
 import { isWithoutNodelist } from "./without-nodelist.ts";
 
-/** Where the key is stored. Its bytes are fetched only when they are needed. */
+/**
+ * The place where the cluster's secret key is stored: in a file, in `totem.key`, or nowhere if no key is needed. The
+ * key's bytes are not included; they are read only when they are needed.
+ */
 export type KeySource =
   | { readonly from: "none" }
   /** A relative path is resolved against the state directory. */

@@ -13,8 +13,8 @@ import type { ConfigMap } from "../../config-map.ts";
 import type { Link } from "./totem-draft.ts";
 
 /**
- * The values that govern a ring (spec totem 5), as `TotemConfig` of `@corosync/totem` describes them. Those that
- * C publishes are also in the map, under `runtime.config.totem`.
+ * The timeouts and limits of the Totem ring protocol (spec totem 5). `TotemConfig` in `@corosync/totem` describes each
+ * field. The values that C Corosync publishes are also in the configuration map, under `runtime.config.totem`.
  */
 export type TotemTimers = Readonly<ReturnType<typeof readTotemTimers>>;
 
