@@ -11,22 +11,22 @@ export const DEFAULT_AUTHKEY_BYTES = 256;
 /** Fills the whole array with unpredictable bytes. */
 export type FillRandom = (bytes: Uint8Array) => void;
 
-/** Thrown when a key is unavailable or unusable. The message is the text that the C daemon logs. */
+/** Thrown when the cluster's secret key cannot be read or decrypted, has an invalid length, or has been wiped. */
 export class AuthkeyError extends Error {
   override readonly name = "AuthkeyError";
 }
 
 /**
- * The shared secret of a cluster. Its bytes are accessible only through `withBytes`. Printing, inspecting or
- * serialising the object shows only its length.
+ * The secret key that all nodes of a cluster share. The key's bytes are accessible only through `withBytes`. Printing,
+ * inspecting or serialising the object shows only the key's length.
  */
 export class Authkey {
   readonly #bytes: Uint8Array;
   #wiped = false;
 
   /**
-   * @param bytes 128 to 4096 bytes, which are copied
-   * @throws RangeError for another length
+   * @param bytes the key, 128 to 4096 bytes long. The bytes are copied.
+   * @throws RangeError if the length is outside that range
    */
   constructor(bytes: Uint8Array) {
     checkBytes("the key", bytes);
@@ -51,7 +51,10 @@ export class Authkey {
     return use(this.#bytes);
   }
 
-  /** Overwrites the key bytes. Envelopes made from the key earlier keep working. */
+  /**
+   * Overwrites the key's bytes with zeros, after which `withBytes` throws. Envelopes that were already created from
+   * this key keep working.
+   */
   wipe(): void {
     this.#bytes.fill(0);
     this.#wiped = true;
@@ -107,10 +110,11 @@ export function authkeyFromConfig(value: string | Uint8Array): Authkey {
 }
 
 /**
- * A new random key.
- * @param sizeBytes 128 to 4096; 256 by default
- * @param randomSource fills the bytes it is given, or throws; by default the system's source
- * @throws AuthkeyError for another size
+ * Generates a new random key for a cluster.
+ * @param sizeBytes the length of the key, from 128 to 4096 bytes. Defaults to 256.
+ * @param randomSource fills the given array with random bytes, or throws. Defaults to the system's secure random
+ *   source.
+ * @throws AuthkeyError if `sizeBytes` is not an integer in that range
  */
 export function generateAuthkey(
   sizeBytes = DEFAULT_AUTHKEY_BYTES,

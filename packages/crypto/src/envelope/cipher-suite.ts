@@ -3,9 +3,9 @@ export const CIPHER_NAMES = ["none", "aes256", "aes192", "aes128", "3des"] as co
 /** Values of `totem.crypto_hash`. */
 export const HASH_NAMES = ["none", "md5", "sha1", "sha256", "sha384", "sha512"] as const;
 
-/** The name of a cipher in the configuration. */
+/** The name of a cipher, as in `totem.crypto_cipher` of corosync.conf. */
 export type CipherName = (typeof CIPHER_NAMES)[number];
-/** The name of a hash in the configuration. */
+/** The name of a hash, as in `totem.crypto_hash` of corosync.conf. */
 export type HashName = (typeof HASH_NAMES)[number];
 export type RealCipherName = Exclude<CipherName, "none">;
 export type RealHashName = Exclude<HashName, "none">;

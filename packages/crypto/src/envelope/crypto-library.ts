@@ -1,7 +1,10 @@
 import { createEnvelope } from "./openssl-envelope.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
 
-/** An implementation of the ciphers and hashes: Node's OpenSSL, or `@noble` in pure JavaScript. Their packets are alike. */
+/**
+ * The library that implements the ciphers and hashes: Node's OpenSSL, or `@noble` in pure JavaScript. Both produce the
+ * same packet format.
+ */
 export type CryptoLibrary = "openssl" | "noble";
 
 /** The function that creates an envelope with each library. */

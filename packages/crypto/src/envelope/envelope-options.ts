@@ -12,28 +12,31 @@ import {
 import type { OpensslCalls } from "./openssl-calls.ts";
 
 /**
- * The layout of packets: that of corosync 2.3.5 over udp and udpu (spec totem 16), or the frames of knet (spec knet
- * 3).
+ * The layout of an encrypted or authenticated packet. "corosync2" is the format that C Corosync 2.3.5 uses with udp and
+ * udpu (spec totem 16). "knet" is the frame format of the knet transport (spec knet 3).
  */
 export type PacketFormat = "corosync2" | "knet";
 
-/** The parameters of an envelope. */
+/** The options of `createEnvelope` and `createPortableEnvelope`: the algorithms and the key that protect packets. */
 export interface EnvelopeOptions {
   readonly cipher: CipherName;
   readonly hash: HashName;
   readonly key: Authkey;
-  /** The source of the salts. It is asked for 4096 bytes every 256 packets. The default is the system's. */
+  /**
+   * The source of the random salts (initialization vectors) of packets. It is called for 4096 bytes at a time, which
+   * last for 256 packets. Defaults to the system's secure random source.
+   */
   readonly fillRandom?: FillRandom;
-  /** The layout of the packets. The default is "corosync2". */
+  /** The layout of the packets. Defaults to "corosync2". */
   readonly format?: PacketFormat;
   /**
-   * Direct calls to OpenSSL, which seal and open in half the time. By default node:crypto is used.
-   * `createPortableEnvelope` ignores this.
+   * The `openssl` object of `@corosync/native`, whose direct calls to OpenSSL seal and open a packet in half the time.
+   * By default, node:crypto is used. `createPortableEnvelope` ignores this option.
    */
   readonly openssl?: OpensslCalls | null;
 }
 
-/** Options with a hash, for which there is always an envelope. */
+/** Envelope options whose hash is not "none". With these options, `createEnvelope` never returns null. */
 export interface AuthenticatedOptions extends EnvelopeOptions {
   readonly hash: Exclude<HashName, "none">;
 }

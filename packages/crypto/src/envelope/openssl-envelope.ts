@@ -9,14 +9,28 @@ import type { Envelope } from "./packet-envelope.ts";
 import { createPacketScratch, type PacketCipher, type PacketScratch, packetStart } from "./packet-scratch.ts";
 
 /**
- * Creates the packet envelope of corosync 2.x (spec totem 16) or, with the format "knet", of knet (spec knet 3), using
- * the OpenSSL inside Node. Returns null for none/none, whose packets are sent unprotected. Nothing replaces an algorithm
- * that OpenSSL refuses, because that may be the system's policy, as in FIPS mode; see `createPortableEnvelope`.
- * @throws CipherSuiteError when a cipher comes without a hash, or this OpenSSL lacks one of the two
- * @throws AuthkeyError when the key has been wiped
+ * Creates an envelope, which encrypts and authenticates packets with the OpenSSL that is built into Node. The packets
+ * have the format of Corosync 2.x (spec totem 16) or, with `format: "knet"`, the format of knet (spec knet 3).
+ *
+ * If OpenSSL refuses an algorithm, there is no fallback to another implementation, because the refusal may be the
+ * system's policy, as in FIPS mode. `createPortableEnvelope` does not depend on OpenSSL.
+ * @returns the envelope, or null if both cipher and hash are "none", in which case packets are sent unprotected
+ * @throws CipherSuiteError if a cipher is given without a hash, or if OpenSSL does not offer the cipher or the hash
+ * @throws AuthkeyError if the key has been wiped
+ * @example
+ * ```ts
+ * import { createEnvelope, generateAuthkey } from "@corosync/crypto";
+ *
+ * const envelope = createEnvelope({ cipher: "aes256", hash: "sha256", key: generateAuthkey() });
+ * const packet = envelope.encrypt(new TextEncoder().encode("hello"));
+ * console.log(new TextDecoder().decode(envelope.decrypt(packet))); // hello
+ * ```
  */
 export function createEnvelope(options: AuthenticatedOptions): Envelope;
-/** Returns null if cipher and hash are "none". */
+/**
+ * Creates an envelope, which encrypts and authenticates packets with Node's OpenSSL. Returns null if both cipher and
+ * hash are "none".
+ */
 export function createEnvelope(options: EnvelopeOptions): Envelope | null;
 export function createEnvelope(options: EnvelopeOptions): Envelope | null {
   const suite = suiteOf(options);

@@ -1,39 +1,50 @@
-/** Identifies a packet for replay protection. An envelope with a cipher carries it in the IV (spec replay 1). */
+/**
+ * Identifies a packet, so that the receiver can detect a replay. If packets are encrypted, the label is carried in the
+ * packet's initialization vector (spec replay 1).
+ */
 export interface PacketLabel {
-  /** The id of the node that the packet is for, or 0 for all. */
+  /** The id of the node to which the packet is addressed, or 0 if it is addressed to all nodes. */
   receiver: number;
   /** 48 random bits that identify the sending process. */
   index: number;
-  /** Counts the packets that were sealed with this index, below 2^48. */
+  /** The packet's serial number among all packets that were sent with this `index`. The counter is less than 2^48. */
   counter: number;
 }
 
 /**
- * Protects packets: call `seal` before sending one and `open` after receiving one. Both work on ranges of larger
- * buffers. They are synchronous and keep no reference to their arguments.
+ * Encrypts and authenticates packets. Call `seal` before sending a packet, and `open` after receiving one. Both methods
+ * work on ranges of larger buffers, are synchronous, and keep no reference to their arguments.
  */
 export interface PacketEnvelope {
-  /** The maximum number of bytes that sealing adds, called "sec" in the MTU formula (spec totem 16). */
+  /**
+   * The maximum number of bytes that `seal` adds to a plaintext. The specification's formula for the MTU calls this
+   * value "sec" (spec totem 16).
+   */
   readonly overheadBytes: number;
 
   /**
-   * Whether every packet that opens has room for a label. If this is false or absent, replayed packets are accepted. An
-   * envelope that wraps another must therefore pass on both this and the `label` arguments.
+   * True if every packet that `open` accepts has room for a `PacketLabel`, which replay protection requires. If this
+   * field is false or absent, replayed packets are accepted. An envelope that wraps another envelope must therefore
+   * forward both this field and the `label` arguments.
    */
   readonly carriesLabels?: boolean;
 
-  /** Bytes of the sealed packet for a plaintext of `plainLength` bytes. */
+  /** Returns the length in bytes of the packet that `seal` produces for a plaintext of `plainLength` bytes. */
   sealedLength(plainLength: number): number;
 
-  /** Length of the longest plaintext whose sealed packet has at most `sealedBytes` bytes; negative if none has. */
+  /**
+   * Returns the length of the longest plaintext whose sealed packet fits in `sealedBytes` bytes. The result is negative
+   * if not even an empty plaintext fits.
+   */
   plainLimit(sealedBytes: number): number;
 
   /**
-   * Writes the sealed packet into `out` at `outOffset` and returns its length. The two ranges may
-   * overlap.
-   * @param label must differ from all earlier ones under this key; without it the IV is random
-   * @throws RangeError when the plaintext range or the sealed packet exceeds its buffer, or the
-   *   sealed packet a UDP datagram
+   * Encrypts and authenticates `length` bytes of `plain`, starting at `offset`. Writes the sealed packet into `out` at
+   * `outOffset`, and returns the packet's length. The input and output ranges may overlap.
+   * @param label identifies the packet for replay protection, and must differ from every label used before with this
+   *   key. Without a label, the initialization vector is random.
+   * @throws RangeError if the input range exceeds `plain`, or if the sealed packet does not fit in `out` or in a UDP
+   *   datagram
    */
   seal(
     plain: Uint8Array,
@@ -45,11 +56,11 @@ export interface PacketEnvelope {
   ): number;
 
   /**
-   * Writes the plaintext of a received packet into `out` at `outOffset` and returns its length, or an
-   * {@link OpenFailure} (all negative). Never throws, whatever the packet holds. The two ranges may
-   * overlap; after a failure `out` is as before.
-   * @param label receives the label of an encrypted packet that opens, which is random if the sender gave none; it is
-   *   left unchanged for any other packet
+   * Verifies and decrypts a received packet, and writes the plaintext into `out` at `outOffset`. The input and output
+   * ranges may overlap. This method never throws, whatever the packet contains.
+   * @param label is filled with the packet's label if the packet is encrypted and valid, and is left unchanged
+   *   otherwise. If the sender gave no label, the values are random.
+   * @returns the length of the plaintext, or a negative {@link OpenFailure} code. After a failure, `out` is unchanged.
    */
   open(
     packet: Uint8Array,
@@ -61,40 +72,51 @@ export interface PacketEnvelope {
   ): number;
 
   /**
-   * Overwrites the envelope's key material. Call it when the key is replaced or no longer needed. Afterwards no packet
-   * opens, and `seal` throws an `AuthkeyError`.
+   * Overwrites the envelope's key material. Call this method when the key is replaced or no longer needed. Afterwards,
+   * `open` rejects every packet, and `seal` throws an `AuthkeyError`.
    */
   wipe(): void;
 }
 
-/** Holds a cipher, a hash and a key. `encrypt` and `decrypt` return new arrays; `seal` and `open` write into yours. */
+/**
+ * Encrypts and authenticates packets with one cipher, hash and key. `encrypt` and `decrypt` return new arrays, whereas
+ * `seal` and `open` write into a buffer that the caller provides.
+ */
 export interface Envelope extends PacketEnvelope {
   /**
-   * Returns the authenticated packet for `plain`, which is encrypted unless the cipher is "none".
-   * @throws RangeError if the packet would exceed a UDP datagram; AuthkeyError after `wipe`
+   * Returns a new packet that contains `plain`. The packet is always authenticated, and is also encrypted unless the
+   * cipher is "none".
+   * @throws RangeError if the packet would not fit in a UDP datagram
+   * @throws AuthkeyError if `wipe` has been called
    */
   encrypt(plain: Uint8Array): Uint8Array;
-  /** Returns the content of a packet. @throws DecryptionError */
+  /**
+   * Verifies and decrypts a packet, and returns its plaintext.
+   * @throws DecryptionError if the packet was altered, or was made with another key, cipher, hash or format
+   */
   decrypt(packet: Uint8Array): Uint8Array;
 }
 
-/** A packet was altered, or was made with another key, cipher, hash or format. */
+/** Thrown by `Envelope.decrypt` for a packet that was altered, or was made with another key, cipher, hash or format. */
 export class DecryptionError extends Error {
   override readonly name = "DecryptionError";
 
-  /** @param failure one of `OpenFailure` */
+  /** @param failure the `OpenFailure` code that says which check the packet failed */
   constructor(readonly failure: number) {
     super("the packet was altered, or was made with another key, cipher, hash or format");
   }
 }
 
-/** Why a packet was not opened (spec totem 16). */
+/** The negative codes that `PacketEnvelope.open` returns when it rejects a packet (spec totem 16). */
 export const OpenFailure = {
   /** The packet is too short to hold the header, the salt, one block and the digest. */
   TooShort: -1,
-  /** Byte 0 is not 0xFE: another version or format. */
+  /**
+   * The packet's first byte (the cipher type) is not 0xFE, so the sender uses another Corosync version or packet
+   * format.
+   */
   CipherType: -2,
-  /** Byte 1 is not 0xFE. */
+  /** The packet's second byte (the hash type) is not 0xFE, the value that the format "corosync2" requires. */
   HashType: -3,
   /** The packet is longer than a datagram, or its plaintext does not fit in `out`. */
   TooLong: -4,

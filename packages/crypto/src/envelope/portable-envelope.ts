@@ -28,13 +28,18 @@ import {
 const HASHES = { md5, sha1, sha256, sha384, sha512 } as const;
 
 /**
- * Creates an envelope in pure JavaScript, with @noble. It is slower than `createEnvelope` and ignores the policy of the
- * system's OpenSSL, so it is used only where a program asks for it. Returns null for none/none.
- * @throws CipherSuiteError when a cipher is given without a hash, and for 3des, which is not supported
- * @throws AuthkeyError when the key has been wiped
+ * Creates an envelope that encrypts and authenticates packets in pure JavaScript, with the `@noble` libraries. This
+ * envelope is slower than that of `createEnvelope`, and ignores the policy of the system's OpenSSL, so it is used only
+ * where a program asks for it.
+ * @returns the envelope, or null if both cipher and hash are "none"
+ * @throws CipherSuiteError if a cipher is given without a hash, or if the cipher is 3des, which is not supported
+ * @throws AuthkeyError if the key has been wiped
  */
 export function createPortableEnvelope(options: AuthenticatedOptions): Envelope;
-/** Returns null if cipher and hash are "none". */
+/**
+ * Creates an envelope that encrypts and authenticates packets in pure JavaScript. Returns null if both cipher and hash
+ * are "none".
+ */
 export function createPortableEnvelope(options: EnvelopeOptions): Envelope | null;
 export function createPortableEnvelope(options: EnvelopeOptions): Envelope | null {
   const suite = suiteOf(options);
