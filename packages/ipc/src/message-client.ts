@@ -25,21 +25,30 @@ import { type ConnectStreamOptions, connectStream } from "./transports/stream/co
 
 /** Options of `connect`. */
 export interface MessageClientOptions extends Omit<ConnectStreamOptions, "address" | "operation"> {
-  /** The server's `socketDirectory`, if it has one. */
+  /**
+   * The directory of the server's socket file, as passed to `listen`. Omit this option if the server uses an abstract
+   * socket name, which is the default.
+   */
   readonly socketDirectory?: string;
-  /** Called for each event, in order. If it throws, the connection ends, and `closed` has the error as its cause. */
+  /**
+   * Called for each event that the server sends, in order. If the callback throws, the connection ends, and `closed`
+   * resolves with an error whose `cause` is the thrown error.
+   */
   readonly onEvent?: (event: IpcMessage) => void;
 }
 
-/** A connection to a service. */
+/** A client's connection to a local service, as returned by `connect`. */
 export interface MessageClient
   extends Pick<ClientConnection, "pause" | "resume" | "closed">,
     AsyncDisposable {
   /**
-   * Sends a request, and resolves with the payload of its response. Requests are answered in order.
-   * @throws CsError with the code that the server answered; CS_ERR_TOO_BIG, CS_ERR_TRY_AGAIN when too much is pending,
-   *   or CS_ERR_LIBRARY when the connection has ended. RangeError or TypeError for an invalid argument. The signal's
-   *   reason when it aborts; the server still handles a request that was sent, and later ones wait for that
+   * Sends a request, and resolves with the payload of its response. The server answers requests in order.
+   *
+   * If `options.signal` aborts, the promise rejects with the signal's reason. The server still handles a request that
+   * was already sent, and later requests wait until it has done so.
+   * @throws CsError with the error code that the server sent, or with CS_ERR_TOO_BIG if the request is too long,
+   *   CS_ERR_TRY_AGAIN if too many requests or bytes are pending, or CS_ERR_LIBRARY if the connection has ended
+   * @throws RangeError or TypeError for an invalid argument
    */
   request(id: number, payload?: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<Uint8Array>;
   /** Disconnects. Requests that have no response yet are rejected, although the server may still handle them. */
@@ -57,9 +66,20 @@ const OPTIONS: OptionSchemas<MessageClientOptions> = {
 const REQUEST_OPTIONS = { signal: SIGNAL };
 
 /**
- * Connects to the service that listens under a name.
- * @throws CsError with the code of the server's refusal, CS_ERR_LIBRARY when nothing listens, or CS_ERR_NOT_EXIST when
- *   the directory has no such socket; RangeError for an invalid name; the signal's reason
+ * Connects to the service that is listening on this machine under the name `service`. If `options.signal` aborts, the
+ * promise rejects with the signal's reason.
+ * @throws CsError with the server's error code if the server refuses the connection, CS_ERR_LIBRARY if no server is
+ *   listening, or CS_ERR_NOT_EXIST if `socketDirectory` has no socket of that name
+ * @throws RangeError if the service name is invalid
+ * @example
+ * ```ts
+ * import { connect } from "@corosync/ipc";
+ *
+ * const client = await connect("echo"); // the server from the example of `listen`
+ * const response = await client.request(1, new TextEncoder().encode("ping"));
+ * console.log(new TextDecoder().decode(response)); // ping
+ * await client.close();
+ * ```
  */
 export async function connect(service: string, options: MessageClientOptions = {}): Promise<MessageClient> {
   checkOptions(options, OPTIONS);

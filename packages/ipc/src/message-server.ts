@@ -32,10 +32,11 @@ import { type ListenStreamOptions, listenStream } from "./transports/stream/list
 
 const EMPTY = new Uint8Array(0);
 
-/** A client, as its server sees it. */
+/** The server's handle for one connected client. */
 export interface ConnectedClient extends Pick<ServerConnection, "credentials" | "close"> {
   /**
-   * Sends an event, unless the client has left. One that exceeds `maxMessageBytes` disconnects the client.
+   * Sends an event, which is a message that the client has not requested. Does nothing if the client has disconnected.
+   * An event that exceeds `maxMessageBytes` disconnects the client.
    * @throws RangeError or TypeError for an invalid argument
    */
   sendEvent(id: number, payload?: Uint8Array): void;
@@ -44,27 +45,37 @@ export interface ConnectedClient extends Pick<ServerConnection, "credentials" | 
 /** Options of `listen`. */
 export interface MessageServerOptions
   extends Pick<ListenStreamOptions, "maxMessageBytes" | "limits" | "getPeerCredentials" | "sharedMemory"> {
-  /** An existing directory for the socket. By default the socket has an abstract name, as in libqb. */
+  /**
+   * An existing directory in which to create the socket file. By default, the socket has a name in Linux's abstract
+   * namespace, as with libqb, the IPC library of C Corosync.
+   */
   readonly socketDirectory?: string;
   /**
-   * Accepts a client, or names the error that it is refused with. By default every local user may connect.
-   * @param credentials null if the client could not be identified
+   * Called to decide whether a client may connect. Returns "CS_OK" to accept the client, or the error with which to
+   * refuse it. By default, every local user may connect.
+   * @param credentials the client's process, user and group, or null if the client could not be identified
    */
   readonly accept?: (credentials: PeerCredentials | null) => "CS_OK" | "CS_ERR_ACCESS" | "CS_ERR_TRY_AGAIN";
   /**
-   * Returns the payload of the response, if it has one. The client's next request waits until then. If it throws a
-   * `CsError`, the client gets its code. Any other error is logged, and the client gets CS_ERR_FAILED_OPERATION. A
-   * response that exceeds `maxMessageBytes` disconnects the client.
+   * Called for each request. Returns the payload of the response, or undefined for an empty response. A client's next
+   * request is not handled until this request has been answered. A response that exceeds `maxMessageBytes` disconnects
+   * the client.
+   *
+   * If the callback throws a `CsError`, the client receives that error's code. Any other error is logged, and the
+   * client receives CS_ERR_FAILED_OPERATION.
    */
   readonly request: (
     request: IpcMessage,
     client: ConnectedClient,
   ) => Uint8Array | undefined | Promise<Uint8Array | undefined>;
-  /** Gets errors of the handlers, and the reasons for which clients are disconnected. Default: `process.emitWarning`. */
+  /**
+   * Called to log the errors that callbacks throw, and the reasons for which clients are disconnected. The default is
+   * to call `process.emitWarning`.
+   */
   readonly log?: TransportLog;
 }
 
-/** A service that listens. */
+/** A server that is listening for clients, as returned by `listen`. */
 export interface MessageServer extends AsyncDisposable {
   /** The clients that are connected now. */
   readonly clients: readonly ConnectedClient[];
@@ -84,8 +95,17 @@ const OPTIONS: OptionSchemas<MessageServerOptions> = {
 };
 
 /**
- * Answers the requests of the clients that connect to a name.
- * @throws AddressInUseError when another server has the name; RangeError for an invalid name
+ * Starts a server that listens on a Unix socket under the name `service`, and answers requests with `options.request`.
+ * @throws AddressInUseError if another server is already listening under that name
+ * @throws RangeError if the service name is invalid
+ * @example
+ * ```ts
+ * import { listen } from "@corosync/ipc";
+ *
+ * // Answers each request with the request's own payload.
+ * const server = await listen("echo", { request: ({ payload }) => payload });
+ * process.once("SIGTERM", () => void server.close());
+ * ```
  */
 export async function listen(service: string, options: MessageServerOptions): Promise<MessageServer> {
   checkOptions(options, OPTIONS, ["request"]);

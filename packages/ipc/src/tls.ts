@@ -41,7 +41,7 @@ interface PendingHandshake {
   readonly timer: NodeJS.Timeout;
 }
 
-/** An open port. It hands out only connections whose peer has the key. */
+/** A TCP server that accepts TLS connections, and returns only those whose peer has the pre-shared key. */
 export class PskListener {
   readonly #server: Server;
   /** The connections that are in their handshake, oldest first, by the peer's address and port. */
@@ -60,7 +60,10 @@ export class PskListener {
       .on("error", () => undefined);
   }
 
-  /** @throws the system's error, such as EADDRINUSE */
+  /**
+   * Starts listening on an address and port, with `key` as the pre-shared key.
+   * @throws the system's error, such as EADDRINUSE
+   */
   static async open(address: string, port: number, key: Buffer): Promise<PskListener> {
     const listener = new PskListener(key);
     listener.#server.listen({ host: address, port, exclusive: true });

@@ -11,22 +11,39 @@ import { CoalescedTask, Timer } from "../protocol/scheduling.ts";
 import type { HandshakeResult } from "./client-handshake.ts";
 import { HeldEvents, ResponseQueue } from "./queues.ts";
 
-/** The limits of one client connection. */
+/** The buffer limits and timeouts of a client's connection to a server. */
 export interface ClientLimits {
-  /** `drained` waits until no more than this is pending, in bytes. Default 256 KiB. */
+  /**
+   * The low-water mark for backpressure: `drained` resolves when at most this many bytes are waiting to be sent.
+   * Defaults to 256 KiB.
+   */
   readonly lowWaterBytes: number;
-  /** Beyond this many pending bytes `send` fails with CS_ERR_TRY_AGAIN. Default 64 MiB. */
+  /**
+   * The maximum number of bytes that may be waiting to be sent. A `send` or `request` that would exceed this limit
+   * fails with CS_ERR_TRY_AGAIN. Defaults to 64 MiB.
+   */
   readonly pendingBytes: number;
-  /** The maximum number of unanswered requests. Default 65536. */
+  /**
+   * The maximum number of requests that may be waiting for a response. Further requests fail with CS_ERR_TRY_AGAIN.
+   * Defaults to 65536.
+   */
   readonly outstandingRequests: number;
-  /** The most bytes of events to buffer while paused and waiting for a response or `drained`. Default 64 MiB. */
+  /**
+   * The maximum number of bytes of events that a paused client buffers. A paused client still has to read events while
+   * it is waiting for a response or for `drained`. Defaults to 64 MiB.
+   */
   readonly heldBytes: number;
-  /** How long `close` waits for the server to disconnect after all data was sent, in ms. Default 2 s. */
+  /**
+   * How long `close` waits for the server to disconnect after all data has been sent, in milliseconds. Defaults to
+   * 2000.
+   */
   readonly lingerMs: number;
   /**
-   * How long the connection may stall before it is aborted, in ms. It stalls when the server reads none of the data
-   * that `close` is still sending, or when the program waits for a response without reading the events that precede it.
-   * Default 30 s.
+   * How long the connection may stall before it is aborted, in milliseconds. Defaults to 30000. A connection is stalled
+   * in either of these cases:
+   *
+   * - The server is reading none of the data that `close` is still sending.
+   * - The program is waiting for a response, but is not reading the events that precede the response.
    */
   readonly stallTimeoutMs: number;
 }

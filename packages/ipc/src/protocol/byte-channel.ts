@@ -52,11 +52,11 @@ export interface ByteChannel {
 
 /** The parts of the event loop that clients and servers use. */
 export interface TaskScheduler {
-  /** Monotonic time in ms. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   now(): number;
-  /** Runs `task` in a later turn, after tasks given before. */
+  /** Runs `task` in a later turn of the event loop, after all tasks that were scheduled before it. */
   schedule(task: () => void): void;
-  /** Runs `task` once after `delayMs` unless the returned function was called before. */
+  /** Runs `task` once after `delayMs` milliseconds. Returns a function that cancels the timer. */
   setTimer(delayMs: number, task: () => void): () => void;
   /** Runs `task` after the current task and its promises. If this method is absent, `schedule` is used. */
   soon?(task: () => void): void;

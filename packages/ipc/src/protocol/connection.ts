@@ -12,7 +12,7 @@ export type FlowControlWord = (typeof FlowControl)[keyof typeof FlowControl];
 
 export const ROOT_UID = 0;
 
-/** The process at the other end, as far as the transport can know. */
+/** The process id, user id and group id of a client, as far as the transport can determine them. */
 export interface PeerCredentials {
   readonly pid: number;
   readonly uid: number;
@@ -20,92 +20,126 @@ export interface PeerCredentials {
 }
 
 /**
- * The executive's end of one client connection. `respond` and `event` reserve the bytes of one message in the
- * connection's output. The caller must fill them before it returns to the event loop and before its next call on this
- * connection. The transport sends the buffered output once per turn.
+ * The server's end of one client connection.
+ *
+ * `respond` and `event` reserve space for one message in the connection's output buffer. The caller must fill in the
+ * message before its next call on this connection, and before returning to the event loop. The transport sends the
+ * buffered output once per turn of the event loop.
  */
 export interface ServerConnection {
-  /** Unique among all connections of the process. */
+  /** The id of the connection, which is unique among all connections of this process. */
   readonly id: number;
   readonly credentials: PeerCredentials | null;
-  /** `libqb` when the client is one of the C libraries, whose arrays have fixed sizes; else absent. */
+  /**
+   * "libqb" if the client uses one of C Corosync's client libraries, which receive lists into arrays of a fixed size.
+   * Absent for other clients.
+   */
   readonly clientLibrary?: "libqb";
-  /** False once closed; `respond` and `event` then hand out scratch bytes that go nowhere. */
+  /**
+   * False once the connection is closed. `respond` and `event` then return a scratch buffer whose content is discarded.
+   */
   readonly open: boolean;
   /** The connection's statistics, if the transport keeps any. */
   readonly counters?: ConnectionCounters;
-  /** Reserves a response of `length` bytes (24-byte header included), zero-filled up to byte 24. */
+  /**
+   * Reserves space for a response, and returns the bytes for the caller to fill in. `length` includes the 24-byte
+   * header, which is initialized with zeros.
+   */
   respond(length: number): ByteSpan;
-  /** Reserves an event of `length` bytes (24-byte header included), zero-filled up to byte 24. */
+  /**
+   * Reserves space for an event, and returns the bytes for the caller to fill in. `length` includes the 24-byte header,
+   * which is initialized with zeros.
+   */
   event(length: number): ByteSpan;
-  /** Disconnects the client; `reason` goes to the log. `connectionClosed` follows. */
+  /** Disconnects the client, and logs `reason`. The handler's `connectionClosed` is called afterwards. */
   close(reason: string): void;
 }
 
 /**
- * The result of a request. `done`: it was handled. `later`: the ring has no room for it. The transport then keeps the
- * request, reads nothing more from this client, and offers the request again after `resume`.
+ * The result of `ConnectionHandler.request`:
+ *
+ * - `done`: the request was handled.
+ * - `later`: the request cannot be handled yet, for example because the ring's send queue is full. The transport keeps
+ *   the request and reads nothing more from this client. After `TransportServer.resume`, it passes the request to the
+ *   handler again.
  */
 export type RequestOutcome = "done" | "later";
 
-/** Handles the clients of a service. A transport calls it. */
+/** The callbacks through which a transport passes the connections and requests of clients to a service. */
 export interface ConnectionHandler {
   /**
-   * Returns 0 to accept a client, or a negative errno that is sent to it as a refusal (spec ipc 3.4). At the connection
-   * limit it is also asked about unfinished handshakes, to choose which to close.
+   * Called to decide whether a client may connect. Returns 0 to accept the client, or a negative errno, which is sent
+   * to the client as the reason for the refusal (spec ipc 3.4).
+   *
+   * When the connection limit is reached, the transport also calls this method for clients that have not finished their
+   * handshake, to choose which of them to disconnect.
    */
   accept(credentials: PeerCredentials | null): number;
-  /** A client was accepted. */
+  /** Called when a client has been accepted. */
   connectionOpened(connection: ServerConnection): void;
-  /** Handles a request, which is valid only during the call. Its header was checked: id >= 0, size equals length. */
+  /**
+   * Called for each request of a client. The bytes of `request` are valid only during the call. The transport has
+   * already checked the header: the id is not negative, and the size field equals the length of the request.
+   */
   request(connection: ServerConnection, request: ByteSpan): RequestOutcome;
-  /** The connection is gone; nothing more comes from it. */
+  /** Called when a connection has closed. The handler receives no further requests from that connection. */
   connectionClosed(connection: ServerConnection): void;
 }
 
 /** The server end of a transport for one service name. */
 export interface TransportServer {
   /**
-   * Sets the flow-control word of spec ipc 5.6 (0 open, 1 off, 2 off for bulk senders). It is advice to the clients:
-   * their requests still reach the handler, which alone knows whether one has to wait.
+   * Sets the flow control state that the server announces to its clients (spec ipc 5.6): 0 lets all clients send, 1
+   * asks all clients to wait, and 2 asks only clients that multicast to wait.
+   *
+   * The state is only advice. Requests still reach the handler, because only the handler knows whether a request has to
+   * wait.
    */
   setFlowControl(word: FlowControlWord): void;
   /**
-   * Scales the number of requests and bytes handled per client and turn by `share`, above 0 and up to 1. This lets a
-   * service read less as its send queue fills (spec services-cpg-sam 1.7).
+   * Scales the limits `requestsPerTurn` and `bytesPerTurn` by `share`, which must be greater than 0 and at most 1. A
+   * service uses this method to read less from its clients as its send queue fills (spec services-cpg-sam 1.7).
    */
   setTurnShare(share: number): void;
-  /** Offers the deferred requests to the handler again. */
+  /** Retries the requests for which the handler has returned "later". */
   resume(): void;
   /** Disconnects every client and stops listening. */
   close(): Promise<void>;
 }
 
-/** The client's end of one connection. */
+/** The client's end of a connection to a service. */
 export interface ClientConnection {
   /** Length of the longest message in either direction, in bytes. */
   readonly maxMessageBytes: number;
   /**
-   * The latest flow-control word from the server (spec ipc 5.6): 0 open, 1 off, 2 off for bulk senders. While it is not
-   * 0, requests that need the ring are accepted but delayed.
+   * The flow control state that the server last announced (spec ipc 5.6): 0 lets all clients send, 1 asks all clients
+   * to wait, and 2 asks only clients that multicast to wait. While the state is not 0, requests that must be sent to
+   * the cluster are accepted but delayed.
    */
   readonly flowControl: number;
-  /** Sends a request and resolves with a copy of the response. Requests may be pipelined; responses keep the order. */
+  /**
+   * Sends a request, and resolves with a copy of the response. A caller may send further requests without waiting; the
+   * responses arrive in the order of the requests.
+   */
   request(bytes: Uint8Array): Promise<Uint8Array>;
   /**
-   * Reserves `length` bytes for a request without a response. Fill them before the next call; they are sent
-   * at the end of the turn.
+   * Reserves `length` bytes for a request that has no response, and returns them. The caller must fill in the bytes
+   * before its next call on this connection. The request is sent at the end of the current turn of the event loop.
    */
   send(length: number): ByteSpan;
-  /** Bytes handed to `send` that the other end has not taken yet. */
+  /** The number of bytes of requests that have been queued, but that the server has not taken yet. */
   readonly pendingBytes: number;
-  /** Resolves when `pendingBytes` has fallen below the low-water mark. Rejects when the connection closes. */
+  /** Resolves when `pendingBytes` is at most the limit `lowWaterBytes`. Rejects if the connection closes first. */
   drained(): Promise<void>;
-  /** Called for each event, in order. The span is valid only during the call. Set it once, before events are due. */
+  /**
+   * Called for each event that the server sends, in order. The bytes of `event` are valid only during the call. Set
+   * this callback once, before the server can send any event.
+   */
   onEvent: ((event: ByteSpan) => void) | null;
   /**
-   * Stops the delivery of events, which then wait at the server as far as possible. Responses still arrive. Events that
-   * precede a response, or that arrive while `drained` is pending, are buffered here.
+   * Stops the calls of `onEvent` until `resume` is called. As far as possible, new events remain queued at the server.
+   * Responses still arrive: the client buffers the events that precede a response, and the events that arrive while
+   * `drained` is pending.
    */
   pause(): void;
   /** Resumes the delivery of events after `pause`. */
@@ -113,9 +147,10 @@ export interface ClientConnection {
   /** Resolves when the connection has ended: with null after `close`, otherwise with the error. */
   readonly closed: Promise<Error | null>;
   /**
-   * Sends the pending data and disconnects once the server has read it. `closed` then resolves with null.
-   * @param lastRequest a request to send and await first. If it is a promise, others can be sent until it resolves. The
-   *   connection is aborted after a period of `stallTimeoutMs` (30 s by default) without progress.
+   * Sends the pending data, and disconnects once the server has read it. `closed` then resolves with null.
+   * @param lastRequest a final request to send, whose response is awaited before disconnecting. If this argument is a
+   *   promise, other requests can still be sent until it resolves. The connection is aborted if it makes no progress
+   *   for `stallTimeoutMs` (30 s by default).
    */
   close(lastRequest?: Uint8Array | Promise<Uint8Array>): Promise<void>;
 }
@@ -125,15 +160,18 @@ export interface ConnectionCounters {
   requests: number;
   responses: number;
   events: number;
-  /** Requests that the service does not know. */
+  /** The number of requests that the service did not recognize. */
   invalidRequests: number;
   /** How often a request was deferred because the ring's send queue was full. */
   deferred: number;
-  /** Events that the client may not have received yet. */
+  /** The number of events that are queued or in transit, and that the client may not have received yet. */
   eventsWaiting: number;
-  /** Events that the client has received. */
+  /** The number of events that the client has received. */
   eventsDelivered: number;
-  /** The flow-control word, and how often it was set. */
+  /**
+   * The connection's current flow control state: 0 if the client may send, and 1 or 2 if it is asked to wait.
+   * `flowControlCount` counts how often the state was set to 1 or 2.
+   */
   flowControl: number;
   flowControlCount: number;
 }

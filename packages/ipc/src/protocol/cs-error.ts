@@ -33,9 +33,9 @@ export const CS_ERROR_NAMES = {
   100: "CS_ERR_SECURITY",
 } as const;
 
-/** The number of an error. */
+/** The numeric value of a Corosync error code (`cs_error_t`), such as 6 for CS_ERR_TRY_AGAIN. */
 export type CsErrorCode = keyof typeof CS_ERROR_NAMES;
-/** The name of an error. */
+/** The name of a Corosync error code (`cs_error_t`), such as "CS_ERR_TRY_AGAIN". */
 export type CsErrorName = (typeof CS_ERROR_NAMES)[CsErrorCode];
 
 /** The code for success in a response. */
@@ -57,8 +57,8 @@ export function csErrorCode(name: CsErrorName): CsErrorCode {
 }
 
 /**
- * Thrown when the executive answers with an error, or cannot be reached. `code` has Corosync's name of the
- * error.
+ * Thrown when the daemon or another server answers with an error, or cannot be reached. `code` holds Corosync's name
+ * for the error, such as "CS_ERR_TRY_AGAIN", and `number` holds its numeric value.
  */
 export class CsError extends Error {
   override readonly name: string = "CsError";

@@ -24,7 +24,7 @@ export function checkMessage(kind: string, message: ByteSpan, headerBytes: numbe
 
 /** A request or an event, without its header. */
 export interface IpcMessage {
-  /** What the message means, as server and client have agreed: an integer from 0 to 2^31 - 1. */
+  /** The type of the message, an integer from 0 to 2^31 - 1. The application defines what each id means. */
   readonly id: number;
   readonly payload: Uint8Array;
 }

@@ -64,7 +64,7 @@ const MAX_UNSENT_BYTES = 1024 * 1024;
 /** The size of a turn's first chunk. Larger chunks would waste memory when many clients get one event each. */
 const SMALL_CHUNK_BYTES = 2048;
 
-/** The total number of bytes pending in several buffers. */
+/** A counter that several output buffers share, which holds the total number of bytes that they have yet to send. */
 export interface Backlog {
   bytes: number;
 }

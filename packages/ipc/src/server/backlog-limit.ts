@@ -1,30 +1,34 @@
 import type { Backlog } from "../protocol/output-buffer.ts";
 
-/** A client as the limit sees it. */
+/** A client whose queued events count towards a `BacklogLimit`. */
 export interface Reader {
-  /** Bytes that wait for the client. */
+  /** The number of bytes that are queued for this client. */
   readonly pendingBytes: number;
   /** Disconnects the client, and subtracts its pending bytes from the backlog. */
   disconnect(reason: string): void;
 }
 
 /**
- * Limits the events that are queued for all clients together, which may be those of several services. There is no
- * smaller limit for one client: C Corosync has none, and some programs send a lot before they read.
+ * Limits the total size of the events that are queued for all clients together. Several services may share one limit.
+ * There is no smaller limit for a single client, because C Corosync has none, and some programs send a lot of data
+ * before they read.
  */
 export class BacklogLimit implements Backlog {
-  /** The bytes that are queued now. The output buffer of each client keeps its part up to date. */
+  /** The number of bytes that are currently queued for all clients. Each client's output buffer updates this total. */
   bytes = 0;
-  /** The clients that `makeRoom` may disconnect. Each server adds and removes its own. */
+  /** The clients that `makeRoom` may disconnect. Each server adds and removes its own clients. */
   readonly readers = new Set<Reader>();
 
-  /** @param setting the name under which the user can change the limit, for the log */
+  /** @param setting the name of the setting that changes the limit, which is logged when a client is disconnected */
   constructor(
     readonly limitBytes: number,
     readonly setting?: string,
   ) {}
 
-  /** Disconnects clients, longest queue first, until `lengthBytes` more fit or nothing is queued. */
+  /**
+   * Disconnects clients until another `lengthBytes` bytes fit within the limit, or nothing is queued. The client with
+   * the longest queue is disconnected first.
+   */
   makeRoom(lengthBytes: number): void {
     const roomBytes = Math.max(0, this.limitBytes - lengthBytes);
     if (this.bytes <= roomBytes) return;

@@ -3,18 +3,20 @@ import { type PeerCredentials, ROOT_UID } from "../protocol/connection.ts";
 /** Extra open files reserved for root, so that an administrator's tools still work at the limit. */
 export const ROOT_RESERVE = 64;
 
-/** A peer that has not finished its handshake. */
+/** A connection whose client has not finished its handshake. */
 export interface PendingConnection {
-  /** Whether its user is known, and may connect. */
+  /** True if the client's user is known and is allowed to connect. */
   readonly isAuthorized: boolean;
   /** Closes this connection at once, to make room for a new client. */
   evict(): void;
 }
 
 /**
- * Counts the open files used by the connections of all services. At the limit, unfinished handshakes are evicted,
- * the oldest first. The handshake of an authorized peer is evicted only if no other is left, and only to make room for
- * another authorized peer.
+ * Limits the number of open files that the client connections of all services use.
+ *
+ * At the limit, connections that have not finished their handshake are closed to make room, oldest first. The handshake
+ * of an authorized client is closed only if no unauthorized handshake is left, and only to make room for another
+ * authorized client.
  */
 export class ConnectionLimit {
   readonly #limit: number;
@@ -27,14 +29,14 @@ export class ConnectionLimit {
     this.#limit = limit;
   }
 
-  /** The total number of open files. */
+  /** The number of open files that all connections currently use. */
   get taken(): number {
     return this.#takenCount;
   }
 
   /**
-   * Counts the socket of a new connection.
-   * @returns false when the limit is reached and no pending connection can be evicted
+   * Counts the socket of a new connection towards the limit.
+   * @returns false if the limit is reached, and no unfinished handshake can be closed to make room
    */
   take(pending: PendingConnection, credentials: PeerCredentials | null): boolean {
     if (!this.#makeRoom(pending, 1, credentials)) {
@@ -49,8 +51,8 @@ export class ConnectionLimit {
   }
 
   /**
-   * Counts further files of a connection.
-   * @returns false when they would exceed the limit
+   * Counts `count` additional open files of a connection towards the limit.
+   * @returns false if the files would exceed the limit
    */
   takeMore(pending: PendingConnection, count: number, credentials: PeerCredentials | null): boolean {
     if (!this.#makeRoom(pending, count, credentials)) return false;

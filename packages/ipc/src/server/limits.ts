@@ -1,24 +1,35 @@
 /** Limits on the resources that the clients of one service may use. */
 export interface ServerLimits {
-  /** Longest message, header included, in bytes; clients may ask for less. Default 1 MiB. */
+  /**
+   * The maximum length of a message in bytes, including its header. A client may request a lower limit. Defaults to 1
+   * MiB.
+   */
   readonly maxMessageBytes: number;
   /**
-   * The most connections at a time, including those in the handshake. Ignored with a shared `ConnectionLimit`. Default
-   * 1024.
+   * The maximum number of simultaneous connections, including unfinished handshakes. Ignored if the server uses a
+   * shared `ConnectionLimit`. Defaults to 1024.
    */
   readonly connections: number;
   /**
-   * The most bytes of events that may be queued for all clients together. At the limit, the client with the longest
-   * queue is disconnected. Ignored with a shared `BacklogLimit`. Default 512 MiB.
+   * The maximum number of bytes of events that may be queued for all clients together. At the limit, the client with
+   * the longest queue is disconnected. Ignored if the server uses a shared `BacklogLimit`. Defaults to 512 MiB.
    */
   readonly queuedBytes: number;
-  /** The most requests that are handled per client in one turn of the event loop. Default 512. */
+  /**
+   * The maximum number of requests that the server handles for one client in one turn of the event loop. Defaults to
+   * 512.
+   */
   readonly requestsPerTurn: number;
-  /** Bytes of requests after which a client's turn is over. Default 256 KiB. */
+  /**
+   * The number of request bytes after which the server stops handling a client's requests until the next turn of the
+   * event loop. Defaults to 256 KiB.
+   */
   readonly bytesPerTurn: number;
-  /** How long a peer may take to complete the handshake, in ms. Default 10 s. */
+  /**
+   * How long a client may take to complete the handshake before it is disconnected, in milliseconds. Defaults to 10000.
+   */
   readonly handshakeTimeoutMs: number;
-  /** How long a closed connection may take to send the rest of its data, in ms. Default 1 s. */
+  /** How long a closed connection may take to send its remaining data, in milliseconds. Defaults to 1000. */
   readonly lingerMs: number;
 }
 

@@ -38,7 +38,10 @@ export interface SharedMemory {
   readonly directAccess: boolean;
   /** The value with which the C library marks a semaphore as shared between processes. */
   readonly semaphoreShared: number;
-  /** Returns a second descriptor, closed on exec, for the socket that announces messages. */
+  /**
+   * Duplicates a file descriptor, with close-on-exec set. The server uses this for the socket on which a libqb client
+   * announces its messages.
+   */
   duplicate(descriptor: number): number;
   /** Maps the words of a file that is open for reading and writing. */
   shareWords(descriptor: number, lengthBytes: number): SharedWords;

@@ -14,31 +14,38 @@ import { DEFAULT_SERVER_LIMITS, type ServerLimits } from "../../server/limits.ts
 import type { TransportLog } from "../../server/transport-log.ts";
 import { nodeLoop } from "../node-loop.ts";
 
-/** Options of a transport in memory. */
+/** Options of `memoryTransport`. */
 export interface MemoryTransportOptions {
   /** The service's name, for log lines. */
   readonly service?: string;
-  /** The event loop, by default Node's. A simulator injects its own. */
+  /** The event loop on which the transport runs. Defaults to Node's event loop; a simulator passes its own. */
   readonly loop?: TaskScheduler;
   readonly log?: TransportLog;
   readonly limits?: Partial<ServerLimits>;
   readonly clientLimits?: Partial<ClientLimits>;
-  /** The credentials of every client, for the server. Default null. */
+  /**
+   * The credentials that the server's handler receives for every client. Defaults to null, which means an unidentified
+   * client.
+   */
   readonly credentials?: PeerCredentials | null;
-  /** Returns connection ids that are unique within the process. The default is a counter. */
+  /** Called to get the id of each new connection, which must be unique within the process. Defaults to a counter. */
   readonly nextConnectionId?: () => number;
 }
 
-/** Both ends of a transport within the process. */
+/** An in-process transport: its server, and a function that connects clients to that server. */
 export interface MemoryTransport {
   readonly server: TransportServer;
-  /** @throws CsError when the server refuses, or was closed */
+  /**
+   * Opens a new client connection to the server.
+   * @throws CsError if the server refuses the client, or has been closed
+   */
   connect(): Promise<ClientConnection>;
 }
 
 /**
- * A transport within the process, for simulations and tests: the same protocol over a pipe in memory.
- * With an injected loop nothing in it depends on time or on the operating system.
+ * Creates a server whose clients run in the same process, for simulations and tests. The transport speaks the same
+ * protocol as a socket, over a pipe in memory. If `options.loop` is given, the transport depends neither on real time
+ * nor on the operating system.
  */
 export function memoryTransport(
   handler: ConnectionHandler,

@@ -5,11 +5,12 @@ import { checkArgument, STRING } from "@corosync/support";
 const SUN_PATH_BYTES = 108;
 
 /**
- * Returns the address on which a service listens: libqb's abstract name or, given a directory, the path of the socket
- * file (spec ipc 2.2). Trailing NULs are part of an abstract name, and Node's handling of them changed in version 22,
- * so the name is padded to its full length here.
+ * Returns the Unix socket address of a service (spec ipc 2.2). With `directory`, the address is the path of a socket
+ * file. Otherwise, it is the abstract socket name that libqb, the IPC library of C Corosync, uses.
  *
- * @throws RangeError when the name does not fit a Unix address
+ * An abstract name is padded with NUL bytes to its full length, because trailing NULs are part of the name, and Node's
+ * handling of them changed in version 22.
+ * @throws RangeError if the name is empty, contains a NUL, or does not fit in a Unix socket address
  */
 export function serviceAddress(service: string, directory?: string): string {
   checkArgument("the service name", service, STRING);

@@ -24,21 +24,28 @@ export const START_THE_DAEMON =
 export interface ConnectStreamOptions {
   /** An address returned by `serviceAddress`. */
   readonly address: string;
-  /** The name of the attempt, for error messages. Default `connect to @cpg`. */
+  /**
+   * The name of the operation in error messages. Defaults to "connect to" followed by the address, as in
+   * `connect to @cpg`.
+   */
   readonly operation?: string;
-  /** What the error advises if nothing is listening. By default, to start the server. */
+  /**
+   * The advice that is appended to the error message if no server is listening. The default advises starting the
+   * server.
+   */
   readonly startAdvice?: string;
   readonly signal?: AbortSignal;
-  /** Longest message wanted, in bytes; the server may allow less. Default 1 MiB. */
+  /** The maximum message length that the client requests, in bytes. The server may allow less. Defaults to 1 MiB. */
   readonly maxMessageBytes?: number;
   readonly limits?: Partial<ClientLimits>;
 }
 
 /**
- * Connects to a service of the executive.
- *
- * @throws CsError by the table of spec ipc 7.6: CS_ERR_LIBRARY when nothing listens, CS_ERR_ACCESS,
- *   CS_ERR_TRY_AGAIN and so on when the executive refuses; the signal's reason when it aborts
+ * Connects to a service of the daemon, or to another server on a Unix socket, and performs the handshake. Unlike with
+ * `connect`, the caller reads and writes whole messages, including their headers. If `options.signal` aborts, the
+ * promise rejects with the signal's reason.
+ * @throws CsError with CS_ERR_LIBRARY if no server is listening, or with a code such as CS_ERR_ACCESS or
+ *   CS_ERR_TRY_AGAIN if the server refuses the client (spec ipc 7.6)
  */
 export async function connectStream(options: ConnectStreamOptions): Promise<ClientConnection> {
   const { address, signal } = options;

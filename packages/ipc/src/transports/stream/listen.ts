@@ -23,22 +23,35 @@ export interface ListenStreamOptions {
   readonly address: string;
   readonly handler: ConnectionHandler;
   readonly log?: TransportLog;
-  /** Asks the kernel for a client's credentials. Without it, clients prove their user, and their pid is unknown. */
+  /**
+   * Asks the kernel for a client's credentials. Without this function, each client has to prove its user during the
+   * handshake, and its process id remains unknown.
+   */
   readonly getPeerCredentials?: GetPeerCredentials | null;
   /**
-   * Provides shared memory. Programs that use libqb are refused unless both this and `getPeerCredentials` are given.
+   * Returns the system calls for shared memory. C programs, which connect through libqb, are refused unless both this
+   * option and `getPeerCredentials` are given.
    */
   readonly sharedMemory?: (() => SharedMemory | null) | null;
-  /** Longest message, header included, in bytes. Default 1 MiB. */
+  /** The maximum length of a message in bytes, including its header. Defaults to 1 MiB. */
   readonly maxMessageBytes?: number;
   readonly limits?: Partial<ServerLimits>;
-  /** A connection limit shared with other services. By default the service has its own. */
+  /**
+   * A limit on connections that this service shares with other services. By default, `limits.connections` applies to
+   * this service alone.
+   */
   readonly connectionLimit?: ConnectionLimit;
-  /** A backlog limit shared with other services. By default the service has its own. */
+  /**
+   * A limit on queued events that this service shares with other services. By default, `limits.queuedBytes` applies to
+   * this service alone.
+   */
   readonly backlogLimit?: BacklogLimit;
 }
 
-/** Another process listens on the address: another executive runs on this host. */
+/**
+ * Thrown when another process is already listening on a service's address, for example because another daemon is
+ * running on this host.
+ */
 export class AddressInUseError extends Error {
   override readonly name = "AddressInUseError";
 
