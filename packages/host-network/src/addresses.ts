@@ -9,16 +9,27 @@ const IPV4_BITS = 32;
 /** An IP address of this machine, with the prefix of its network. */
 export interface LocalAddress extends Prefix {
   /**
-   * The device that has the address; an alias such as `eth0:1` counts as its device. Null for an IPv4 address whose
-   * interface is not running and has no route to the address's network, as when it is disabled. The prefix is then
-   * unknown too, and given as 32 bits.
+   * The name of the network interface that has the address. For an alias such as `eth0:1`, this is `eth0`.
+   *
+   * Null for an IPv4 address whose interface is not running and has no route to the address's network, as when the
+   * interface is disabled. The prefix length is then unknown too, and `prefixBits` is 32.
    */
   readonly interfaceName: string | null;
-  /** Whether its interface is a loopback device. */
+  /** True if the address belongs to a loopback interface. */
   readonly isOnLoopback: boolean;
 }
 
-/** All addresses, whether or not their interfaces have a carrier or are enabled. Those of running ones come first. */
+/**
+ * Returns all IP addresses of this machine. Unlike `os.networkInterfaces`, the result includes interfaces that are
+ * disabled or have no carrier. The addresses of running interfaces come first.
+ * @example
+ * ```ts
+ * import { localAddresses } from "@corosync/host-network";
+ *
+ * for (const { address, prefixBits, interfaceName } of localAddresses())
+ *   console.log(`${address}/${prefixBits} on ${interfaceName}`);
+ * ```
+ */
 export function localAddresses(kernel = SYSTEM_KERNEL): readonly LocalAddress[] {
   const running = runningAddresses(kernel);
   const idle = ipv6Addresses(kernel).filter(
@@ -34,8 +45,9 @@ export function localAddresses(kernel = SYSTEM_KERNEL): readonly LocalAddress[] 
 }
 
 /**
- * Finds one address, and reads no more than it needs to.
- * @param address in canonical form, without a zone
+ * Returns the interface and prefix of one of this machine's IP addresses. This function reads only as many of the
+ * kernel's tables as it needs.
+ * @param address a numeric address in canonical form, without an IPv6 zone
  * @returns null if this machine does not have the address
  */
 export function findLocalAddress(address: string, kernel = SYSTEM_KERNEL): LocalAddress | null {
@@ -59,8 +71,9 @@ export function findRunningAddress(address: string, kernel: Kernel): LocalAddres
 }
 
 /**
- * Whether this machine has an IPv6 address, but cannot bind it yet. Duplicate address detection takes a second or two,
- * and does not begin before the interface has a carrier (RFC 4862 section 5.4).
+ * Returns true if this machine has the given IPv6 address, but cannot bind to it yet because duplicate address
+ * detection has not finished. The detection takes a second or two, and does not begin before the interface has a
+ * carrier (RFC 4862 section 5.4).
  */
 export function isTentative(address: string, kernel = SYSTEM_KERNEL): boolean {
   return ipv6Addresses(kernel).some(

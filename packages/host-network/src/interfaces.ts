@@ -10,21 +10,30 @@ const STRICT = 1;
 
 /** A network device of this machine. */
 export interface NetworkInterface {
-  /** The kernel's name, such as `eth0`. */
+  /** The name of the interface, such as `eth0`. */
   readonly name: string;
-  /** The kernel's number, which changes when the device is created again. Null where it is not shown. */
+  /**
+   * The kernel's index of the interface, which changes if the interface is deleted and created again. Null if the
+   * system does not report it.
+   */
   readonly index: number | null;
-  /** `disabled` is the administrator's choice. With `no-carrier` it is enabled, but its cable or peer is missing. */
+  /**
+   * The state of the interface. `disabled` means that an administrator has set the interface down. `no-carrier` means
+   * that the interface is enabled, but its cable or peer is missing.
+   */
   readonly state: "up" | "no-carrier" | "disabled";
-  /** Includes the IP header. Null where it is not shown. */
+  /** The MTU of the interface in bytes, including the IP header. Null if the system does not report it. */
   readonly mtuBytes: number | null;
-  /** Whether it is a loopback or dummy device: it holds addresses, whose packets leave by other interfaces. */
+  /**
+   * True for a loopback or dummy interface. Such an interface only holds addresses; packets from those addresses leave
+   * the machine through other interfaces.
+   */
   readonly isAddressHolder: boolean;
 }
 
 /**
- * Reads the current state of a device, or returns null if there is none of that name. Without `/sys`, as outside Linux,
- * only running devices are found.
+ * Reads the current state of a network interface, or returns null if there is no interface of that name. On a system
+ * without `/sys`, such as one that is not Linux, only running interfaces are found.
  */
 export function readInterface(name: string, kernel = SYSTEM_KERNEL): NetworkInterface | null {
   const attribute = (file: string) => kernel.read(`/sys/class/net/${name}/${file}`)?.trim();
@@ -45,7 +54,7 @@ export function readInterface(name: string, kernel = SYSTEM_KERNEL): NetworkInte
   };
 }
 
-/** All devices, with or without addresses. */
+/** Returns all network interfaces of this machine, including interfaces that have no address. */
 export function listInterfaces(kernel = SYSTEM_KERNEL): readonly NetworkInterface[] {
   const listed = readTable(kernel, "dev").flatMap(([first]) => (first?.includes(":") ? first : []));
   const names = [...listed, ...Object.keys(kernel.runningInterfaces())].map((name) =>
@@ -54,22 +63,33 @@ export function listInterfaces(kernel = SYSTEM_KERNEL): readonly NetworkInterfac
   return [...new Set(names)].flatMap((name) => readInterface(name, kernel) ?? []);
 }
 
-/** Whether a device drops the IPv4 packets whose answers would leave by another device (`rp_filter`, RFC 3704). */
+/**
+ * Returns true if an interface uses strict reverse path filtering (`rp_filter`, RFC 3704). The interface then drops an
+ * incoming IPv4 packet if a reply would leave through a different interface.
+ */
 export function hasStrictReversePath(name: string, kernel: Kernel = SYSTEM_KERNEL): boolean {
   const setting = (scope: string) => Number(kernel.read(`/proc/sys/net/ipv4/conf/${scope}/rp_filter`));
   return Math.max(setting("all"), setting(name)) === STRICT;
 }
 
-/** What a device has counted since it was created; 0 where it is not shown. */
+/**
+ * Returns the error and traffic counters of a network interface, which count from the creation of the interface. A
+ * counter that the system does not report is 0.
+ */
 export function readFaultCounts(
   name: string,
   kernel: Kernel = SYSTEM_KERNEL,
 ): {
-  /** The packets that were damaged, that it had no room for, or that it failed to send. */
+  /**
+   * The number of packets that arrived damaged, that the interface had no room to receive, or that it failed to send.
+   */
   readonly packetErrors: number;
-  /** How often the carrier has returned after a loss. */
+  /** The number of times that the interface has regained its carrier after losing it. */
   readonly carrierLosses: number;
-  /** The packets that it has sent. A device that hangs counts no errors, but this stands still. */
+  /**
+   * The number of packets that the interface has sent. If a device hangs, it reports no errors, but this counter stops
+   * increasing.
+   */
   readonly sentPackets: number;
 } {
   const count = (file: string) => Number(kernel.read(`/sys/class/net/${name}/${file}`)) || 0;
@@ -82,7 +102,10 @@ export function readFaultCounts(
   };
 }
 
-/** Resolves with how often a device has lost its carrier, or with null if there is no such device or no `/sys`. */
+/**
+ * Resolves with the number of times that a network interface has lost its carrier, or with null if there is no such
+ * interface or no `/sys`.
+ */
 export async function readCarrierDownCount(name: string): Promise<number | null> {
   return readFile(`/sys/class/net/${name}/carrier_down_count`, "latin1").then(Number, () => null);
 }

@@ -10,13 +10,13 @@ const LIMIT_MS = 3000;
 /** How `ip route get` reports no route, and routes of the types unreachable, prohibit and blackhole. */
 const NO_ROUTE = /answers: (Network is unreachable|No route to host|Permission denied|Invalid argument)/;
 
-/** What the kernel does with a packet, after all policy rules. */
+/** The route that the kernel chooses for a packet, after applying all policy routing rules. */
 export type Route =
   | {
       readonly kind: "unicast";
-      /** The device by which the packet leaves. */
+      /** The name of the network interface through which the packet leaves. */
       readonly interfaceName: string;
-      /** The next router, or null on the local network. */
+      /** The address of the next router, or null if the destination is on the local network. */
       readonly gateway: string | null;
       /** The name or number of the routing table, such as `main`. */
       readonly table: string;
@@ -29,7 +29,10 @@ export type Route =
   | { readonly kind: "vrf"; readonly name: string }
   | { readonly kind: "unknown"; readonly reason: string };
 
-/** Looks up the route of UDP packets between two numeric addresses without zones, from one port to the same. */
+/**
+ * Runs `ip route get` to find the route of UDP packets from one numeric address to another. The addresses must not have
+ * IPv6 zones. `port` is used as both the source and the destination port.
+ */
 export async function lookUpRoute(from: string, to: string, port: number): Promise<Route> {
   const own = findLocalAddress(from);
   if (own === null) return { kind: "unknown", reason: `this machine does not have the address ${from}` };
@@ -66,7 +69,10 @@ async function vrfOf(address: string): Promise<string | null> {
   return null;
 }
 
-/** Returns `localAddresses`, with the interfaces that it cannot name filled in if `ip` is installed. */
+/**
+ * Returns the same addresses as `localAddresses`. Where `interfaceName` would be null, the name is looked up with the
+ * program `ip`, if that is installed.
+ */
 export async function localAddressesWithInterfaces(): Promise<readonly LocalAddress[]> {
   const complete = async (one: LocalAddress): Promise<LocalAddress> => {
     if (one.interfaceName !== null) return one;
@@ -78,13 +84,18 @@ export async function localAddressesWithInterfaces(): Promise<readonly LocalAddr
 
 /** The hardware addresses that are known on one interface. */
 interface HardwareAddresses {
-  /** The address of the interface itself, or null if it has none. */
+  /** The hardware (MAC) address of the interface itself, or null if it has none. */
   readonly own: string | null;
-  /** The addresses in the neighbor tables of IPv4 and IPv6, by numeric IP address. */
+  /**
+   * The hardware addresses in the kernel's IPv4 and IPv6 neighbor tables, keyed by each neighbor's numeric IP address.
+   */
   readonly neighbors: Readonly<Record<string, string>>;
 }
 
-/** Reads the hardware addresses on an interface. None are known if `ip` fails. */
+/**
+ * Reads the hardware (MAC) addresses of an interface and of its known neighbors, with the program `ip`. If `ip` fails,
+ * the result contains no addresses.
+ */
 export async function readHardwareAddresses(interfaceName: string): Promise<HardwareAddresses> {
   const show = <Entry>(object: string) => ip<Entry>([object, "show", "dev", interfaceName]).catch(() => []);
   const [device] = await show<{ address?: string }>("link");
@@ -95,7 +106,10 @@ export async function readHardwareAddresses(interfaceName: string): Promise<Hard
   };
 }
 
-/** Returns a PATH that finds the system's programs. It has no entry that depends on the working directory. */
+/**
+ * Returns a value for PATH with which system programs such as `ip` are found: the absolute entries of the current PATH,
+ * followed by `/usr/sbin` and `/sbin`. No entry depends on the working directory.
+ */
 export function systemSearchPath(): string {
   const entries = (process.env["PATH"] || "/usr/bin:/bin").split(":");
   return [...entries.filter((entry) => entry.startsWith("/")), "/usr/sbin", "/sbin"].join(":");

@@ -5,11 +5,11 @@ import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
 const FILE_BYTES_MAX = 2 * 1024 * 1024;
 const CHUNK_BYTES = 4096;
 
-/** What the operating system shows of its network. Tests replace it. */
+/** The source from which this package reads the operating system's network state. Tests pass a fake implementation. */
 export interface Kernel {
-  /** The text of a file in `/proc` or `/sys`, or null if it is missing, forbidden or too long. */
+  /** Returns the text of a file in `/proc` or `/sys`, or null if the file is missing, unreadable or too long. */
   read(path: string): string | null;
-  /** Node's list, which omits every interface that is disabled or has no carrier. */
+  /** Returns the result of `os.networkInterfaces`, which omits every interface that is disabled or has no carrier. */
   runningInterfaces(): NodeJS.Dict<NetworkInterfaceInfo[]>;
 }
 

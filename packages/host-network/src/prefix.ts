@@ -2,7 +2,7 @@ import { endianness } from "node:os";
 
 /** A range of IP addresses, as in `192.0.2.0/24`. */
 export interface Prefix {
-  /** A numeric address without a zone. */
+  /** A numeric IP address, without an IPv6 zone such as `%eth0`. */
   readonly address: string;
   /** The number of leading bits that all addresses of the range share. */
   readonly prefixBits: number;

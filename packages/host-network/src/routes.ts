@@ -6,16 +6,21 @@ import { routesTo } from "./route-table.ts";
 /** The flag of a complete ARP entry. */
 const ATF_COM = 0x2;
 
-/** Whether an address is valid only on one interface, which its zone names: fe80::/10 (RFC 4291). */
+/**
+ * Returns true for an IPv6 link-local address (fe80::/10, RFC 4291). Such an address is valid only on the one interface
+ * that its zone names.
+ */
 export function isLinkLocal(address: string): boolean {
   return /^fe[89ab][0-9a-f]:/i.test(address);
 }
 
 /**
- * The MTU of the route between two numeric addresses without zones, including the IP header; null if it is unknown.
+ * Returns the MTU of the route between two numeric addresses, in bytes and including the IP header, or null if the MTU
+ * is unknown. The addresses must not have IPv6 zones.
  *
- * The routing table does not show policy rules, which usually choose the interface of the source address. So this is
- * the smaller of the two MTUs: that of the table's interface, and that of the source's.
+ * The routing table does not show policy routing rules, which usually choose the interface that has the source address.
+ * The result is therefore the smaller of two MTUs: the MTU of the interface that the routing table names, and the MTU
+ * of the interface that has the source address.
  */
 export function routeMtuBytes(from: string, to: string, kernel: Kernel = SYSTEM_KERNEL): number | null {
   const read = (name?: string | null) => (name ? readInterface(name, kernel) : null);
@@ -26,7 +31,10 @@ export function routeMtuBytes(from: string, to: string, kernel: Kernel = SYSTEM_
   return mtus.length === 0 ? null : Math.min(...mtus);
 }
 
-/** Whether the kernel has asked on an interface for the hardware address of an IPv4 neighbor, and has had no answer. */
+/**
+ * Returns true if the kernel has sent an ARP request for an IPv4 address on the given interface, and has received no
+ * reply.
+ */
 export function isArpUnanswered(
   address: string,
   interfaceName: string,

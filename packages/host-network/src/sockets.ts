@@ -2,16 +2,22 @@ import { endianness } from "node:os";
 import { type Kernel, readTable, SYSTEM_KERNEL } from "./kernel.ts";
 import { addressOfHex } from "./prefix.ts";
 
-/** The local end of a socket. */
+/** The local address and port of a UDP socket, and the size of its send queue. */
 export interface BoundSocket {
-  /** A numeric address without a zone. */
+  /** The numeric address to which the socket is bound, without an IPv6 zone. */
   readonly address: string;
   readonly port: number;
-  /** The memory of the datagrams that it has sent, but that have not left the machine yet. */
+  /**
+   * The kernel memory, in bytes, that is used by datagrams which were sent on this socket but have not left the machine
+   * yet.
+   */
   readonly unsentBytes: number;
 }
 
-/** The UDP sockets of all processes in this network namespace. A family whose table cannot be read has none. */
+/**
+ * Returns the UDP sockets of all processes in this network namespace. If the kernel's table for IPv4 or IPv6 cannot be
+ * read, the sockets of that IP version are omitted.
+ */
 export function boundUdpSockets(kernel: Kernel = SYSTEM_KERNEL): readonly BoundSocket[] {
   const rows = ["udp", "udp6"].flatMap((name) => readTable(kernel, name).slice(1));
   return rows.map(([, local = "", , , queues = ""]) => {
@@ -27,7 +33,10 @@ export function boundUdpSockets(kernel: Kernel = SYSTEM_KERNEL): readonly BoundS
   });
 }
 
-/** The number of UDP datagrams, over IPv4 and IPv6, that the kernel has dropped for a wrong checksum; 0 if it is not shown. */
+/**
+ * Returns the number of UDP datagrams that the kernel has dropped because of a wrong checksum, for IPv4 and IPv6
+ * together. Returns 0 if the system does not report the number.
+ */
 export function udpChecksumErrors(kernel: Kernel = SYSTEM_KERNEL): number {
   // The table of IPv4 has a line of names and a line of values for each protocol. That of IPv6 has a line for each counter.
   const [names = [], values = []] = readTable(kernel, "snmp").filter(([protocol]) => protocol === "Udp:");

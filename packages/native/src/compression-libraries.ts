@@ -1,16 +1,22 @@
 import koffi from "koffi";
 
-/** The compression formats that are loaded from system libraries. Most systems have all of them. */
+/** The compression formats that are implemented by system libraries. Most systems have all of these libraries. */
 export type CompressionLibrary = "lz4" | "lz4hc" | "lzo2" | "lzma" | "bzip2" | "zstd";
 
-/** The codec of one format. Each result is valid until the next call of the same function. */
+/**
+ * Compresses and decompresses messages in one format. Each method reuses its output buffer, so a result is valid only
+ * until the next call of the same method.
+ */
 export interface CompressionCodec {
   /**
    * Returns the compressed message.
    * @param level the level on the library's scale; 0 selects the default
    */
   compress(message: Uint8Array, level: number): Uint8Array;
-  /** @throws when the bytes are not in this format, or expand to more than `maxBytes` */
+  /**
+   * Returns the decompressed message.
+   * @throws Error if the payload is not in this format, or expands to more than `maxBytes`
+   */
   decompress(payload: Uint8Array, maxBytes: number): Uint8Array;
 }
 

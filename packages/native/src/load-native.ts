@@ -4,8 +4,17 @@ import type { Native } from "./native.ts";
 const ARCHITECTURES: ReadonlySet<string> = new Set(["x64", "arm64", "loong64", "ppc64", "riscv64", "s390x"]);
 
 /**
- * Loads koffi, if it is installed, and looks up the functions in the C library that Node itself uses.
- * @param failed called with an explanation for the administrator when the result is null
+ * Loads the Linux system calls that Node does not offer. They are called through the optional package koffi, in the C
+ * library that Node itself uses.
+ * @param failed called with an explanation for the administrator if the result is null
+ * @returns the system calls, or null if koffi cannot be loaded or the platform is not a supported 64-bit Linux
+ * @example
+ * ```ts
+ * import { loadNative } from "@corosync/native";
+ *
+ * const native = await loadNative((reason) => console.warn(`No native calls: ${reason}`));
+ * if (native !== null) console.log(native.maxRealtimePriority); // 99
+ * ```
  */
 export async function loadNative(failed: (reason: string) => void = () => undefined): Promise<Native | null> {
   if (process.platform !== "linux" || !ARCHITECTURES.has(process.arch)) {

@@ -4,17 +4,17 @@ import type { SocketPriority } from "./datagrams/socket-priority.ts";
 import type { Openssl } from "./openssl.ts";
 import type { PacketTap } from "./packet-tap.ts";
 
-/** Process, user and group of whoever opened the other end of a unix socket. */
+/** The process id, user id and group id of the process that opened the other end of a Unix socket. */
 export interface SocketPeer {
-  /** 0 when that process is not visible from here. */
+  /** The peer's process id, or 0 if the peer is not visible in this process's PID namespace. */
   readonly pid: number;
   readonly uid: number;
   readonly gid: number;
 }
 
 /**
- * The 32-bit words of a mapped file. The contract is that of `SharedWords` in `@corosync/ipc`, which uses them; see its
- * `transports/libqb/shared-memory.ts`.
+ * Atomic operations on the 32-bit words of a memory-mapped file. `SharedWords` in `@corosync/ipc` documents each
+ * method; see `transports/libqb/shared-memory.ts` in that package.
  */
 export interface SharedWords {
   add(at: number, amount: number): void;
@@ -24,7 +24,10 @@ export interface SharedWords {
   unmap(): void;
 }
 
-/** Memory that processes share by mapping a file. The contract is that of `SharedMemory` in `@corosync/ipc`. */
+/**
+ * The system calls with which processes share memory by mapping a file. `SharedMemory` in `@corosync/ipc` documents
+ * each member.
+ */
 export interface SharedMemory {
   readonly pageBytes: number;
   readonly directAccess: boolean;
@@ -34,42 +37,45 @@ export interface SharedMemory {
 }
 
 /**
- * System calls that Node does not offer. Each throws an error with `code` and `errno` as Node's own
- * file operations do.
+ * System calls that Node does not offer. A call that fails throws an error with `code` and `errno`, as Node's own file
+ * operations do.
  */
 export interface Native {
-  /** Most privileged priority of the round-robin real-time scheduler: 99 on Linux. */
+  /** The highest priority of the round-robin real-time scheduler (SCHED_RR), which is 99 on Linux. */
   readonly maxRealtimePriority: number;
 
   /**
-   * Puts every thread of this process under SCHED_RR. Programs it starts, and threads it makes later,
-   * are scheduled normally.
-   * @param priority of the main thread, 1 to `maxRealtimePriority`
-   * @param others priority of the other threads
+   * Switches all existing threads of this process to the real-time scheduler SCHED_RR. Child processes and threads that
+   * are created later use the normal scheduler.
+   * @param priority the priority of the main thread, from 1 to `maxRealtimePriority`
+   * @param others the priority of all other threads
    */
   setRealtimePriority(priority: number, others: number): void;
 
-  /** Lifts the limit on locked memory, soft and hard. */
+  /** Sets this process's soft and hard limits on locked memory (RLIMIT_MEMLOCK) to unlimited. */
   liftMemoryLockLimit(): void;
 
   /**
-   * Reads Node and the libraries that are loaded now into memory, and locks them there. With glibc, Node's 32 MiB of
-   * locale tables are locked only as they are used. The JavaScript heap is left out: V8 releases pages with
-   * madvise(MADV_DONTNEED), which fails on locked pages, and V8 then aborts the process.
-   * @returns how many bytes are locked, without the locale tables
+   * Reads the Node executable and the currently loaded libraries into memory, and locks them there so that they are not
+   * paged out. With glibc, Node's 32 MiB of locale tables are locked only as they are used.
+   *
+   * The JavaScript heap is not locked. V8 releases pages with madvise(MADV_DONTNEED), which fails on locked pages, and
+   * V8 then aborts the process.
+   * @returns the number of bytes that are locked, not counting the locale tables
    */
   lockProgramMemory(): number;
 
   /**
-   * Takes the POSIX write lock on a whole file, which lasts until the process closes any descriptor of
-   * that file.
-   * @param descriptor open for writing
-   * @returns false when another process has it
+   * Takes a POSIX write lock on a whole file, without waiting. The lock is held until this process closes any
+   * descriptor of that file.
+   * @param descriptor a file descriptor that is open for writing
+   * @returns true on success, or false if another process holds a lock on the file
    */
   lockRecord(descriptor: number): boolean;
 
   /**
-   * The process that opened the other end of a unix stream socket, with the effective user and group that it had then.
+   * Returns the process that opened the other end of a Unix stream socket, with the effective user and group that the
+   * process had at that time.
    * @param descriptor the file descriptor of the socket
    */
   socketPeer(descriptor: number): SocketPeer;
@@ -90,20 +96,23 @@ export interface Native {
   shareMemory(): SharedMemory | null;
 
   /**
-   * Opens a UDP socket that sends and receives many datagrams in one system call. It throws the system's error when the
-   * address or port is unavailable. The field is null on systems whose structures have a different layout.
+   * Opens a UDP socket that sends and receives many datagrams in one system call. Throws the system's error if the
+   * address or port is unavailable. This field is null on big-endian systems, whose C structures have a different
+   * layout.
    */
   readonly openDatagramSocket: ((options: DatagramSocketOptions) => DatagramSocket) | null;
 
   /**
-   * Gives one of Node's own UDP sockets a traffic class, and the priority that those of `openDatagramSocket` have. It
-   * throws if there is no such socket, or the system refuses. The field is null where `openDatagramSocket` is.
+   * Sets the traffic class of a UDP socket that was opened with node:dgram, and gives the socket the same priority as
+   * `openDatagramSocket` does. Throws if this process has no such socket, or if the system refuses. This field is null
+   * whenever `openDatagramSocket` is null.
    */
   readonly prioritizeSocket: ((socket: SocketPriority) => void) | null;
 
   /**
-   * Passively captures the UDP and ICMP packets that this machine sends and receives. It throws the system's error,
-   * which is EPERM without permission. The field is null on systems whose structures have a different layout.
+   * Starts a passive capture of the UDP, ICMP and ARP packets that this machine sends and receives. Throws the system's
+   * error, which is EPERM if the process lacks the permission. This field is null on big-endian systems, whose C
+   * structures have a different layout.
    */
   readonly openPacketTap: (() => PacketTap) | null;
 }

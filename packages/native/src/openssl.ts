@@ -1,18 +1,21 @@
 import koffi from "koffi";
 
-/** One direction of a cipher in CBC mode, working on a buffer at a fixed address. */
+/** A cipher in CBC mode that either encrypts or decrypts, and works on a buffer at a fixed address. */
 export interface ChainedCipher {
-  /** Encrypts or decrypts whole blocks in place. The last block of a call is the IV of the next. */
+  /**
+   * Encrypts or decrypts `length` bytes at offset `at` of the buffer, in place. The length must be a multiple of the
+   * block size. The last ciphertext block of each call is the IV of the next call.
+   */
   update(at: number, length: number): void;
-  /** Overwrites the key. Later calls throw. */
+  /** Frees the OpenSSL context and overwrites its key. Using the object afterwards throws an error. */
   free(): void;
 }
 
 /** A keyed HMAC that works on a buffer at a fixed address. */
 export interface KeyedDigest {
-  /** Writes the HMAC of `length` bytes to the start of `digest`. */
+  /** Computes the HMAC of `length` bytes at offset `at` of the buffer, and writes it to the start of `digest`. */
   digest(at: number, length: number, digest: Uint8Array): void;
-  /** Overwrites the key. Later calls throw. */
+  /** Frees the OpenSSL context and overwrites its key. Using the object afterwards throws an error. */
   free(): void;
 }
 
@@ -22,12 +25,17 @@ export interface KeyedDigest {
  */
 export interface Openssl {
   /**
-   * @param cipher as OpenSSL calls it: "aes-256-cbc"
-   * @param memory more than 64 bytes, in a buffer of its own
-   * @throws Error when the cipher is not offered
+   * Creates a cipher in CBC mode, without padding, whose first IV is zero.
+   * @param cipher OpenSSL's name of the cipher, such as "aes-256-cbc"
+   * @param memory the bytes that the cipher works on. The array must be longer than 64 bytes, and have its own
+   *   ArrayBuffer.
+   * @throws Error if OpenSSL does not offer the cipher
    */
   cbc(cipher: string, key: Uint8Array, encrypts: boolean, memory: Uint8Array): ChainedCipher;
-  /** @throws Error when the hash is not offered */
+  /**
+   * Creates an HMAC that authenticates ranges of `memory`.
+   * @throws Error if OpenSSL does not offer the hash
+   */
   hmac(hash: string, key: Uint8Array, memory: Uint8Array): KeyedDigest;
 }
 

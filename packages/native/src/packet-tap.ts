@@ -4,13 +4,16 @@ import { systemError } from "./system-error.ts";
 /** A packet that an interface of this machine received or sent. */
 export interface TappedPacket {
   readonly outgoing: boolean;
-  /** Whether its frame is addressed to another interface than the one that received it. */
+  /** True if the packet's link-layer frame is addressed to an interface other than the one that received it. */
   readonly isForOtherHost: boolean;
-  /** The index of the interface that received or sent it. */
+  /** The kernel's index of the network interface that received or sent the packet. */
   readonly interfaceIndex: number;
-  /** The packet from its IP or ARP header on, truncated to the tap's buffer. It is valid until the next packet is read. */
+  /**
+   * The packet, starting at its IP or ARP header and truncated to 2048 bytes. The bytes are valid only until the next
+   * packet is read.
+   */
   readonly bytes: Uint8Array;
-  /** The length of the whole packet. */
+  /** The length of the whole packet in bytes, before any truncation. */
   readonly lengthBytes: number;
 }
 

@@ -14,12 +14,14 @@ const IP_TOS = 1;
 const SOL_IPV6 = 41;
 const IPV6_TCLASS = 67;
 
-/** A bound UDP socket of this process, and how its datagrams are to be marked. */
+/**
+ * Identifies a bound UDP socket of this process by its address and port, and gives the traffic class for its datagrams.
+ */
 export interface SocketPriority {
-  /** The numeric address that it is bound to, with a zone if its scope needs one. */
+  /** The numeric address to which the socket is bound. An IPv6 address includes a zone if its scope needs one. */
   readonly address: string;
   readonly port: number;
-  /** IPv4's type of service, or IPv6's traffic class: 0 to 255. */
+  /** The IPv4 type of service or IPv6 traffic class of outgoing datagrams, from 0 to 255. */
   readonly trafficClass: number;
 }
 
