@@ -7,9 +7,9 @@ const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "
 const CONTROL = /[\p{Cc}\u2028\u2029]/gu;
 
 /**
- * The lines that `qb-blackbox` prints for a file: the state of the ring buffer, then the messages, oldest first. Control
- * characters in messages are shown as `\xNN`.
- * @throws FlightDataError when the file is not flight data, or when the iteration reaches a damaged entry
+ * Yields the lines that libqb's `qb-blackbox` prints for a flight data file: the state of the ring buffer, followed by
+ * the log messages, oldest first. Control characters in messages are shown as `\xNN`.
+ * @throws FlightDataError if the file is not flight data, or when the iteration reaches a damaged entry
  */
 export function* flightDataText(file: Uint8Array): Generator<string> {
   const { summary, entries } = readFlightData(file);

@@ -14,7 +14,7 @@ export class FlightDataError extends Error {
   override readonly name = "FlightDataError";
 }
 
-/** The positions in a file's ring buffer, and the room that is left in it. */
+/** The read and write positions in the ring buffer of a flight data file, and the buffer's free space. */
 export interface FlightDataSummary extends RingBufferState {
   readonly freeBytes: number;
 }
@@ -34,9 +34,11 @@ export function encodeFlightData(recorder: FlightRecorder): Uint8Array {
 }
 
 /**
- * Reads a file written by this project, or by C Corosync on a 64-bit little-endian machine.
- * @returns the entries, oldest first, decoded on demand; an entry that cannot be read throws
- * @throws FlightDataError when the file is not flight data
+ * Parses a flight data file, which is a dump of a flight recorder. The file may come from this implementation, or from
+ * C Corosync on a 64-bit little-endian machine.
+ * @returns the state of the ring buffer, and the entries, oldest first. Entries are decoded during iteration, which
+ *   throws a FlightDataError at a damaged entry.
+ * @throws FlightDataError if the file is not flight data
  */
 export function readFlightData(file: Uint8Array): {
   readonly summary: FlightDataSummary;

@@ -11,13 +11,13 @@ const SCRATCH_BYTES = Math.ceil((FIXED_BYTES + MAX_FUNCTION_BYTES + MAX_MESSAGE_
 /** Each record is a printf format with its arguments. Ours always have a single string argument. */
 const FORMAT = new TextEncoder().encode("%s\0");
 
-/** One message as it is recorded. */
+/** One log message in a flight recorder. */
 export interface FlightEntry {
-  /** Milliseconds since 1970. */
+  /** The time at which the message was logged, in milliseconds since the Unix epoch. */
   readonly timeMs: number;
-  /** 0 (emerg) to 8 (trace). */
+  /** The log level of the message, from 0 (emerg) to 8 (trace). */
   readonly level: number;
-  /** Number of the subsystem. */
+  /** The number of the daemon's subsystem that logged the message. */
   readonly tag: number;
   /** The function that logged the message, or another name for its source. */
   readonly function: string;
@@ -26,8 +26,17 @@ export interface FlightEntry {
 }
 
 /**
- * The last messages of a program, of all levels, in memory of a fixed size. Recording allocates nothing and
- * cannot fail; texts beyond about 500 bytes are cut.
+ * Keeps a program's most recent log messages, of all levels, in a ring buffer of fixed size. Recording allocates no
+ * memory and cannot fail. Texts longer than about 500 bytes are truncated.
+ * @example
+ * ```ts
+ * import { encodeFlightData, FlightRecorder, readFlightData } from "@corosync/blackbox";
+ *
+ * const recorder = new FlightRecorder();
+ * recorder.record({ timeMs: Date.now(), level: 6, tag: 0, function: "main", line: 1, text: "started" });
+ * const file = encodeFlightData(recorder);
+ * for (const { text } of readFlightData(file).entries) console.log(text); // started
+ * ```
  */
 export class FlightRecorder {
   readonly #buffer: RingBuffer;
@@ -36,18 +45,18 @@ export class FlightRecorder {
   readonly #view = new DataView(this.#scratch.buffer);
   readonly #encoder = new TextEncoder();
 
-  /** @param sizeWords memory in words of four bytes, at least 1024 */
+  /** @param sizeWords the size of the ring buffer in 4-byte words, at least 1024. Defaults to about 8 MiB. */
   constructor(sizeWords = DEFAULT_SIZE_WORDS) {
     if (sizeWords < 1024) throw new RangeError(`sizeWords must be at least 1024, but is ${sizeWords}`);
     this.#buffer = new RingBuffer(sizeWords);
   }
 
-  /** Positions in the ring buffer. */
+  /** The size of the ring buffer, and its current read and write positions. */
   get state(): RingBufferState {
     return this.#buffer.state;
   }
 
-  /** The memory itself, which the next entry changes. */
+  /** The content of the ring buffer. The array is not a copy, so the next call of `record` changes it. */
   get words(): Uint32Array {
     return this.#buffer.words;
   }

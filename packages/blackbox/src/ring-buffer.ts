@@ -7,9 +7,9 @@ const MARGIN_WORDS = 3;
 
 /** State of a ring buffer: positions and size in words of four bytes. */
 export interface RingBufferState {
-  /** Where the next chunk goes. */
+  /** The index of the 4-byte word at which the next entry will be written. */
   readonly writeWord: number;
-  /** Where the oldest chunk begins. */
+  /** The index of the 4-byte word at which the oldest entry begins. */
   readonly readWord: number;
   readonly sizeWords: number;
 }

@@ -1,12 +1,14 @@
 /**
- * A range of a larger buffer, with a view to read it. Spans are borrowed: the owner may point one elsewhere as soon as the
- * call returns, so a receiver must copy any bytes that it wants to keep. This lets a message travel from socket to
- * client without allocating an object.
+ * A range of bytes within a larger buffer, with a `DataView` for reading and writing it.
+ *
+ * A span that is passed to a function is only borrowed. Its owner may point the span at other bytes as soon as the call
+ * returns, so the function must copy any bytes that it wants to keep. Reusing spans lets a message travel from the
+ * socket to a client without allocating an object.
  */
 export class ByteSpan {
   bytes: Uint8Array;
   view: DataView;
-  /** Index of the first byte, in `bytes` and in `view` alike. */
+  /** The index at which the span begins, both in `bytes` and in `view`. */
   offset: number;
   /** Length in bytes. */
   length: number;
@@ -32,22 +34,22 @@ export class ByteSpan {
     return this;
   }
 
-  /** The unsigned 32-bit number at an offset in the span. */
+  /** Reads the unsigned 32-bit little-endian integer at offset `at` of the span. */
   u32(at: number): number {
     return this.view.getUint32(this.offset + at, true);
   }
 
-  /** The signed 32-bit number at an offset in the span. */
+  /** Reads the signed 32-bit little-endian integer at offset `at` of the span. */
   i32(at: number): number {
     return this.view.getInt32(this.offset + at, true);
   }
 
-  /** Writes an unsigned 32-bit number at an offset in the span. */
+  /** Writes an unsigned 32-bit little-endian integer at offset `at` of the span. */
   setU32(at: number, value: number): void {
     this.view.setUint32(this.offset + at, value, true);
   }
 
-  /** Writes a signed 32-bit number at an offset in the span. */
+  /** Writes a signed 32-bit little-endian integer at offset `at` of the span. */
   setI32(at: number, value: number): void {
     this.view.setInt32(this.offset + at, value, true);
   }

@@ -1,6 +1,6 @@
 /**
- * Thrown when data does not match its layout. Only cold paths throw it; hot paths do their own bounds checks and count
- * the bad packet instead.
+ * Thrown when bytes or values do not match the declared layout of a structure. Performance-critical code does not throw
+ * this error: it checks bounds itself, and counts a bad packet instead.
  */
 export class CodecError extends Error {
   override readonly name = "CodecError";

@@ -1,12 +1,15 @@
 import { CodecError } from "./codec-error.ts";
 
-/** A field type of a fixed layout: how many bytes, how to read and how to write them. */
+/** The type of a field in a binary structure: its size, and the functions that read and write a value. */
 export interface Field<T> {
   /** Size in bytes. */
   readonly size: number;
-  /** The value that starts at `at`. */
+  /** Reads the value that starts at byte offset `at`. */
   read(view: DataView, at: number): T;
-  /** Writes a value at `at`, where all bytes must be zero. @throws CodecError when it does not fit the type */
+  /**
+   * Writes a value at byte offset `at`. The bytes of the field must be zero before the call.
+   * @throws CodecError if the value does not fit the field's type
+   */
   write(view: DataView, at: number, value: T): void;
 }
 
@@ -34,7 +37,7 @@ function integer(
   };
 }
 
-/** An unsigned 8-bit integer. */
+/** The field type for an unsigned 8-bit integer. */
 export const u8 = integer(
   "u8",
   1,
@@ -43,7 +46,7 @@ export const u8 = integer(
   (v, at) => v.getUint8(at),
   (v, at, x) => v.setUint8(at, x),
 );
-/** An unsigned 16-bit integer. Like all wider integers here, it is little-endian. */
+/** The field type for an unsigned 16-bit little-endian integer. */
 export const u16 = integer(
   "u16",
   2,
@@ -52,7 +55,7 @@ export const u16 = integer(
   (v, at) => v.getUint16(at, true),
   (v, at, x) => v.setUint16(at, x, true),
 );
-/** An unsigned 32-bit integer. */
+/** The field type for an unsigned 32-bit little-endian integer. */
 export const u32 = integer(
   "u32",
   4,
@@ -61,7 +64,7 @@ export const u32 = integer(
   (v, at) => v.getUint32(at, true),
   (v, at, x) => v.setUint32(at, x, true),
 );
-/** A signed 32-bit integer. */
+/** The field type for a signed 32-bit little-endian integer. */
 export const i32 = integer(
   "i32",
   4,
@@ -71,7 +74,10 @@ export const i32 = integer(
   (v, at, x) => v.setInt32(at, x, true),
 );
 
-/** A 64-bit unsigned value that fits a JavaScript number (below 2^53): ring sequences, sizes, counters. */
+/**
+ * The field type for an unsigned 64-bit little-endian integer that is represented as a number, such as a ring sequence
+ * number, a size or a counter. Reading or writing a value of 2^53 or more throws a `CodecError`.
+ */
 export const u64: Field<number> = {
   size: 8,
   read(view, at) {
@@ -87,14 +93,20 @@ export const u64: Field<number> = {
   },
 };
 
-/** A 64-bit value with all its bits: handles and other opaque numbers. */
+/**
+ * The field type for an unsigned 64-bit little-endian integer that is represented as a bigint. Use it for handles and
+ * other opaque values that need all 64 bits.
+ */
 export const u64Bits: Field<bigint> = {
   size: 8,
   read: (view, at) => view.getBigUint64(at, true),
   write: (view, at, value) => view.setBigUint64(at, value, true),
 };
 
-/** `length` raw bytes; reading copies them, writing pads a shorter value with zeros. */
+/**
+ * Returns the field type for `length` raw bytes. Reading returns a copy of the bytes. Writing pads a shorter value with
+ * zeros.
+ */
 export function bytes(length: number): Field<Uint8Array> {
   return {
     size: length,
@@ -113,7 +125,7 @@ export function bytes(length: number): Field<Uint8Array> {
   };
 }
 
-/** `count` values one after the other; a shorter list is padded with zero bytes. */
+/** Returns the field type for an array of `count` consecutive values. Writing pads a shorter array with zero bytes. */
 export function array<T>(field: Field<T>, count: number): Field<T[]> {
   return {
     size: field.size * count,
@@ -132,8 +144,9 @@ export function array<T>(field: Field<T>, count: number): Field<T[]> {
 }
 
 /**
- * Reads the first `count` values of a list whose length is stored elsewhere.
- * @throws CodecError when there are too few bytes
+ * Reads `count` consecutive values from `bytes`, starting at `offset`. Use this function for a list of variable length,
+ * whose count is stored in another field.
+ * @throws CodecError if `bytes` is too short
  */
 export function list<T>(field: Field<T>, bytes: Uint8Array, offset: number, count: number): T[] {
   const room = Math.floor((bytes.length - offset) / field.size);

@@ -6,30 +6,48 @@ type Layout = Readonly<Record<string, readonly [offset: number, field: Field<unk
 type Values<L extends Layout> = { -readonly [K in keyof L]: L[K][1] extends Field<infer T> ? T : never };
 
 /**
- * A structure of fixed size whose fields are at fixed offsets. It is itself a field, so structures nest. Bytes that no
- * field covers are padding: written as zero, never read.
+ * Encodes and decodes a binary structure of fixed size, whose fields are at fixed offsets. A structure is itself a
+ * `Field`, so structures can be nested. Bytes that no field covers are padding, which is written as zeros and never
+ * read.
  */
 export interface Struct<T> extends Field<T> {
   readonly name: string;
   /** Reads the structure at `offset`. @throws CodecError when there are too few bytes */
   decode(bytes: Uint8Array, offset?: number): T;
-  /** Reads the structure at the span's start, with the view that the span has. @throws CodecError as `decode` */
+  /**
+   * Reads the structure at the start of a span, reusing the span's `DataView`.
+   * @throws CodecError if the span is too short
+   */
   decodeSpan(span: ByteSpan): T;
-  /** Writes the structure at `offset`, padding zeroed. @throws CodecError when it does not fit */
+  /**
+   * Writes the structure into `bytes` at `offset`, and fills its padding with zeros.
+   * @throws CodecError if `bytes` is too short, or a value does not fit its field
+   */
   encodeInto(value: T, bytes: Uint8Array, offset?: number): void;
   /** Writes the structure into a new array, followed by `tailBytes` zero bytes. */
   encode(value: T, tailBytes?: number): Uint8Array;
 }
 
-/** A structure that also names its offsets, for code that reads or writes single fields in place. */
+/** A `Struct` that also exposes the offsets of its fields, for code that reads or writes single fields in place. */
 export interface DeclaredStruct<T> extends Struct<T> {
   /** The offset of each field, in bytes. */
   readonly at: Readonly<Record<keyof T, number>>;
 }
 
 /**
- * Declares a structure: `struct("cpg_name", 136, { length: [0, u32], name: [8, bytes(128)] })`.
- * @throws CodecError when a field extends past `size`
+ * Declares a binary structure, and returns an object that encodes and decodes it.
+ * @param name the name of the structure in error messages
+ * @param size the size of the structure in bytes, including padding
+ * @param layout the byte offset and the type of each field
+ * @throws CodecError if a field extends past `size`
+ * @example
+ * ```ts
+ * import { struct, u16, u32 } from "@corosync/codec";
+ *
+ * const Header = struct("header", 8, { kind: [0, u16], nodeId: [4, u32] });
+ * const bytes = Header.encode({ kind: 1, nodeId: 3 });
+ * console.log(Header.decode(bytes)); // { kind: 1, nodeId: 3 }
+ * ```
  */
 export function struct<const L extends Layout>(
   name: string,
@@ -106,5 +124,5 @@ export function tryDecode<T>(layout: Struct<T>, span: ByteSpan): T | null {
   }
 }
 
-/** The type of the values that a structure holds. */
+/** The type of the object that the structure `S` encodes and decodes. */
 export type StructValue<S> = S extends Struct<infer T> ? T : never;

@@ -18,8 +18,12 @@ export type IcmapBigType = "i64" | "u64";
 export type IcmapType = IcmapNumberType | IcmapBigType | "str" | "bin";
 
 /**
- * A typed value. `bytes` are those of the wire: little-endian numbers of their exact length, strings with
- * one NUL at the end, binaries of any length up to 16384. They are never changed once the map has them.
+ * A value in the configuration map, with its type. `bytes` holds the value as it is sent to clients, and is never
+ * modified once the map has stored it:
+ *
+ * - A number is little-endian, and has exactly the size of its type.
+ * - A string ends with one NUL byte.
+ * - A binary value has any length up to 16384 bytes.
  */
 export interface IcmapValue {
   readonly type: IcmapType;

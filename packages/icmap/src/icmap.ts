@@ -12,7 +12,10 @@ import { SortedMap } from "./sorted-map.ts";
 import { type ChangeListener, type TrackedEvents, Trackers } from "./trackers.ts";
 import { TypedMap } from "./typed-map.ts";
 
-/** An internal counter under a key of type u64. Counting is cheap, because it is encoded only when read. */
+/**
+ * A counter that appears in an `Icmap` as a key of type u64. Incrementing is cheap, because the number is encoded only
+ * when it is read.
+ */
 export class IcmapCounter {
   value = 0;
   readonly #key: string;
@@ -26,7 +29,10 @@ export class IcmapCounter {
     this.#trackers = trackers;
   }
 
-  /** Adds one. Trackers do not get the old value, as in C (spec services-quorum-cmap-cfg 4.4). */
+  /**
+   * Adds 1 to the counter. As in C Corosync, listeners that track the key do not receive the old value
+   * (spec services-quorum-cmap-cfg 4.4).
+   */
   increment(): void {
     this.value++;
     const generation = this.#trackers.generation("modify");
@@ -38,15 +44,27 @@ export class IcmapCounter {
       this.#trackers.notify({ event: "modify", key: this.#key, new: this.read(), old: null });
   }
 
-  /** The count as a value of the map. */
+  /** Returns the current count as a value of type u64. */
   read(): IcmapValue {
     return bigValue("u64", BigInt(this.value));
   }
 }
 
 /**
- * The map of one node (spec services-quorum-cmap-cfg 4.1 to 4.4). All operations are synchronous. Listeners are called
- * before a change returns, and may change the map themselves.
+ * The configuration map of one node: typed values under dotted keys such as `totem.token`, with listeners for changes
+ * (spec services-quorum-cmap-cfg 4.1 to 4.4).
+ *
+ * All operations are synchronous. Listeners are called before the method that made the change returns, and may change
+ * the map themselves.
+ * @example
+ * ```ts
+ * import { Icmap } from "@corosync/icmap";
+ *
+ * const map = new Icmap();
+ * map.track("quorum.", { add: true, prefix: true }, ({ event, key }) => console.log(event, key));
+ * map.setNumber("quorum.expected_votes", "u32", 5); // logs "add quorum.expected_votes"
+ * console.log(map.number("quorum.expected_votes")); // 5
+ * ```
  */
 export class Icmap extends TypedMap {
   readonly #values = new SortedMap<IcmapValue | IcmapCounter>();
@@ -60,17 +78,20 @@ export class Icmap extends TypedMap {
     return this.#values.size;
   }
 
-  /** The bytes of all keys and values together. */
+  /** The total size of all keys and values, in bytes. */
   get byteLength(): number {
     return this.#byteLength;
   }
 
-  /** Whether there is such a key. */
+  /** Returns true if the map contains the key. */
   has(key: string): boolean {
     return this.#values.get(key) !== undefined;
   }
 
-  /** Returns the value of a key. The bytes belong to the map and must not be modified. */
+  /**
+   * Returns the value of a key, or undefined if the key is absent. The bytes belong to the map and must not be
+   * modified.
+   */
   get(key: string): IcmapValue | undefined {
     const found = this.#values.get(key);
     return found instanceof IcmapCounter ? found.read() : found;
@@ -85,7 +106,11 @@ export class Icmap extends TypedMap {
     this.#store(key, checkedValue(value));
   }
 
-  /** Removes a key. Trackers are notified while it still exists, as in C (4.4). @returns whether it was there */
+  /**
+   * Removes a key. As in C Corosync, listeners are called while the key still exists
+   * (spec services-quorum-cmap-cfg 4.4).
+   * @returns true if the key existed
+   */
   delete(key: string): boolean {
     const old = this.get(key);
     if (old === undefined) return false;
@@ -99,8 +124,8 @@ export class Icmap extends TypedMap {
   }
 
   /**
-   * Adds a step to an integer, which wraps.
-   * @throws IcmapError CS_ERR_NOT_EXIST when the key is absent, CS_ERR_INVALID_PARAM when it is not an integer
+   * Adds `step` to the integer under a key. The result wraps around if it exceeds the range of the integer's type.
+   * @throws IcmapError CS_ERR_NOT_EXIST if the key is absent, or CS_ERR_INVALID_PARAM if its value is not an integer
    */
   adjust(key: string, step: number): void {
     const old = this.get(key);
@@ -120,7 +145,10 @@ export class Icmap extends TypedMap {
     return counter;
   }
 
-  /** Returns the first key with this prefix after `after`. It can serve as a cursor while the map changes. */
+  /**
+   * Returns the first key that begins with `prefix` and sorts after `after`, or undefined if there is none. Pass null
+   * as `after` to get the first such key. The result can serve as a cursor even while the map changes.
+   */
   nextKey(prefix: string, after: string | null): string | undefined {
     return this.#values.next(prefix, after);
   }
@@ -134,7 +162,10 @@ export class Icmap extends TypedMap {
     }
   }
 
-  /** Calls `listener` during each change of a key, or of any key with a prefix. Returns a function to stop it. */
+  /**
+   * Calls `listener` synchronously for each change of `key` that `events` selects. If `events.prefix` is true, all keys
+   * that begin with `key` are tracked. Returns a function that stops the tracking.
+   */
   track(key: string, events: TrackedEvents, listener: ChangeListener): () => void {
     return this.#trackers.add(key, events, listener);
   }
@@ -145,7 +176,7 @@ export class Icmap extends TypedMap {
     else this.#readOnlyKeys.add(key);
   }
 
-  /** Whether clients may not change that key. */
+  /** Returns true if `setReadOnly` has marked this key, or a prefix of it, as read-only for clients. */
   isReadOnly(key: string): boolean {
     return this.#readOnlyKeys.has(key) || this.#readOnlyPrefixes.some((prefix) => key.startsWith(prefix));
   }

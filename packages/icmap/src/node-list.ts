@@ -5,7 +5,10 @@ export const NODE_PREFIX = `${NODE_SECTION}.`;
 
 const NODE_KEY = /^nodelist\.node\.(\d+)\.(.+)$/;
 
-/** Returns a key of the node at a position of the nodelist, such as its `nodeid` or `ring0_addr`. */
+/**
+ * Returns the full name of a key of the node at `position` in the nodelist. For example, `nodeKey(0, "ring0_addr")`
+ * returns "nodelist.node.0.ring0_addr".
+ */
 export function nodeKey(position: number, name: string): string {
   return `${NODE_PREFIX}${position}.${name}`;
 }

@@ -1,6 +1,9 @@
 import type { IcmapValue } from "./icmap-value.ts";
 
-/** One change of a key. An added key has no old value, a deleted one no new value. */
+/**
+ * Describes one change of a key. `old` is null if the key was added or a counter was incremented. `new` is null if the
+ * key was deleted.
+ */
 export interface IcmapChange {
   readonly event: "add" | "modify" | "delete";
   readonly key: string;
@@ -8,16 +11,16 @@ export interface IcmapChange {
   readonly old: IcmapValue | null;
 }
 
-/** Which changes a tracker is notified of. */
+/** Selects the kinds of changes for which `Icmap.track` calls its listener. */
 export interface TrackedEvents {
   readonly add?: boolean;
   readonly modify?: boolean;
   readonly delete?: boolean;
-  /** Tracks all keys that begin with the given key. The empty prefix matches every key. */
+  /** If true, all keys that begin with the given key are tracked. The empty prefix matches every key. */
   readonly prefix?: boolean;
 }
 
-/** Called synchronously during a change. */
+/** Called synchronously when a tracked key is added, modified or deleted. */
 export type ChangeListener = (change: IcmapChange) => void;
 
 interface Tracker {
@@ -29,9 +32,13 @@ interface Tracker {
 type ChangeEvent = IcmapChange["event"];
 
 /**
- * Trackers by key. They are notified in the order of spec services-quorum-cmap-cfg 4.3. Trackers of the exact key come
- * first, newest first. Trackers of prefixes follow, from the longest prefix to the shortest, and oldest first for each.
- * Trackers of every key come last, newest first.
+ * The trackers (change listeners) of a map. For each change, they are called in this order
+ * (spec services-quorum-cmap-cfg 4.3):
+ *
+ * 1. Trackers of the exact key, newest first.
+ * 2. Trackers of prefixes, from the longest prefix to the shortest. Trackers of the same prefix are called oldest
+ *    first.
+ * 3. Trackers of all keys, newest first.
  */
 export class Trackers {
   /** Kept separate by event, so that tracking new keys does not slow down the daemon's counters. */
@@ -41,7 +48,7 @@ export class Trackers {
     delete: new EventTrackers(),
   };
 
-  /** A number that increases whenever a tracker of this event is added or removed. */
+  /** Returns a number that increases whenever a tracker of this event is added or removed. */
   generation(event: ChangeEvent): number {
     return this.#byEvent[event].generation;
   }
@@ -58,7 +65,9 @@ export class Trackers {
     };
   }
 
-  /** Whether any tracker matches this event and key. The answer is valid until the generation changes. */
+  /**
+   * Returns true if any tracker matches this event and key. The result remains valid until `generation(event)` changes.
+   */
   match(event: ChangeEvent, key: string): boolean {
     return this.#byEvent[event].matching(key).length > 0;
   }

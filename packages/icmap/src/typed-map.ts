@@ -11,19 +11,24 @@ import {
 } from "./icmap-value.ts";
 
 /**
- * Typed getters and setters over `get` and `set`. A node's map and a parsed configuration both extend this class, so a
- * value reads the same in either. As in libcmap, a getter finds only values of its own type.
+ * A base class that implements typed getters and setters on top of `get` and `set`. A node's configuration map and a
+ * parsed corosync.conf both extend this class, so a value is read in the same way from either. As in C Corosync's
+ * libcmap, a getter finds only values of its own type.
  */
 export abstract class TypedMap {
-  /** Returns the value of a key. The bytes belong to the map and must not be modified. */
+  /**
+   * Returns the value of a key, or undefined if the key is absent. The bytes belong to the map and must not be
+   * modified.
+   */
   abstract get(key: string): IcmapValue | undefined;
 
   /** Stores a value. */
   abstract set(key: string, value: IcmapValue): void;
 
   /**
-   * Returns a number, or undefined if the key is absent or has another type.
-   * @param type by default any numeric type, including a 64-bit one if a number can hold the value exactly
+   * Returns the number under a key, or undefined if the key is absent or has another type.
+   * @param type the type that the value must have. By default, any numeric type is accepted, including a 64-bit type if
+   *   the value is a safe integer.
    */
   number(key: string, type?: IcmapNumberType): number | undefined {
     const found = this.get(key);
@@ -45,7 +50,7 @@ export abstract class TypedMap {
     return found?.type === "str" ? textOf(found) : undefined;
   }
 
-  /** Stores a number, which wraps to its type. */
+  /** Stores a number with the given type. An integer outside the range of the type wraps around. */
   setNumber(key: string, type: IcmapNumberType, number: number): void {
     this.set(key, numberValue(type, number));
   }

@@ -1,12 +1,15 @@
 /**
- * Settles as `promise` does, or rejects with the signal's reason if that comes first. An aborted wait stays in memory
- * until `promise` settles, so use `Waiters` to wait repeatedly for one event.
+ * Returns a promise that settles like `promise`, or rejects with the signal's reason if the signal aborts first. An
+ * aborted wait stays in memory until `promise` settles, so use `Waiters` to wait repeatedly for the same event.
  */
 export function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   return signal === undefined ? promise : race(promise, signal);
 }
 
-/** Like `abortable`, for a resource that must be closed. If it opens after the abort, it is closed at once. */
+/**
+ * Waits for a resource to open, and rejects with the signal's reason if the signal aborts first. If the resource opens
+ * after the abort, `close` is called on it immediately.
+ */
 export async function abortableOpening<T>(
   opening: Promise<T>,
   signal: AbortSignal | undefined,

@@ -1,10 +1,13 @@
 /** Checks the options that a program passes. Types do not protect JavaScript, and a misspelled option must not be ignored. */
 import * as v from "valibot";
 
-/** Lets a package declare a schema without depending on valibot. */
+/** A valibot schema. With this alias, a package can declare a schema without depending on valibot. */
 export type Schema = v.GenericSchema;
 
-/** A schema for each option of a call. Its message completes the sentence "NAME must be …". */
+/**
+ * Maps each option of a function to the schema that validates it. Each schema's message must complete the sentence
+ * "NAME must be …".
+ */
 export type OptionSchemas<Options> = { readonly [Name in keyof Options]-?: v.GenericSchema };
 
 export const STRING = v.string("a string");
@@ -18,9 +21,15 @@ export const STRING_OR_BYTES = v.union([STRING, BYTES], "a string or a Uint8Arra
 export const BOOLEAN = v.boolean("true or false");
 export const POSITIVE = v.message(v.pipe(v.number(), v.gtValue(0)), "a positive number");
 export const NOT_NEGATIVE = v.message(v.pipe(v.number(), v.minValue(0)), "a number that is not negative");
-/** Recognizes a signal by its shape, because `instanceof` fails in the separate contexts of test frameworks. */
+/**
+ * The schema for an `AbortSignal`. It checks the object's shape, because `instanceof` fails in the separate contexts
+ * that test frameworks create.
+ */
 export const SIGNAL = v.object({ aborted: v.boolean("an AbortSignal") }, "an AbortSignal");
-/** For an option that is checked where it is used, or that a message must not show. */
+/**
+ * A schema that accepts any value. Use it for an option that is validated elsewhere, or whose value must not appear in
+ * an error message.
+ */
 export const CHECKED_LATER = v.unknown();
 
 /** Makes a schema from a predicate. @param expected completes the sentence "NAME must be …" */
@@ -28,15 +37,19 @@ export function expecting(expected: string, isValid: (value: unknown) => boolean
   return v.custom(isValid, expected);
 }
 
-/** @throws TypeError that names the argument or option */
+/**
+ * Validates an argument or option against a schema.
+ * @throws TypeError if the value is invalid. The message includes `name` and the value.
+ */
 export function checkArgument(name: string, value: unknown, schema: v.GenericSchema): void {
   const [issue] = v.safeParse(schema, value).issues ?? [];
   if (issue !== undefined) throw new TypeError(`${name} must be ${issue.message}, but is ${show(value)}`);
 }
 
 /**
- * The options as a whole, and each of them, may be undefined unless they are `required`.
- * @throws TypeError that names an option which is unknown or invalid
+ * Validates an options object against a schema for each option. An option may be undefined unless it is listed in
+ * `required`. The object itself may be undefined if no option is required.
+ * @throws TypeError if an option is unknown or invalid. The message names the option.
  */
 export function checkOptions(
   options: unknown,

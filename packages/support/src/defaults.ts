@@ -7,7 +7,7 @@
 /** The maximum number of links between two nodes (INTERFACE_MAX of Corosync, KNET_MAX_LINK of kronosnet). */
 export const MAX_LINKS = 8;
 
-/** The section `totem`. */
+/** The default values of the `totem` section of corosync.conf. */
 export const TOTEM_DEFAULTS = {
   transport: "knet",
   ip_version: "ipv6-4",
@@ -31,13 +31,13 @@ export const TOTEM_DEFAULTS = {
   knet_pmtud_interval: 30,
 } as const;
 
-/** The default of `totem.netmtu`, which depends on the transport. udpu has that of udp. */
+/** The default of `totem.netmtu` in bytes, for each transport. udpu has the same default as udp. */
 export const DEFAULT_NET_MTU_BYTES = { udp: 1500, knet: 65536 } as const;
 
-/** The threshold that a `totem.knet_compression_threshold` of 0 selects. */
+/** The minimum size in bytes of a packet that knet compresses, if `totem.knet_compression_threshold` is 0. */
 export const DEFAULT_COMPRESSION_THRESHOLD_BYTES = 100;
 
-/** The section `totem.interface`. The port is that of link 0. */
+/** The default values of a `totem.interface` section of corosync.conf. `mcastport` is the default port of link 0. */
 export const LINK_DEFAULTS = {
   mcastport: 5405,
   ttl: 1,
@@ -47,7 +47,9 @@ export const LINK_DEFAULTS = {
   knet_transport: "udp",
 } as const;
 
-/** The section `quorum`. `votes` is also the default of a node's `quorum_votes`. */
+/**
+ * The default values of the `quorum` section of corosync.conf. `votes` is also the default of a node's `quorum_votes`.
+ */
 export const QUORUM_DEFAULTS = {
   votes: 1,
   last_man_standing_window: 10_000,
@@ -55,7 +57,7 @@ export const QUORUM_DEFAULTS = {
   device: { timeout: 10_000, sync_timeout: 30_000 },
 } as const;
 
-/** The section `logging`. */
+/** The default values of the `logging` section of corosync.conf. */
 export const LOGGING_DEFAULTS = {
   timestamp: "hires",
   blackbox: "on",
@@ -66,17 +68,17 @@ export const LOGGING_DEFAULTS = {
   logfile_priority: "info",
 } as const;
 
-/** The section `system`. */
+/** The default values of the `system` section of corosync.conf. */
 export const SYSTEM_DEFAULTS = {
   sched_rr: "yes",
   move_to_root_cgroup: "auto",
   crypto_library: "openssl",
 } as const;
 
-/** The section `resources`. */
+/** The default values of the `resources` section of corosync.conf. */
 export const RESOURCE_DEFAULTS = { watchdog_timeout: 6, poll_period: 3000 } as const;
 
-/** Where the daemon's files are, unless the configuration or the environment names other places. */
+/** The paths of the daemon's files, unless the configuration or an environment variable sets other paths. */
 export const DEFAULT_PATHS = {
   configFile: "/etc/corosync/corosync.conf",
   keyFile: "/etc/corosync/authkey",
@@ -87,44 +89,51 @@ export const DEFAULT_PATHS = {
 /** Subtracted from the default hold time. It is one clock tick of the C daemon (1000 / HZ). */
 const HOLD_MARGIN_MS = 10;
 
-/** The default of `token_retransmit` (spec config 4.1). */
+/** Returns the default of `totem.token_retransmit` for a given token timeout, in milliseconds (spec config 4.1). */
 export function defaultRetransmitMs(tokenMs: number, retransmitsBeforeLoss: number): number {
   return Math.trunc(tokenMs / (retransmitsBeforeLoss + 0.2));
 }
 
-/** The default of `hold`. */
+/** Returns the default of `totem.hold` for a given token retransmit interval, in milliseconds. */
 export function defaultHoldMs(retransmitMs: number): number {
   return Math.trunc(retransmitMs * 0.8 - HOLD_MARGIN_MS);
 }
 
-/** The default of `consensus`. C rounds the product to single precision. */
+/**
+ * Returns the default of `totem.consensus`, which is 1.2 times the token timeout, in milliseconds. The product is
+ * rounded to single precision, as in C Corosync.
+ */
 export function defaultConsensusMs(tokenMs: number): number {
   return Math.trunc(Math.fround(1.2 * tokenMs));
 }
 
-/** The default of `knet_ping_timeout`. */
+/** Returns the default of a link's `knet_ping_timeout`, in milliseconds. */
 export function defaultPingTimeoutMs(tokenMs: number, pongCount: number): number {
   return Math.trunc(tokenMs / pongCount);
 }
 
-/** The default of `knet_ping_interval`. */
+/** Returns the default of a link's `knet_ping_interval`, in milliseconds. */
 export function defaultPingIntervalMs(tokenMs: number, pongCount: number): number {
   return Math.trunc(tokenMs / (pongCount * 2));
 }
 
-/** The default of `quorum.device.votes`, with which the device makes any single node quorate. */
+/**
+ * Returns the default of `quorum.device.votes`, given the total votes of all nodes. With this many votes, the quorum
+ * device makes any single node quorate.
+ */
 export function defaultDeviceVotes(nodeVotes: number): number {
   return nodeVotes - 1;
 }
 
-/** The default of `quorum.expected_votes`. */
+/** Returns the default of `quorum.expected_votes`: the votes of all nodes plus the votes of the quorum device. */
 export function defaultExpectedVotes(nodeVotes: number, deviceVotes: number): number {
   return nodeVotes + deviceVotes;
 }
 
 /**
- * Whether another switch turns `quorum.expected_votes_tracking` on, whatever its own value.
- * @param isSet returns whether a switch is on, by its key in the map
+ * Returns true if `quorum.allow_downscale` is enabled, which turns on `quorum.expected_votes_tracking` regardless of
+ * that key's own value.
+ * @param isSet returns true if the configuration key with the given name is enabled
  */
 export function impliesVoteTracking(isSet: (key: string) => boolean): boolean {
   return isSet("quorum.allow_downscale");

@@ -5,7 +5,10 @@ export interface Deferred<T> {
   reject(error: Error): void;
 }
 
-/** Stands in for `Promise.withResolvers`, which Node 20 lacks. */
+/**
+ * Returns a new promise together with the functions that settle it. This replaces `Promise.withResolvers`, which Node
+ * 20 lacks.
+ */
 export function deferred<T = void>(): Deferred<T> {
   let resolve: Deferred<T>["resolve"] = () => undefined;
   let reject: Deferred<T>["reject"] = () => undefined;

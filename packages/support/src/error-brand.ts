@@ -1,6 +1,8 @@
 /**
- * Makes `instanceof` recognize the errors of other copies of a class, such as a linked or bundled service brings.
- * @param name the same in all copies; a bundler may rename the class itself
+ * Makes `instanceof errorClass` also match the errors of other copies of the class. A process has several copies if,
+ * for example, a linked or bundled service includes its own copy of a package.
+ * @param name identifies the class, and must be the same in all copies. The class's own name is not used, because a
+ *   bundler may change it.
  */
 export function brandError(errorClass: { readonly prototype: Error }, name: string): void {
   const brand = Symbol.for(`corosync.${name}`);

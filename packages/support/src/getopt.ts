@@ -1,8 +1,11 @@
-/** Whether an option takes an argument, as in C: none, a required one, or an optional one that must be attached. */
+/**
+ * Whether a command-line option takes an argument, as in getopt(3). An optional argument must be attached to its
+ * option, as in `-v2` or `--level=2`.
+ */
 export type OptionArgument = "none" | "required" | "optional";
 
 export interface LongOption {
-  /** Without the two hyphens. */
+  /** The name of the long option, without the two leading hyphens. */
   readonly name: string;
   readonly argument: OptionArgument;
   /** The name of the option in the result: usually the short option's letter. */
@@ -17,13 +20,14 @@ export interface OptionSyntax {
   readonly short: string;
   readonly long?: readonly LongOption[];
   /**
-   * Instead of `long`, for a program whose C counterpart has no long options: whole arguments, such as `--help`, that are
-   * options. As with plain getopt, any other `--word` is the invalid option `-`.
+   * Arguments such as `--help` that are recognized as options only if they match exactly. Use this field instead of
+   * `long` for a program whose C counterpart has no long options. As with plain getopt, any other `--word` is reported
+   * as the invalid option `-`.
    */
   readonly words?: readonly string[];
 }
 
-/** One option of a command line, or what is wrong with it. */
+/** One parsed option with its argument, or the error message for an invalid option. */
 export type FoundOption =
   | { readonly option: string; readonly argument: string | null; readonly error: null }
   | { readonly option: null; readonly argument: null; readonly error: string };

@@ -1,6 +1,7 @@
 /**
- * A node's own state is inconsistent, which is a bug in this software. It never reports bad input, so code that handles
- * bad input must let it pass: a node that stops is safer than one that continues with a corrupt state.
+ * Thrown when a node's own state is inconsistent, which indicates a bug in this software. This error never reports bad
+ * input, so code that catches errors from bad input must rethrow it. A node that stops is safer than a node that
+ * continues with corrupt state.
  */
 export class InvariantError extends Error {
   override readonly name = "InvariantError";

@@ -1,18 +1,27 @@
-/** When the refused packets of a sender count as a lasting fault. */
+/** The thresholds that decide when the rejected packets of a sender are reported as a persistent fault. */
 export interface FaultLimits {
-  /** How long a sender's packets must keep arriving. */
+  /** How long rejected packets must keep arriving from a sender before the sender is reported, in milliseconds. */
   readonly lastsMs: number;
-  /** The silence after which that time starts again. */
+  /**
+   * If no rejected packet arrives from an unreported sender for this many milliseconds, the measurement of `lastsMs`
+   * starts again.
+   */
   readonly gapMs: number;
-  /** The silence after which a sender that was reported may be reported again. */
+  /**
+   * If no rejected packet arrives from a reported sender for this many milliseconds, the sender is forgotten and may be
+   * reported again.
+   */
   readonly rememberedMs: number;
-  /** The most senders that are remembered. Further ones are ignored until one is forgotten. */
+  /**
+   * The maximum number of senders that are tracked. Further senders are ignored until a tracked sender is forgotten.
+   */
   readonly sendersMax: number;
 }
 
 /**
- * Returns a function that takes the sender of each refused packet, and reports a sender once if its fault lasts.
- * @param now returns monotonic time in ms
+ * Returns a function to call with the sender of each rejected packet. That function calls `report` once for a sender
+ * whose rejected packets keep arriving for `limits.lastsMs`, so brief faults are not reported.
+ * @param now returns the time of a monotonic clock, in milliseconds
  */
 export function onceItLasts<Sender>(
   limits: FaultLimits,

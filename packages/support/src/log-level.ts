@@ -1,4 +1,4 @@
-/** The levels of syslog, the most urgent first, and `trace` (spec config 9.1). */
+/** All log levels, from most to least severe: the levels of syslog, followed by `trace` (spec config 9.1). */
 export const LOG_LEVELS = [
   "emerg",
   "alert",

@@ -12,7 +12,7 @@ const QUIET_MS = 60_000;
 export interface PeerError {
   readonly peer: string;
   readonly reason: string;
-  /** When it was reported, on the caller's clock. */
+  /** The time at which the error was reported, in milliseconds, as passed to `LogLimiter.admit`. */
   readonly atMs: number;
 }
 
@@ -34,8 +34,8 @@ interface Subject extends Window {
 }
 
 /**
- * Limits the log lines that bad input can cause, for each subject, such as a peer. The next line about a subject says
- * how many were suppressed.
+ * Limits the rate of the log lines that bad input can cause. Lines are counted separately for each subject, such as a
+ * peer's address. The next line that is logged about a subject says how many lines were suppressed.
  */
 export class LogLimiter {
   readonly #intervalMs: number;
@@ -49,8 +49,11 @@ export class LogLimiter {
   #forgottenLines = 0;
 
   /**
-   * Both limits count lines per interval. `linesInAll` keeps forged addresses from flooding the log. With `backsOff`,
-   * the interval doubles while a fault lasts, up to ten minutes: use it for faults that a stranger can cause.
+   * Creates a limiter that allows `linesPerSubject` lines for each subject, and `linesInAll` lines in total, in every
+   * `intervalMs` milliseconds. The total limit keeps packets with forged addresses from flooding the log.
+   *
+   * If `backsOff` is true, the interval doubles for as long as a fault lasts, up to ten minutes. Use that option for
+   * faults that an unauthenticated sender can cause.
    */
   constructor({ intervalMs = 1000, linesPerSubject = 1, linesInAll = 64, backsOff = false } = {}) {
     this.#intervalMs = intervalMs;
@@ -86,7 +89,10 @@ export class LogLimiter {
     return counts.length === 0 ? text : `${text} (${counts.join(", ")})`;
   }
 
-  /** Where the subjects are peers: the latest error of each of the last 16. */
+  /**
+   * The latest error of each of the 16 most recently reported subjects. This list is meant for a limiter whose subjects
+   * are peers.
+   */
   get latest(): readonly PeerError[] {
     const all = [...this.#subjects];
     const newest = all.toSorted(([, a], [, b]) => a.atMs - b.atMs).slice(-LATEST_MAX);

@@ -4,8 +4,11 @@ const UNANSWERED_PROBES = 5;
 const PROBES_MAX = 80;
 
 /**
- * The proof that a path which has failed answers reliably again: a link of knet, or the path to an excluded node.
- * No probe has a timeout: a lost one remains as a gap, so neither distance nor reordering counts as loss.
+ * Tests whether a network path that has failed is reliable again. The path is a knet link, or the path to a node that
+ * was excluded from the ring. The caller sends probes, and records each probe and each answer here.
+ *
+ * Probes have no timeout. A lost probe remains as a gap between answered probes, so neither high latency nor reordering
+ * counts as loss.
  */
 export class Probation {
   readonly #probes: { readonly sentMs: number; isAnswered: boolean }[] = [];
@@ -13,7 +16,8 @@ export class Probation {
 
   /**
    * @param answersInRow how many consecutive probes must be answered
-   * @param gapsMax how many of the last 80 probes may be lost. Without a limit, any path passes in the end.
+   * @param gapsMax how many of the last 80 probes may be lost. By default there is no limit, so even a lossy path
+   *   passes eventually.
    */
   constructor(
     readonly answersInRow: number,
@@ -26,19 +30,26 @@ export class Probation {
     return ++this.#count;
   }
 
-  /** Records an answer, and returns whether one of these probes was waiting for it. */
+  /**
+   * Records the answer to the probe that was sent at `sentMs`. Returns false if no such probe is waiting for an answer.
+   */
   takeAnswer(sentMs: number): boolean {
     const probe = this.#probes.find((one) => one.sentMs === sentMs && !one.isAnswered);
     if (probe !== undefined) probe.isAnswered = true;
     return probe !== undefined;
   }
 
-  /** Whether several probes have been sent, and none has an answer. */
+  /** True if at least five probes have been sent, and none of the last 80 has been answered. */
   get isUnanswered(): boolean {
     return this.#probes.length >= UNANSWERED_PROBES && !this.#probes.some(({ isAnswered }) => isAnswered);
   }
 
-  /** Whether the proof is complete. Gaps lie between answers: earlier probes met the outage, and later ones are in flight. */
+  /**
+   * True if `answersInRow` consecutive probes were answered, and at most `gapsMax` probes were lost.
+   *
+   * A probe counts as lost only if it lies between two answered probes. Probes before the first answer were sent during
+   * the outage, and probes after the last answer may still be in flight.
+   */
   get isPassed(): boolean {
     const answers = this.#probes.map(({ isAnswered }) => isAnswered);
     let inRow = 0;

@@ -53,21 +53,25 @@ const MESSAGES: Readonly<Record<string, string>> = {
 };
 
 /**
- * Describes a failed system call as a C program does ("No such file or directory"). Node's own messages differ: lower
- * case, and different wording for some. Other errors keep their own text.
+ * Returns the message that C's strerror(3) gives for a failed system call, such as "No such file or directory". Node's
+ * own messages are in lower case, and some are worded differently. For any other error, this function returns the
+ * error's own message.
  */
 export function strerror(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return MESSAGES[errorCode(error)] ?? error.message;
 }
 
-/** Returns the message and the number, as C Corosync often prints them: `Address already in use (98)`. */
+/**
+ * Returns the strerror(3) message of an error followed by its errno, as C Corosync often prints them:
+ * `Address already in use (98)`.
+ */
 export function strerrorWithNumber(error: unknown): string {
   const number = errorNumber(error);
   return number === 0 ? strerror(error) : `${strerror(error)} (${number})`;
 }
 
-/** The errno of an error that a system call threw; 0 when it is no such error. */
+/** Returns the errno of a failed system call as a positive number, or 0 if the error has no errno. */
 export function errorNumber(error: unknown): number {
   return error instanceof Error && "errno" in error && typeof error.errno === "number"
     ? Math.abs(error.errno)

@@ -2,14 +2,17 @@ import { whenAborted } from "./abortable.ts";
 import { type Deferred, deferred } from "./deferred.ts";
 
 /**
- * Callers that wait for the same event, each with a promise of its own. A shared promise would keep every aborted wait
- * in memory until the event, which may never come.
+ * A set of callers that are waiting for the same event. Each caller gets its own promise, because a shared promise
+ * would keep every aborted wait in memory until the event occurs, which may be never.
  */
 export class Waiters<T = void> {
   /** Maps each wait to the function that stops watching its signal. */
   readonly #waits = new Map<Deferred<T>, () => void>();
 
-  /** Settles at the next `resolve` or `reject`. @throws the signal's reason */
+  /**
+   * Returns a promise that settles at the next call of `resolve` or `reject`. If `signal` aborts first, the promise
+   * rejects with the signal's reason.
+   */
   wait(signal?: AbortSignal): Promise<T> {
     if (signal?.aborted) return Promise.reject(signal.reason);
     const wait = deferred<T>();

@@ -7,12 +7,15 @@ import { closeSync, fsyncSync, lstatSync, openSync, renameSync, unlinkSync, writ
 import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 
-/** The content of a file, or a function that writes it. That gets the open file and its present, temporary name. */
+/**
+ * The content of a file, or a function that writes the content. The function receives the open file and its temporary
+ * path.
+ */
 type Content = string | Uint8Array | ((file: FileHandle, path: string) => Promise<void>);
 
 /**
- * Replaces a file atomically. Resolves when the new one is on the disk. A failure leaves no temporary file. Calls for
- * one path must not overlap.
+ * Replaces a file atomically, by writing `<path>.new` and renaming it. Resolves when the new file is on disk. After a
+ * failure, the temporary file is removed. Calls for the same path must not overlap.
  */
 export async function replaceFile(path: string, content: Content, mode: number): Promise<void> {
   const temporary = `${path}.new`;
@@ -27,7 +30,10 @@ export async function replaceFile(path: string, content: Content, mode: number):
   await syncDirectory(dirname(path));
 }
 
-/** The first step of `replaceFile`, for a caller that renames the file later. */
+/**
+ * Creates a file, replacing any file at that path, and flushes its content to disk. This is the first step of
+ * `replaceFile`, for a caller that renames the file later.
+ */
 export async function writeNewFile(path: string, content: Content, mode: number): Promise<void> {
   await rm(path, { force: true });
   const file = await open(path, "wx", mode);
@@ -40,15 +46,18 @@ export async function writeNewFile(path: string, content: Content, mode: number)
   }
 }
 
-/** The last step of `replaceFile`: makes the names in a directory survive a power cut. */
+/**
+ * Flushes a directory to disk, so that the files created or renamed in it survive a power failure. This is the last
+ * step of `replaceFile`.
+ */
 export async function syncDirectory(path: string): Promise<void> {
   const directory = await open(path, "r");
   await directory.sync().finally(() => directory.close());
 }
 
 /**
- * The blocking form of `replaceFile`, except that a failure leaves the temporary file. `beforeRename` is called when
- * that file is complete.
+ * Replaces a file atomically, and blocks until the new file is on disk. Unlike `replaceFile`, this function leaves the
+ * temporary file behind after a failure. `beforeRename` is called when the temporary file is complete.
  */
 export function replaceFileSync(
   path: string,
@@ -65,7 +74,10 @@ export function replaceFileSync(
   syncPathSync(dirname(path));
 }
 
-/** Makes the content of a file, or the names in a directory, survive a power cut. It blocks. */
+/**
+ * Flushes a file or a directory to disk, so that its content survives a power failure. Blocks until the flush has
+ * finished.
+ */
 export function syncPathSync(path: string): void {
   const descriptor = openSync(path, "r");
   try {

@@ -3,7 +3,8 @@ const DEBUG_OPTION = /--(inspect|require)\b/;
 
 /**
  * Keeps SIGUSR1 from starting Node's debugger, through which any local user could run code in this process. Every
- * program calls this first, and no library does. `--disable-sigusr1` would also silence the signal's listeners.
+ * program of this project calls this function first; libraries must not call it. Node's option `--disable-sigusr1` is
+ * not used, because it would also disable the program's own listeners for the signal.
  */
 export function disableDebugSignal(): void {
   process.on("SIGUSR1", () => undefined);

@@ -8,10 +8,12 @@ import { isListening } from "./listening.ts";
 const PREFIX = ".lock-";
 
 /**
- * Makes sure that only one process, or one part of it, uses a directory. Node has no file locks, and a process id means
- * nothing across containers. So each user listens on a socket in the directory, which refuses connections once its
- * process has ended. Each listens before it looks for others, so two that start together cannot both succeed.
- * @returns a function that releases the directory, or null if it is in use
+ * Takes an exclusive lock on a directory. The lock excludes other processes, and also other callers in this process.
+ *
+ * Node has no file locks, and a process id means nothing across containers. Each caller therefore listens on a Unix
+ * socket in the directory, which refuses connections once the caller's process has ended. A caller starts listening
+ * before it looks for other callers' sockets, so two callers that start at the same time cannot both succeed.
+ * @returns a function that releases the lock, or null if the directory is already locked
  */
 export async function lockDirectory(directory: string): Promise<(() => Promise<void>) | null> {
   // The path of a socket can have only about 100 bytes, but Linux offers a short one for every open directory.

@@ -6,10 +6,16 @@ import { setTimeout as delay } from "node:timers/promises";
 /** Longer than a tick of the clock with which the kernel dates files. */
 const FILE_CLOCK_MS = 20;
 
-/** No copy of a file has both its inode and its birth time, which is "" if unknown. */
+/**
+ * Distinguishes a file from its copies, such as a restored backup. No copy has both the inode number and the birth time
+ * of the original. `birth` is "" if the birth time is unknown.
+ */
 export type FileIdentity = { readonly inode: string; readonly birth: string };
 
-/** @param hasBirth the result of `probeBirthTimes` */
+/**
+ * Returns the identity of the file that `stats` describes.
+ * @param hasBirth whether the system reports real birth times, as `probeBirthTimes` determines
+ */
 export function fileIdentity(stats: BigIntStats, hasBirth: boolean): FileIdentity {
   return { inode: `${stats.ino}`, birth: `${(hasBirth && stats.birthtimeNs) || ""}` };
 }
@@ -20,8 +26,8 @@ export function isSameFile(one: FileIdentity | undefined, other: FileIdentity | 
 }
 
 /**
- * Finds out whether birth times are real, and may touch the file to do so. Where the system call statx is missing or
- * forbidden, Node reports the time of the last change instead.
+ * Resolves with true if Node reports the real birth time of the file at `path`. Where the system call statx is missing
+ * or forbidden, Node reports the time of the last change instead. The test may update the file's timestamps.
  */
 export async function probeBirthTimes(path: string): Promise<boolean> {
   const { birthtimeNs, ctimeNs } = await stat(path, { bigint: true });

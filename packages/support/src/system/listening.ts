@@ -6,9 +6,10 @@ const NOT_LISTENING = new Set(["ECONNREFUSED", "ENOENT", "ENOTDIR", "ENOTSOCK"])
 const UNAVAILABLE = new Set(["EAGAIN", "ECONNRESET", "EACCES"]);
 
 /**
- * Whether a process listens on a Unix socket, judged by an attempt to connect to it. The result is also true when this
- * user is denied access, because the address is unavailable in that case too.
- * @throws an error of the attempt that does not answer the question
+ * Resolves with true if a process is listening on a Unix socket. The result is also true if this user is denied access
+ * to the socket, because the address is unavailable in that case too.
+ * @param attempt an attempt to connect to the socket. If it succeeds, the connection is closed.
+ * @throws the error of the attempt, if that error does not show whether a process is listening
  */
 export async function isListening(attempt: Promise<Socket>): Promise<boolean> {
   try {

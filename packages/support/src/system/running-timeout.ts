@@ -1,11 +1,14 @@
 const MIN_TICK_MS = 20;
 
 /**
- * Like `setTimeout`, but leaves out the time in which this thread was paused, starved or busy. A call to the file system
- * advances only when the event loop turns, so an ordinary timeout would blame the disk for a slow processor. The timer
- * does not keep the process alive.
- * @param tickMs time is counted in ticks of this length, at least 20. A tick that comes late still counts as one.
- * @returns a function that cancels it
+ * Calls `expired` after `delayMs` milliseconds, not counting time in which this thread was paused, starved of CPU or
+ * busy. The timer does not keep the process alive.
+ *
+ * Use this timer for file system calls. Such a call advances only while the event loop is running, so an ordinary
+ * timeout would blame the disk for a slow processor.
+ * @param tickMs the resolution of the timer in milliseconds, at least 20. A tick that fires late still counts as only
+ *   `tickMs`.
+ * @returns a function that cancels the timer
  */
 export function setRunningTimeout(expired: () => void, delayMs: number, tickMs = MIN_TICK_MS): () => void {
   const stepMs = Math.max(MIN_TICK_MS, Math.ceil(tickMs));

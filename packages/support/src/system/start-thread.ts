@@ -3,12 +3,15 @@ import { dirname, extname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type Transferable, Worker } from "node:worker_threads";
 
-/** The module that a package runs in a thread, and exports as `thread`. */
+/** Locates the module that a package runs in a worker thread. The package exports this module as `<package>/thread`. */
 export interface ThreadModule {
   readonly packageName: string;
-  /** Its file in the installed package; "" in a CommonJS bundle, where `import.meta` is empty. */
+  /** The URL of the module in the installed package, or "" in a CommonJS bundle, where `import.meta` is empty. */
   readonly installed: URL | "";
-  /** Bundlers do not follow `new Worker`, so a bundle needs the module as a second file of this name beside it. */
+  /**
+   * The module's file name in a bundled program, without the extension. Bundlers do not follow `new Worker`, so the
+   * module must be a separate file next to the bundle.
+   */
   readonly bundledName: string;
 }
 
@@ -19,8 +22,9 @@ export interface ThreadModule {
 const resourceLimits = { maxYoungGenerationSizeMb: 12 };
 
 /**
- * Returns the environment for a thread or child process that runs our code. It has the program's variables, which
- * services may read, but does not make Node run the program's loaders, agents and inspector again.
+ * Returns the environment variables for a thread or child process that runs this project's code. The result has the
+ * program's variables, which services may read. It omits the variables that would make Node run the program's loaders,
+ * agents and inspector again.
  */
 export function childEnvironment(): NodeJS.ProcessEnv {
   // With this variable, which `node --watch` sets, Node reports each import over the channel to the parent.
@@ -29,7 +33,10 @@ export function childEnvironment(): NodeJS.ProcessEnv {
   return { ...env, NODE_OPTIONS: NODE_OPTIONS?.match(/--jitless\b/)?.[0] ?? "" };
 }
 
-/** @throws Error when the program was bundled without the thread's module */
+/**
+ * Starts a worker thread that runs a package's thread module.
+ * @throws Error if the program was bundled without that module
+ */
 export function startThread(
   thread: ThreadModule,
   workerData: unknown,
@@ -40,7 +47,10 @@ export function startThread(
   return new Worker(threadFile(thread), { workerData, transferList, execArgv: [], env, resourceLimits });
 }
 
-/** Finds the module, for a worker or a child process. @throws Error when the program was bundled without it */
+/**
+ * Returns the path or URL of a package's thread module, for starting a worker thread or a child process.
+ * @throws Error if the program was bundled without that module
+ */
 export function threadFile({ packageName, installed, bundledName }: ThreadModule): string | URL {
   const own = import.meta.url ? fileURLToPath(import.meta.url) : __filename;
   const extension = extname(own) || ".js";

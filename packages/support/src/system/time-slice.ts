@@ -7,17 +7,21 @@ const SLICE_MS = 5;
 let virtualRuns = 0;
 
 /**
- * Limits how long a loop keeps the event loop from turning. A loop that awaits only settled promises never lets timers
- * and sockets run, so its node would lose the token, and its health checks would fail.
+ * Limits how long an asynchronous loop can block the event loop. A loop that awaits only settled promises never lets
+ * timers and sockets run. Its node would then lose the ring's token, and the program's health checks would fail.
  *
- * Each sender and each reader needs its own slice. Loops that shared one would advance in lockstep, so a quick reader
- * would fall ever further behind next to a slow loop.
+ * Each sending loop and each reading loop needs its own `TimeSlice`. Loops that shared one would advance in lockstep,
+ * so a fast reader would be held to the pace of a slow loop, and fall further and further behind.
  */
 export class TimeSlice {
   /** Null until the loop runs in this turn. */
   #running: { readonly startMs: number; readonly nextTurn: Promise<void> } | null = null;
 
-  /** Returns a promise for the next turn of the event loop if the first call of this turn was `sliceMs` ago, or else null. */
+  /**
+   * Returns null if the calling loop may continue. Once `sliceMs` milliseconds have passed since the first call in this
+   * turn of the event loop, returns a promise for the next turn, which the caller should await. `sliceMs` defaults to
+   * 5.
+   */
   turnIfDue(sliceMs = SLICE_MS): Promise<void> | null {
     if (virtualRuns > 0) return null;
     const nowMs = performance.now();
@@ -31,7 +35,10 @@ export class TimeSlice {
   }
 }
 
-/** Runs a simulation, whose course must not depend on real time. No turn is due meanwhile. */
+/**
+ * Runs a simulation, whose behaviour must not depend on real time. While `run` is in progress, `TimeSlice.turnIfDue`
+ * always returns null.
+ */
 export async function inVirtualTime<T>(run: () => Promise<T>): Promise<T> {
   virtualRuns++;
   try {
