@@ -293,12 +293,14 @@ export class StoreClient {
       case "lockLost":
         return new LockLostError(
           operation,
-          notApplied("a later holder of the lock has already written to the store"),
+          notApplied(
+            "a later holder of the lock has already written to the store, or the write has waited for ten minutes",
+          ),
         );
       case "dumpLost":
         return new NotAppliedError(
           `dump of ${name}`,
-          "Too many entries changed during the dump. Start the dump again.",
+          "Too much data changed during the dump. Start the dump again.",
         );
       case "notNumber":
         return new TypeError(`increment in ${name}: the value of the key is not a number`);

@@ -9,7 +9,7 @@ const SENTENCES = {
   stalled: () => "the ring is not delivering messages to this node",
   election: () => "an election is in progress",
   catchingUp: () => "this member is catching up",
-  majorityCatchingUp: () => "a majority of the members is still catching up",
+  majorityCatchingUp: () => "too many of the voters are still catching up",
   noMajority: (nodes) => `there is no majority; waiting for ${nodes}`,
   noVoters: () =>
     "there is no majority; waiting for a peer that has the store, or for the peers to agree on their list",
