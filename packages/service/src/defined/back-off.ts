@@ -1,15 +1,20 @@
 import type { ServiceHost } from "../engine.ts";
 
 const FIRST_DELAY_MS = 250;
-/** Each attempt may pause the other members for a state transfer, so attempts that keep failing become rare. */
+/**
+ * The longest delay between two attempts to rejoin. It is long because each attempt may pause the other members for a
+ * state transfer.
+ */
 const LONGEST_DELAY_MS = 120_000;
-/** A failure that follows this much time of serving is not a repeat of the last one. */
+/** If the service has served for this long before it fails again, the back-off starts again from the shortest delay. */
 const RECOVERED_AFTER_MS = 60_000;
 
-/** Exponential back-off for the attempts of a node to take part in its service again. */
+/** Exponential back-off for a node's attempts to rejoin a service after a failure. */
 export class BackOff {
   #nextDelayMs = FIRST_DELAY_MS;
-  /** When the service first served after the last failure. */
+  /**
+   * The monotonic time at which the service first served after the last failure, or null if it has not served since.
+   */
   #servingSinceMs: number | null = null;
   #cancelTimer: (() => void) | null = null;
 
@@ -19,7 +24,7 @@ export class BackOff {
     this.#servingSinceMs ??= this.host.nowMs();
   }
 
-  /** Calls `attempt` after the next delay, in place of any attempt that is waiting. */
+  /** Schedules `attempt` after the next delay, and cancels any attempt that is already scheduled. */
   retry(attempt: () => void): void {
     const servedMs = this.#servingSinceMs === null ? 0 : this.host.nowMs() - this.#servingSinceMs;
     const delayMs = servedMs >= RECOVERED_AFTER_MS ? FIRST_DELAY_MS : this.#nextDelayMs;

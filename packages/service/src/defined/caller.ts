@@ -1,6 +1,9 @@
 import type { Caller } from "./definition.ts";
 
-/** One run of a node. `incarnation` is a random number that it draws when it starts. */
+/**
+ * Identifies one run of a node, from its start until it stops. `incarnation` is a random number that the node chooses
+ * at each start.
+ */
 export interface Member {
   readonly nodeId: number;
   readonly incarnation: number;
@@ -18,5 +21,8 @@ export function nodeOfCaller(caller: Caller): number {
   return Number.parseInt(caller, 10);
 }
 
-/** The caller of `membersChanged`, and of the timers that `initial` and `upgrades` set. No node has the id 0. */
+/**
+ * The placeholder caller for `membersChanged`, and for the timers that `initial` and `upgrades` set. It cannot match a
+ * real caller, because no node has the id 0.
+ */
 export const NO_CALLER: Caller = callerOf({ nodeId: 0, incarnation: 0 }, 0);

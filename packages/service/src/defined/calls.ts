@@ -6,10 +6,16 @@ import { writeResponseHeader } from "../responses.ts";
 import { encodeText, REPLY_CODES, REQUEST, type Reply } from "./protocol.ts";
 import type { Availability } from "./service-status.ts";
 
-/** The most calls of all clients that wait for their answers, and the most bytes of them. Further ones wait in their connections. */
+/**
+ * The limits on the number and the total size of unanswered calls, over all clients of a service on this node. Further
+ * requests wait in their connections.
+ */
 const MAX_CALLS = 16_384;
 const MAX_CALL_BYTES = 8 * 1024 * 1024;
-/** Queries have a lower limit of their own, because even a small one may have a result of 1 MiB. */
+/**
+ * The limit on unanswered queries. It is lower than the limit on calls, because even a small query may have a result of
+ * 1 MiB.
+ */
 const MAX_QUERIES = 64;
 
 export const SUCCESS: Reply = { kind: "result", text: "" };
@@ -18,46 +24,62 @@ const TOO_LARGE: Reply = {
   text: "The call has run, but its result cannot be sent. The value is larger than 1 MiB when serialized.",
 };
 
+/** The state that a service keeps for one client connection. */
 export interface Client {
   readonly connection: ServerConnection;
-  /** Its unanswered calls are a list from `first` to `last`, because responses keep the order of the requests. */
+  /**
+   * The head of the linked list of the client's unanswered calls, which ends at `last`. Responses must be sent in the
+   * order of the requests.
+   */
   first: Call | null;
   last: Call | null;
-  /** Its last command, until that has come back from the ring. Queries wait for it. */
+  /**
+   * The client's latest command, until the ring has delivered it; otherwise null. The client's later queries wait for
+   * this command.
+   */
   awaited: SentCommand | null;
-  /** Whether a call was deferred. So are all that follow until the client sends `wait`, or they would overtake it. */
+  /**
+   * True if one of the client's calls was deferred. All later calls are then deferred too until the client sends
+   * `wait`, so that they cannot overtake the deferred call.
+   */
   isDeferred: boolean;
-  /** Its unanswered `wait`, with the reason that it has been told. */
+  /**
+   * The client's unanswered `wait` request, or null. `reason` is the last explanation that the client was given for why
+   * the service is not serving.
+   */
   wait: { readonly call: Call; readonly reason: string } | null;
   hasSentCommands: boolean;
 }
 
 export interface Call {
   readonly client: Client;
-  /** One of `REQUEST`. */
+  /** The request type, which is a value of `REQUEST`. */
   readonly id: number;
   readonly bytes: number;
   reply: Reply | null;
   next: Call | null;
 }
 
-/** A command that has been multicast, and is not answered. */
+/** A command that this node has multicast for a client, and has not answered yet. */
 export interface SentCommand {
   readonly call: Call;
   readonly number: number;
   /**
-   * Whether the ring delivered it to this node in its round. If not, no node applies it, because a sender always
-   * receives its own messages.
+   * True if the ring has delivered the command to this node during the round in which it was sent. If that never
+   * happens, no node applies the command, because a sender always receives its own messages.
    */
   isOrdered: boolean;
-  /** The client's queries between this command and its next one. */
+  /**
+   * The queries that the client sent after this command and before its next command. They run after this command is
+   * applied.
+   */
   readonly queries: { readonly call: Call; readonly text: string }[];
 }
 
 /** The clients of a service on this node, and their unanswered calls. */
 export class Calls {
   readonly clients = new Map<ServerConnection, Client>();
-  /** By their numbers. */
+  /** The commands that this node has multicast and not answered yet, keyed by command number. */
   readonly commands = new Map<number, SentCommand>();
   nextCommandNumber = 1;
   #count = 0;
@@ -90,7 +112,8 @@ export class Calls {
 
   remove(client: Client): void {
     this.clients.delete(client.connection);
-    // This frees the room of its calls. The replies arrive only if it is the node that closes the connection.
+    // Answer the open calls so that they no longer count towards the limits. The client receives these replies only if
+    // the node, rather than the client, is closing the connection.
     const reply: Reply = { kind: "outcomeUnknown", text: "The connection to the node has been closed." };
     for (let call = client.first; call !== null; call = call.next) this.answer(call, reply);
   }
@@ -104,7 +127,9 @@ export class Calls {
     return call;
   }
 
-  /** Adds the command that has just been multicast with `nextCommandNumber`. */
+  /**
+   * Registers the command that has just been multicast with the number `nextCommandNumber`, and increments that number.
+   */
   addCommand(client: Client, bytes: number): void {
     const call = this.add(client, REQUEST.command, bytes);
     const number = this.nextCommandNumber++;
@@ -113,7 +138,10 @@ export class Calls {
     this.commands.set(number, client.awaited);
   }
 
-  /** Sets the reply of a call, unless it has one, and sends the replies that are due. */
+  /**
+   * Sets the reply of a call, unless the call already has a reply. Then sends the client's replies in request order, up
+   * to the first call that has no reply yet.
+   */
   answer(call: Call, reply: Reply): void {
     if (call.reply !== null) return;
     const { client } = call;
@@ -129,7 +157,10 @@ export class Calls {
     if (wasFull && !this.isFull) this.roomFreed();
   }
 
-  /** Answers a `wait` when the service serves or has stopped, or has another reason not to serve. */
+  /**
+   * Answers the client's pending `wait` request if the service is serving, has stopped, or is unavailable for a
+   * different reason than the client already knows.
+   */
   answerWait(client: Client, availability: Availability): void {
     if (client.wait === null) return;
     const { call, reason } = client.wait;
@@ -140,8 +171,11 @@ export class Calls {
   }
 
   /**
-   * Ends the commands and queries of earlier rounds. Those that are certain not to have run are deferred.
-   * @param reason why the outcome of the others is unknown
+   * Answers all open commands and queries, which belong to rounds that have ended. A command for which `mayBeApplied`
+   * returns true is answered with an unknown outcome. All other calls are deferred, so that the client sends them
+   * again.
+   *
+   * @param reason a sentence for the client that explains why the calls were ended
    */
   abandon(mayBeApplied: (command: SentCommand) => boolean, reason: string): void {
     const unknown: Reply = { kind: "outcomeUnknown", text: `The command may have been applied. ${reason}` };
@@ -155,7 +189,10 @@ export class Calls {
     }
   }
 
-  /** Fails the queries that are under way. They are not repeated, because one of them may have ended the process. */
+  /**
+   * Fails all unanswered queries after the service's process has died. The queries are not retried, because one of them
+   * may have caused the crash.
+   */
   failQueries(reason: string): void {
     for (const client of this.clients.values())
       for (let call = client.first; call !== null; call = call.next)
@@ -170,7 +207,10 @@ export class Calls {
   }
 }
 
-/** The reply to a call that is not run. */
+/**
+ * Returns the reply to a call that this node does not run. The call fails if the service has stopped on this node, and
+ * is deferred otherwise.
+ */
 export function refusalOf(availability: Availability): Reply {
   if (availability.state === "serving")
     return {
@@ -181,7 +221,10 @@ export function refusalOf(availability: Availability): Reply {
   return { kind: "stopped", text: `The service has stopped on this node. ${availability.reason}` };
 }
 
-/** The result is valid until the next text is encoded. It is null if the text is too long. */
+/**
+ * Encodes a response or event in a shared buffer, which is valid until the next call of `encodeText`. Returns null if
+ * the message would exceed `MAX_BYTES`.
+ */
 export function encodeReply(id: number, { kind, text }: Reply): ByteSpan | null {
   const bytes = encodeText(responseHeader.size, text);
   if (bytes !== null) writeResponseHeader(bytes, id, REPLY_CODES[kind]);

@@ -9,10 +9,13 @@ import { REQUEST, SERVICE_FORMATS } from "./protocol.ts";
 import { ServiceMember } from "./service-member.ts";
 import type { Runner } from "./tasks.ts";
 
-/** The width of a subsystem's name in the log. */
+/** The number of characters that a subsystem name has in the log. */
 const SUBSYSTEM_CHARACTERS = 6;
 
-/** Connects a service of `defineService` to the executive. The author's code and state are reached through the runner. */
+/**
+ * Adapts a service created with `defineService` to the `ServiceEngine` interface of the executive. The engine reaches
+ * the service author's code and state only through the runner.
+ */
 export class DefinedEngine implements ServiceEngine {
   readonly id: number;
   readonly name: string;
@@ -58,7 +61,7 @@ export class DefinedEngine implements ServiceEngine {
     const member = new ServiceMember(this.outline, this.runner, host);
     const forceKey = FORCE_PREFIX + this.name;
     let cancelCheck = (): void => undefined;
-    // A reload changes the nodelist key by key, so it is read in a later turn.
+    // A reload changes the nodelist one key at a time, so read the complete list in a later turn of the event loop.
     const nodelistChanged = () => {
       cancelCheck();
       cancelCheck = host.setTimer(0, () => member.conditionsChanged());

@@ -6,56 +6,69 @@ import type { ServiceSettings } from "../service-package.ts";
 export const FIRST_VERSION = 1;
 
 /**
- * Stands for `membersChanged` among the operations of a release, so that it takes effect only when all nodes have it.
- * Because of the space, no command can have this name, and no client can call it.
+ * The name under which `membersChanged` is listed among the operations of a release, so that the function takes effect
+ * only when all nodes have it. The name contains a space, so no command can have this name and no client can call it.
  */
 export const MEMBERS_CHANGED = "function membersChanged";
 
 /**
- * Identifies one connection of a program to its node, and is never used again. All clients of one cluster object are one
- * caller; after a reconnect they are a new one. Keep it in the state, and compare it with `===`.
+ * Identifies the connection through which a program calls a service. A caller id is never reused. All clients of one
+ * cluster object are the same caller, and become a new caller after a reconnect. You can store a caller in the
+ * service's state, and compare callers with `===`.
  */
 export type Caller = string;
 
 /**
- * The timers of a service. They are part of the replicated state, so they outlive the node that set them. `Name` is the
- * union of the names of its commands.
+ * Sets and cancels the timers of a service. Timers are part of the replicated state, so they still fire if the node
+ * that set them fails. `Name` is the union of the service's command names.
  */
 export interface Timers<Name extends string = string> {
   /**
-   * Runs a command once, when `delayMs` have passed, as if the present caller had called it. It replaces the timer
-   * that has the same key. The command may be one of `timerCommands`.
-   * @throws RangeError for an invalid delay, or a command that not all nodes have; TypeError for an invalid argument
+   * Schedules `command` to run once after `delayMs` milliseconds, as if the current caller had called it with
+   * `argument`. Replaces any timer that has the same `key`. The command may be one of `commands` or of `timerCommands`.
+   *
+   * @throws RangeError for an invalid delay, or for a command that not all nodes have; TypeError for an invalid key or
+   *   argument
    */
   set(key: string, delayMs: number, command: Name, argument?: unknown): void;
-  /** Cancels a timer. Returns false if there is none with this key. */
+  /** Cancels the timer with this key. Returns false if there is no such timer. */
   cancel(key: string): boolean;
 }
 
-/** The second argument of `initial` and of `upgrades`. */
+/** The context that is passed as the second argument to a service's `initial` function and to its `upgrades`. */
 export interface SetupContext<Name extends string = string> {
-  /** The agreed time, in ms since 1970. */
+  /** The current time as the nodes have agreed on it, in milliseconds since 1970. Use it instead of `Date.now()`. */
   readonly now: number;
-  /** The commands of these timers get a `caller` that is no program, and the `nodeId` 0. */
+  /**
+   * Sets timers in the new state. These timers have no real caller, so their commands get a placeholder `caller` and
+   * the `nodeId` 0.
+   */
   readonly timers: Timers<Name>;
 }
 
-/** The third argument of a query. */
+/** The context that is passed as the third argument to a query. */
 export interface QueryContext {
-  /** The version at which the ring runs, and which the state has. During an upgrade it is still the old one. */
+  /**
+   * The version at which the service is running, which is also the version of the state. During a rolling upgrade this
+   * is still the old version, even on upgraded nodes.
+   */
   readonly version: number;
 }
 
-/** The third argument of a command, of `callerLeft` and of `membersChanged`. It is the same on all nodes. */
+/**
+ * The context that is passed as the third argument to a command, `callerLeft` and `membersChanged`. Its values are the
+ * same on all nodes.
+ */
 export interface CommandContext<Event, Name extends string = string> extends QueryContext {
   readonly caller: Caller;
-  /** The id of the caller's node. */
+  /** The id of the node to which the caller is connected. */
   readonly nodeId: number;
-  /** The ids of the nodes of the ring that run the service, ascending. */
+  /** The ids of the nodes that are currently running the service together, in ascending order. */
   readonly members: readonly number[];
   /**
-   * The agreed time, in ms since 1970. It starts from the nodes' time of day and follows their monotonic clocks, so
-   * it never goes back. At a membership change it catches up with the time of day of the majority.
+   * The current time as the nodes have agreed on it, in milliseconds since 1970. Use it instead of `Date.now()`. This
+   * time starts from the nodes' time of day and advances with their monotonic clocks, so it never goes backwards. At a
+   * membership change it catches up with the time of day of the majority of the nodes.
    */
   readonly now: number;
   readonly timers: Timers<Name>;
@@ -64,35 +77,42 @@ export interface CommandContext<Event, Name extends string = string> extends Que
 }
 
 /**
- * The second argument of `membersChanged`. A node that has restarted unnoticed is in both lists, so handle `left` first.
- * After a merge the lists cover what any part has missed, so they may repeat what another part was told.
+ * The nodes that have joined and left a service, as passed to `membersChanged`. A node that has restarted since the
+ * previous call is in both lists, so handle `left` first. After a merge of partitions, the lists include every change
+ * that any partition has missed, so they may repeat a change that one partition has already seen.
  */
 export interface MembersChange {
-  /** The ids of the nodes that have become members, ascending. In a state's first call, these are all members. */
+  /**
+   * The ids of the nodes that have become members, in ascending order. The first call on a state lists all members
+   * here.
+   */
   readonly joined: readonly number[];
-  /** The ids of the nodes that have stopped, restarted, withdrawn or been cut off, ascending. */
+  /**
+   * The ids of the nodes that are no longer members, in ascending order. Such a node has stopped, restarted, been cut
+   * off, or withdrawn from the service after a failure.
+   */
   readonly left: readonly number[];
 }
 
-/** The state of nodes that were separated from the others. */
+/** The state of one partition of the cluster, as passed to `merge` when partitions reconnect. */
 export interface StatePart<State> {
-  /** `merge` may change it, and use it in its result. */
+  /** The partition's state. `merge` may modify this object, and use it in its result. */
   readonly state: State;
-  /** The ids of the nodes that shared this state, ascending. */
+  /** The ids of the nodes that shared this state, in ascending order. */
   readonly members: readonly number[];
 }
 
-/** Commands by name. Each changes the state in place, and returns the result for its caller. */
+/** The commands of a service, by name. Each command changes the state in place, and returns a result to its caller. */
 export type Commands<State, Event, Name extends string = string> = Readonly<
   Record<string, (state: State, argument: never, context: CommandContext<Event, Name>) => unknown>
 >;
 
-/** Queries by name. Each returns a result, and must not change the state. */
+/** The queries of a service, by name. Each query returns a result, and must not change the state. */
 export type Queries<State> = Readonly<
   Record<string, (state: State, argument: never, context: QueryContext) => unknown>
 >;
 
-/** The type of the argument of a command or query. It is undefined if the function takes none. */
+/** The type of the argument of a command or query, or `undefined` if the function takes no argument. */
 export type ArgumentOf<Operation> = Operation extends (state: never, ...rest: infer Rest) => unknown
   ? Rest extends []
     ? undefined
@@ -101,17 +121,24 @@ export type ArgumentOf<Operation> = Operation extends (state: never, ...rest: in
       : Rest[0]
   : never;
 
-/** Validators by the name of a command or query. The output of each must fit the argument. */
+/**
+ * Validators for the arguments of commands and queries, by operation name. The output type of each validator must match
+ * the type of the operation's argument.
+ */
 export type Schemas<Operations> = {
   readonly [Name in keyof Operations]?: StandardSchemaV1<unknown, ArgumentOf<Operations[Name]>>;
 };
 
 /**
- * The argument of `defineService`. All its functions are synchronous. All but `initial` and the queries run on every
- * node, so they must depend on their arguments alone: not on a clock, random numbers, files or other variables.
+ * Describes a replicated service; the argument of `defineService`.
  *
- * The state, arguments, results and events may hold what JSON can, and also `Map`, `Set`, `Date`, `RegExp`, `URL`,
- * `Buffer`, typed arrays, `bigint`, `undefined` and cycles, but no functions, getters, symbols or instances of other classes.
+ * All functions in the definition must be synchronous. Except for `initial` and the queries, they run on every node and
+ * must be deterministic. They may depend only on their arguments, and not on a clock, random numbers, files or other
+ * variables.
+ *
+ * The state, arguments, results and events may contain JSON values, and also `Map`, `Set`, `Date`, `RegExp`, `URL`,
+ * `Buffer`, typed arrays, `bigint`, `undefined` and cyclic references. They must not contain functions, getters,
+ * symbols or instances of other classes.
  */
 export interface ServiceDefinition<
   State extends object = object,
@@ -122,16 +149,23 @@ export interface ServiceDefinition<
   Name extends string = string,
   TimerName extends string = string,
 > {
-  /** 1 to 64 characters from a-z, 0-9, `_` and `-`. */
+  /** The name of the service: 1 to 64 characters from a-z, 0-9, `_` and `-`. */
   readonly name: string;
-  /** From 18 to 62, and not that of another service of the cluster. */
+  /**
+   * The number that identifies the service's messages on the ring. It must be from 18 to 62, and differ from the ids of
+   * all other services in the cluster.
+   */
   readonly id: number;
   /**
-   * A positive integer; by default 1. Raise it whenever a command has another effect than before. The ring runs at the
-   * lowest version of the cluster's nodes, which commands and queries get as `version`.
+   * The version of the service's code, a positive integer. Defaults to 1. Raise it whenever you change the effect of a
+   * command. The service runs at the lowest version among the cluster's nodes, and commands and queries get that
+   * version as `context.version`.
    */
   readonly version?: number;
-  /** By version, the function that returns the state of that version for the state of the one before. */
+  /**
+   * Functions that convert the state to a new version, keyed by that version. For example, `upgrades[2]` takes a state
+   * of version 1 and returns a state of version 2.
+   */
   readonly upgrades?: Readonly<
     Record<
       number,
@@ -139,50 +173,73 @@ export interface ServiceDefinition<
     >
   >;
   /**
-   * Whether the service has one history. It then serves only in a quorate ring that has the newest state, and answers
-   * only when all members have the command. Otherwise every ring serves, and `merge` is required. Default: false.
+   * If true, the service prefers consistency to availability. It serves only in a quorate partition that has the newest
+   * state, and acknowledges a command only when all members have received the command. If false, every partition
+   * serves, and `merge` is required. Defaults to false.
    */
   readonly requireQuorum?: boolean;
   /**
-   * What a service with `requireQuorum` does when acknowledged commands may have been lost, as after a power cut of all
-   * nodes: `"continue"` with the newest state that is left or the initial one, or `"wait"` until an administrator accepts
-   * the loss. Default: `"continue"`.
+   * What a service with `requireQuorum` does when acknowledged commands may have been lost, for example after a power
+   * cut on all nodes. Defaults to `"continue"`.
+   *
+   * - `"continue"`: report the loss, and continue with the newest remaining state, or else with the initial state.
+   * - `"wait"`: do not serve until an administrator accepts the loss.
    */
   readonly onLoss?: "continue" | "wait";
-  /** Declares the type of the events, as in `events: {} as Added | Removed`. Its value is not used. */
+  /**
+   * Declares the type of the events that the service emits, as in `events: {} as Added | Removed`. Only the type is
+   * used, not the value.
+   */
   readonly events?: Event;
   /**
-   * Returns the first state, as version 1 has it; `upgrades` are applied to it. `settings` has the keys of the service's
-   * section in corosync.conf.
+   * Returns the initial state in the form of version 1. If the service has a higher version, its `upgrades` are then
+   * applied. `settings` holds the keys of the service's section in corosync.conf.
    */
   initial(settings: ServiceSettings, context: SetupContext<NoInfer<Name | TimerName>>): State;
-  /** They run on all nodes of the ring, in one order. An exception undoes nothing, so throw before any change. */
+  /**
+   * The operations that change the state, by name. Each command runs on all nodes, in the same order. An exception does
+   * not roll back the command's changes, so validate and throw before you change anything.
+   */
   readonly commands: C & Record<Name, unknown> & Commands<State, Event, NoInfer<Name | TimerName>>;
-  /** Commands that only timers can run. The client has no methods for them, and the nodes refuse calls of them. */
+  /**
+   * Commands that only timers can run. The client has no methods for these commands, and the nodes reject attempts to
+   * call them.
+   */
   readonly timerCommands?: Record<TimerName, unknown> &
     Commands<NoInfer<State>, NoInfer<Event>, NoInfer<Name | TimerName>>;
   /**
-   * They run on the caller's node, after the commands that the caller has called before. With `requireQuorum` they also
-   * see every command that any node has answered before, as long as the caller's node stays in the ring.
+   * The operations that read the state, by name. A query runs only on the caller's node, after the same caller's
+   * earlier commands. With `requireQuorum`, a query also sees every command that any node acknowledged before the query
+   * began, as long as the caller's node stays in the ring.
    */
   readonly queries?: Q & Queries<State>;
-  /** Standard Schema validators, such as those of zod, valibot or arktype. The client applies them before it sends. */
+  /**
+   * Validators for the arguments of commands and queries, by operation name. Any Standard Schema library works, such as
+   * zod, valibot or arktype. The client validates an argument before it sends the call.
+   */
   readonly schemas?: S;
   /**
-   * Returns one state for those of rings that meet. The part that was quorate last comes first; among equals, the one
-   * with more nodes. A part that has run no command, timer, `callerLeft` or `membersChanged` since the split is left out,
-   * unless `callerLeft` has removed its callers from another part. This function is not called if one part remains.
+   * Combines the states of partitions that have reconnected, and returns the merged state. Required unless
+   * `requireQuorum` is set.
+   *
+   * The partition that was quorate most recently comes first in `parts`. In a tie, the partition with more nodes comes
+   * first. A partition is left out if it has run no command, timer, `callerLeft` or `membersChanged` since the split,
+   * unless `callerLeft` has removed its callers from another partition's state. `merge` is not called if only one part
+   * remains.
    */
   merge?(parts: readonly [StatePart<State>, ...StatePart<State>[]]): NoInfer<State>;
   /**
-   * Runs when a caller of commands has gone: it has disconnected, its process or node has ended, or its node is no longer
-   * in the ring. In the last case the caller may come back, and its subscriptions then get `synchronized`.
+   * Called when a caller that has run commands is gone: it has disconnected, its process or its node has ended, or its
+   * node has left the ring. In the last case the caller may come back, and its subscriptions then get a `synchronized`
+   * event.
    */
   callerLeft?(state: State, caller: Caller, context: CommandContext<Event, NoInfer<Name | TimerName>>): void;
   /**
-   * Runs when the service continues with other members than the state was last told of: after `merge`, and before the
-   * timers that are due and any command. Its `caller` is no program, and its `nodeId` is 0. An exception is logged, and
-   * the call is not repeated. If an upgrade adds this function, it first runs when all nodes are present and have it.
+   * Called when the nodes that run the service have changed since the last call. It runs after `merge`, and before any
+   * due timer or command. The context has a placeholder `caller` and the `nodeId` 0.
+   *
+   * If this function throws, the error is logged and the call is not repeated. If an upgrade adds this function, it
+   * first runs when all nodes are present and have been upgraded.
    */
   membersChanged?(
     state: State,
@@ -192,37 +249,44 @@ export interface ServiceDefinition<
 }
 
 /**
- * The service is serving on this node again, after a membership change or `unavailable`. The state may have changed
- * without events, and `callerLeft` may have run for this program, so query the state and register again.
+ * The event that a subscriber gets when the service is serving on its node again, after a membership change or an
+ * `unavailable` event. The state may have changed without events, and `callerLeft` may have run for this program. So
+ * query the state again, and repeat any commands with which the program registered itself.
  */
 export interface Synchronized {
   readonly type: "synchronized";
-  /** The ids of the nodes of the ring that run the service, ascending. */
+  /** The ids of the nodes that are currently running the service together, in ascending order. */
   readonly members: readonly number[];
 }
 
 /**
- * The service is not serving on this node, and other nodes may continue without this node. Stop any work that the service
- * has assigned to this program or node, until `synchronized`. A membership change causes this event only if this node
- * loses its quorum, has to wait, or has to fetch a state from other nodes.
+ * The event that a subscriber gets when the service stops serving on its node, while other nodes may continue without
+ * that node. Stop any work that the service has assigned to this program or node until a `synchronized` event arrives.
+ *
+ * A membership change causes this event only if the node loses quorum, has to wait, or has to fetch the state from
+ * other nodes.
  */
 export interface Unavailable {
   readonly type: "unavailable";
-  /** Why the service is not serving, as one or more sentences. A later change of the reason causes no event. */
+  /** Why the service is not serving, in one or more sentences. No further event is sent if the reason changes later. */
   readonly reason: string;
 }
 
 /**
- * Acknowledged commands may be missing from the state with which the service continues. It comes before `synchronized`
- * or, if the subscriber was disconnected at the time, after `reconnected`.
+ * The event that a subscriber gets when the service continues with a state that may lack acknowledged commands. This
+ * event arrives before `synchronized`. If the subscriber was disconnected at the time of the loss, the event arrives
+ * after `reconnected`.
  */
 export interface StateLost {
   readonly type: "stateLost";
-  /** What has happened, as in the log. */
+  /** Why the state was lost. The same text appears in the node's log. */
   readonly reason: string;
 }
 
-/** What the ring's thread knows of a service. It holds none of the author's code. */
+/**
+ * The facts about a service's definition that the ring's thread needs. The outline is plain data, and contains none of
+ * the service's code.
+ */
 export interface ServiceOutline {
   readonly name: string;
   readonly id: number;
@@ -230,7 +294,10 @@ export interface ServiceOutline {
   readonly requireQuorum: boolean;
   readonly waitsAfterLoss: boolean;
   readonly hasCallerLeft: boolean;
-  /** The names of the commands, the timers' commands and the queries, and `MEMBERS_CHANGED` if it has that function. */
+  /**
+   * The names of the service's commands, timer commands and queries, and `MEMBERS_CHANGED` if the service defines
+   * `membersChanged`.
+   */
   readonly operations: readonly string[];
 }
 

@@ -1,8 +1,20 @@
-/** What `membersChanged` has told a state, and what it has yet to be told. */
+/**
+ * Tracks which members have been reported to a state through `membersChanged`, and computes the next change to report.
+ *
+ * A merge makes this harder, because each part was told about different members. The merged state therefore keeps both
+ * the union and the intersection of the parts' lists. A member counts as joined unless all parts knew it, and an absent
+ * node counts as left if any part knew it.
+ *
+ * Example: one part knows nodes 1 and 2, and the other knows nodes 3 and 4. If nodes 1, 2 and 3 merge these parts,
+ * `membersChanged` gets `joined: [1, 2, 3]` and `left: [4]`.
+ */
 import type { Member } from "./caller.ts";
 import type { MembersChange } from "./definition.ts";
 
-/** The two lists differ only between a merge and the next call, because each part was told of other members. */
+/**
+ * The members that `membersChanged` has reported to a state. `toSomePart` is the union and `toAllParts` the
+ * intersection over the merged parts. The two lists differ only between a merge and the next call of `membersChanged`.
+ */
 export interface KnownMembers {
   readonly toSomePart: readonly Member[];
   readonly toAllParts: readonly Member[];
@@ -10,7 +22,10 @@ export interface KnownMembers {
 
 const NONE: KnownMembers = { toSomePart: [], toAllParts: [] };
 
-/** Returns what corrects the view of every part, or null if all know exactly these members. */
+/**
+ * Returns the change to pass to `membersChanged` so that every merged part learns the current `members`. Returns null
+ * if all parts already know exactly these members.
+ */
 export function changeOf(known: KnownMembers | undefined, members: readonly Member[]): MembersChange | null {
   const { toSomePart, toAllParts } = known ?? NONE;
   const joined = idsOf(members.filter((member) => !includes(toAllParts, member)));

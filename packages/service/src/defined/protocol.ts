@@ -1,20 +1,26 @@
-/** Between a client and a service that `defineService` made. docs/protocol/defined-services.md describes it. */
+/** The protocol between a client and a defined service on its node. See docs/protocol/defined-services.md. */
 import { ByteSpan } from "@corosync/codec";
 
-/** Of the requests, the messages between nodes, the record and the saved copy. */
+/**
+ * The range of format versions that this release supports for a defined service's requests, ring messages, record and
+ * saved copy.
+ */
 export const SERVICE_FORMATS = { oldest: 3, newest: 3 } as const;
 
 export const REQUEST = { command: 0, query: 1, subscribe: 2, wait: 3 } as const;
 
-/** The error code of each kind of reply. Unless it says otherwise, the reply's text is a reason for the caller. */
+/**
+ * The error code that the response header carries for each kind of reply. Unless noted otherwise, the reply's text is
+ * an explanation for the caller.
+ */
 export const REPLY_CODES = {
-  /** The text is the serialized result. */
+  /** The call succeeded. The reply's text is the serialized result. */
   result: null,
-  /** The text is a serialized `ThrownError`. */
+  /** The command or query threw. The reply's text is a serialized `ThrownError`. */
   thrown: "CS_ERR_FAILED_OPERATION",
-  /** It has run, but its result cannot be sent. */
+  /** The call has run, but its result is too large or cannot be serialized. */
   unsendable: "CS_ERR_MESSAGE_ERROR",
-  /** It has not run. The client sends `wait`, and then the call again. */
+  /** The call has not run. The client sends a `wait` request, and repeats the call when the service is available. */
   deferred: "CS_ERR_TRY_AGAIN",
   outcomeUnknown: "CS_ERR_LIBRARY",
   unsupported: "CS_ERR_NOT_SUPPORTED",
@@ -26,36 +32,47 @@ export interface Reply {
   readonly text: string;
 }
 
-/** Begins an event whose remaining text is a `LossReport` as JSON. No serialized value begins like this. */
+/**
+ * The prefix of an event whose remaining text is a `LossReport` as JSON. No serialized value begins with this prefix.
+ */
 export const LOSS_REPORT_PREFIX = "loss ";
 
-/** The last state loss that a node knows. By comparing ids, a subscriber notices one that it missed while disconnected. */
+/**
+ * Tells a subscriber about the most recent state loss that its node knows of. By comparing the ids of losses, the
+ * subscriber notices a loss that happened while it was disconnected.
+ */
 export interface LossReport {
   readonly loss: { readonly id: string; readonly reason: string } | null;
-  /** Whether it has just happened to this node's state. Otherwise it may be older than the subscription. */
+  /** True if the loss has just affected this node's state. If false, the loss may be older than the subscription. */
   readonly isNew: boolean;
 }
 
-/** The longest request, response or event, with its header. The rest of 1 MiB is for the header of a message. */
+/**
+ * The maximum size of a request, response or event, including its header. The remaining 128 bytes of 1 MiB are reserved
+ * for the header of a ring message.
+ */
 export const MAX_BYTES = 1024 * 1024 - 128;
 
-/** The most that the events of one entry may take in the node's memory. */
+/** The maximum memory that the events emitted by one entry may occupy in the node, in bytes. */
 export const ENTRY_EVENT_BYTES_MAX = 128 * 1024 * 1024;
 const EVENT_OVERHEAD_BYTES = 64;
 
-/** Estimates the memory that a serialized event takes while it waits. */
+/** Estimates the memory that a serialized event occupies while it is queued, in bytes. */
 export function eventBytesOf(text: string): number {
   return EVENT_OVERHEAD_BYTES + text.length;
 }
 
-/** Returns the name in the text of a call, which is the name, a space, and the serialized argument. */
+/**
+ * Returns the name of the command or query in the text of a call. That text consists of the name, a space, and the
+ * serialized argument.
+ */
 export function operationOf(text: string): string {
   return text.slice(0, Math.max(0, text.indexOf(" ")));
 }
 
 const ERROR_CHARACTERS_MAX = 10_000;
 
-/** What a command or query threw. */
+/** The serializable description of an error that a command or query threw. */
 export interface ThrownError {
   readonly message: string;
   readonly code: string | undefined;
@@ -75,7 +92,10 @@ export function describeThrown(error: unknown): ThrownError {
   return { message: text(message) ?? "", code: text(code), stack: text(stack) };
 }
 
-/** Enough to get from a library's function to the code that called it. */
+/**
+ * The number of stack frames that are logged with an error. It is enough to get from a library function to the code
+ * that called it.
+ */
 const LOGGED_FRAMES = 4;
 
 /** Returns the message of an error and the top of its stack, for a log line. */

@@ -7,7 +7,7 @@ import type { ProtocolMessage, RoundTag } from "./messages.ts";
 import type { ServiceStatus } from "./service-status.ts";
 import type { Subscribers } from "./subscribers.ts";
 
-/** The parts of a service on one node that last as long as the node does. */
+/** The components of a service on one node that outlast its rounds. They exist until the node stops. */
 export interface ServiceParts {
   readonly outline: ServiceOutline;
   readonly host: ServiceHost;
@@ -19,15 +19,18 @@ export interface ServiceParts {
 }
 
 /**
- * In a round, a fixed set of members agrees on a state and then serves it. Each ring begins a round. Another one begins,
- * at the same point of the order on all members, when a node withdraws or rejoins, or something that they agreed on changes.
+ * A period in which a fixed set of members agrees on a state and then serves it. Each new ring begins a round. Another
+ * round begins when a node withdraws or rejoins, or when a condition such as quorum or the nodelist changes. All
+ * members begin a round at the same point of the total order.
  */
 export interface Round extends ServiceParts {
   readonly tag: RoundTag;
-  /** When this node began it, by its monotonic clock. */
+  /** The time at which this node began the round, by its monotonic clock. */
   readonly beganAtMs: number;
-  /** By ascending node id. */
+  /** The members of the round, keyed by node id and in ascending order. */
   readonly members: ReadonlyMap<number, Member>;
-  /** Multicasts a message of this round as soon as the ring has room. It does nothing once the round has ended. */
+  /**
+   * Multicasts a message of this round as soon as the ring's send queue has room. Does nothing if the round has ended.
+   */
   send(message: ProtocolMessage): void;
 }

@@ -2,11 +2,11 @@ import type { LogLevel } from "@corosync/support";
 import type { ServiceHost } from "../engine.ts";
 import type { ServiceOutline } from "./definition.ts";
 
-/** The published version until the first round has agreed on one. */
+/** The value of the status key `version` until the first round has agreed on a version. */
 const NO_VERSION_YET = 0;
 const TEXT_CHARACTERS_MAX = 800;
 
-/** Whether the service takes calls on this node. `reason` is one or more sentences. */
+/** Whether the service accepts calls on this node. If it does not, `reason` explains why in one or more sentences. */
 export type Availability =
   | { readonly state: "serving" }
   | {
@@ -14,13 +14,19 @@ export type Availability =
       readonly reason: string;
     };
 
-/** One or more sentences. The parts of a list are logged as separate lines, because the daemon cuts lines at 511 bytes. */
+/**
+ * A message of one or more sentences. The elements of an array are logged as separate lines, because the daemon
+ * truncates lines at 511 bytes.
+ */
 type Text = string | readonly string[];
 
 type ProblemKind = "conflict" | "difference" | "postponement" | "serialization" | "upgrade" | IncidentKind;
 
 const HOUR_MS = 3_600_000;
-/** How long each kind of incident is listed as a problem. Nothing else ends it, because the service has recovered. */
+/**
+ * How long each kind of incident stays listed as a problem. An incident ends only by expiring, because the service has
+ * already recovered from it.
+ */
 const INCIDENT_MS = {
   loss: 24 * HOUR_MS,
   restart: HOUR_MS,
@@ -31,7 +37,10 @@ const INCIDENT_MS = {
 };
 type IncidentKind = keyof typeof INCIDENT_MS;
 
-/** Writes a service's log lines, and its keys in the node's map, from which health, metrics and the doctor are made. */
+/**
+ * Writes a service's log lines, and publishes its status in the node's configuration map. Health checks, metrics and
+ * `corosync-doctor` read the status from there.
+ */
 export class ServiceStatus {
   readonly #prefix: string;
   readonly #problems = new Map<ProblemKind, string>();
@@ -51,7 +60,7 @@ export class ServiceStatus {
     for (const line of [text].flat()) this.host.log(level, this.#withName(line));
   }
 
-  /** Logs an error that may repeat with every command. */
+  /** Logs an error at most once a second. Use it for errors that may recur with every command. */
   logRarely(text: string): void {
     this.host.logRarely("error", this.outline.name, this.#withName(text));
   }
@@ -75,7 +84,10 @@ export class ServiceStatus {
     return this.#problems.has(kind);
   }
 
-  /** Lists and logs a problem, or with null ends the one of this kind. */
+  /**
+   * Lists a problem in the service's status, and logs the problem if its text is new. If `text` is null, clears the
+   * problem of this kind.
+   */
   setProblem(kind: ProblemKind, text: Text | null): void {
     const joined = [text].flat().join(" ");
     if (text === null) this.#problems.delete(kind);
@@ -83,12 +95,15 @@ export class ServiceStatus {
       this.#problems.set(kind, joined);
       this.log("error", text);
     }
-    // The newest comes first, because the text may be shortened.
+    // Put the newest problem first, because the text may be truncated.
     const problems = [...this.#problems.values()].reverse();
     this.#setText("problem", problems.length > 0 ? problems.join(" ") : null);
   }
 
-  /** Logs something that has happened, even if it has happened before, and lists it as a problem for a while. */
+  /**
+   * Logs an incident, even if the same incident has happened before, and lists it as a problem for the time given in
+   * `INCIDENT_MS`.
+   */
   reportIncident(kind: IncidentKind, text: Text): void {
     const end = () => this.setProblem(kind, null);
     this.#cancelExpiry.get(kind)?.();
@@ -97,7 +112,10 @@ export class ServiceStatus {
     this.setProblem(kind, text);
   }
 
-  /** Shortens the text and replaces its control characters, because it may quote an error that the map would refuse. */
+  /**
+   * Sets a status key, or deletes the key if `text` is null or empty. The text is truncated and its control characters
+   * are replaced, because it may quote an error message that the configuration map would reject.
+   */
   #setText(key: string, text: string | null): void {
     if (!text) {
       this.host.map.delete(this.#prefix + key);

@@ -13,33 +13,48 @@ import { StateComparison } from "./state-comparison.ts";
 import type { Effects, Entry } from "./tasks.ts";
 import { namesAllNodes } from "./voters.ts";
 
-/** Points at the text of each command in turn, so that sending one needs no new span. */
+/**
+ * A reusable span that is pointed at the text of each outgoing command, so that sending a command allocates no span.
+ */
 const payload = new ByteSpan(new Uint8Array(0));
 
-/** Only the lowest member watches the timers. When one is due it multicasts a tick, which advances the agreed time. */
+/**
+ * The state of the mechanism that fires the service's timers. Only the member with the lowest node id watches the
+ * timers. When a timer is due, that member multicasts a `tick`, which advances the agreed time on all members.
+ */
 type Ticker =
-  /** Another member watches them, or the round has ended. */
+  /** Another member is watching the timers, or the round has ended. */
   | { readonly state: "off" }
-  /** No timer is awaited. */
+  /** This node is responsible for the timers, but is not waiting for any. */
   | { readonly state: "idle" }
   | { readonly state: "armed"; readonly atMs: number; cancel(): void }
-  /** A tick has been multicast, and is not applied yet. */
+  /** A `tick` has been multicast, and has not been applied yet. */
   | { readonly state: "sent" };
 
 /**
- * The part of a round in which the members have one state: it multicasts commands, and applies them in the ring's order.
+ * The phase of a round in which all members have the same state. This class multicasts the commands of local clients,
+ * and applies all members' commands in the ring's total order.
  *
- * An entry that is not safe when the ring ends is applied too, because another member may have found it safe and
- * answered. But its own answer and events are withheld until a later round goes on from this state. So is all
- * that follows an interrupted entry, because the members' states may differ from there on.
+ * When a ring ends, this node may have received an entry without knowing whether it is safe, that is, whether all
+ * members have it. The node must apply the entry, because another member may have found it safe and acknowledged it.
+ * But the node must not reveal the result, because the service may continue from a copy that lacks the entry. So the
+ * entry's answer and events are withheld until a later round continues from this state. Everything that follows an
+ * interrupted entry is withheld too, because the members' states may differ from there on.
+ *
+ * Example: node 1 receives its own command, and is cut off before it learns whether nodes 2 and 3 have the command.
+ * Node 1 applies the command and withholds the answer. If nodes 2 and 3 never received the command and continue without
+ * it, node 1 later takes their state and discards the answer.
  */
 export class Serving {
   readonly #comparison: StateComparison;
   #ticker: Ticker;
-  /** Whether every node of the cluster is a member, so that none can have another state. */
+  /** True if every node of the cluster is a member of this round, so that no node can have a different state. */
   #hasAllNodes = false;
 
-  /** @param copy the replica's description, which this class keeps up to date */
+  /**
+   * @param copy the description of this node's copy, shared with the replica. This class updates it as entries are
+   *   applied.
+   */
   constructor(
     readonly round: Round,
     readonly copy: Copy,
@@ -69,7 +84,9 @@ export class Serving {
     this.#ticker = { state: "off" };
   }
 
-  /** Multicasts the command in a client's request. Returns false if the ring has no room. */
+  /**
+   * Multicasts the command in a client's request. Returns false, and sends nothing, if the ring's send queue is full.
+   */
   sendCommand(client: Client, request: ByteSpan): boolean {
     const { calls, replica, host, tag } = this.round;
     const header = encodeCommandHeader(tag, {
@@ -90,8 +107,10 @@ export class Serving {
   }
 
   /**
-   * Accepts the query in a client's request.
-   * @returns a function that runs it after that client's earlier commands, given whether the last entry was safe
+   * Registers the query in a client's request, without running it yet.
+   *
+   * @returns a function that runs the query after the same client's earlier commands. Its argument says whether the
+   *   last entry before the query was safe.
    */
   acceptQuery(client: Client, request: ByteSpan): (isSafe: boolean) => void {
     const call = this.round.calls.add(client, REQUEST.query, request.length);
@@ -125,7 +144,10 @@ export class Serving {
     }
   }
 
-  /** Ends the calls that were under way when the last round ended. The agreed state shows which may have been applied. */
+  /**
+   * Ends the calls that were still open when the previous round ended. The state that the members have agreed on shows
+   * which of those commands may have been applied.
+   */
   #concludeEarlierCalls(): void {
     const { replica, calls, self, outline } = this.round;
     replica.releaseWithheld();
@@ -133,7 +155,7 @@ export class Serving {
     const lastAppliedNumber = last?.incarnation === self.incarnation ? last.number : null;
     const mayBeApplied = ({ number, isOrdered }: SentCommand): boolean => {
       if (outline.requireQuorum) return lastAppliedNumber !== null && number <= lastAppliedNumber;
-      // A command that is not in this state may be in that of another partition.
+      // Without `requireQuorum`, a command that is missing from this state may have been applied in another partition.
       return isOrdered;
     };
     calls.abandon(mayBeApplied, "The membership changed before this node had the result.");
@@ -175,7 +197,8 @@ export class Serving {
     replica.observeTime(entry.nowMs);
     const canWait = entry.type === "command" && isSafe && own === undefined && !this.#watchesAllCommands();
     const applied = (effects: Effects) => {
-      // Whoever has subscribed meanwhile did so after this command.
+      // There were no subscribers when this command was delivered. A client that has subscribed since must not get its
+      // events.
       if (canWait) delete effects.events;
       if (entry.type === "command") this.copy.isRestored = false;
       if (effects.hasRunMembersChanged) this.copy.hasTimers = true;
@@ -193,24 +216,36 @@ export class Serving {
     replica.run(entry, applied, canWait);
   }
 
-  /** history.ts gives the reasons. */
+  /**
+   * Returns true if an entry that is not a client's command must still be counted as a command in the copy's history,
+   * because it ran a timer or callback. history.ts explains the rules.
+   */
   #countsAsCommand({ hasRunCallback, hasRunMembersChanged }: Effects): boolean {
     if (this.copy.isRestored) return false;
     if (hasRunCallback) return true;
     return hasRunMembersChanged === true && (this.copy.history.length > 0 || this.#hasAllNodes);
   }
 
-  /** Whether this node needs the effects of other nodes' commands at once: their events, or the timers that they set. */
+  /**
+   * Returns true if this node needs the effects of other nodes' commands without delay. It does if it has subscribers
+   * for their events, or if it watches the timers that those commands may set.
+   */
   #watchesAllCommands(): boolean {
     return !this.round.subscribers.isEmpty || (this.copy.hasTimers && this.#ticker.state !== "off");
   }
 
-  /** Whether the output of the task that has just finished holds for every state with which the service may continue. */
+  /**
+   * Returns true if the answer and events of the task that has just finished may be sent. They must be valid for every
+   * state from which the service may continue.
+   */
   #isFinal(isSafe: boolean): boolean {
     return isSafe && this.copy.interruption === null;
   }
 
-  /** Marks the copy as this node's own, and asks for a round that chooses one copy for all. */
+  /**
+   * Called when the entry at `position` was interrupted by `command_timeout`. Marks this node's copy as possibly
+   * different from all others, and requests a new round, which chooses one copy for all members.
+   */
   #interrupted(position: number, cause: string, own: SentCommand | undefined): void {
     const { self, calls, status, send } = this.round;
     const text = `${cause} The changes that the function had already made may remain in the state.`;
@@ -233,7 +268,10 @@ export class Serving {
     if (call !== undefined && effects.reply !== undefined) calls.answer(call, effects.reply);
   }
 
-  /** Reports the clients that left while the service was not serving, or whose report was lost with its round. */
+  /**
+   * Multicasts `callerLeft` for each of `callers` that belongs to this node but is no longer connected. Such a client
+   * disconnected while the service was not serving, or its `callerLeft` message was lost when a round ended.
+   */
   #reportClosedClients(callers: readonly Caller[]): void {
     const { self, calls } = this.round;
     const connected = new Set([...calls.clients.keys()].map(({ id }) => callerOf(self, id)));
@@ -245,7 +283,10 @@ export class Serving {
     this.round.send({ type: "callerLeft", caller, nowMs: this.round.replica.nowMs });
   }
 
-  /** Arms the ticker, or moves it to an earlier time. A needless tick, for a timer that was cancelled, does no harm. */
+  /**
+   * Schedules a `tick` for the agreed time `atMs`, unless an earlier tick is scheduled or another member watches the
+   * timers. An unnecessary tick, for a timer that has been cancelled, does no harm.
+   */
   #tickAt(atMs: number): void {
     const { host, replica, send } = this.round;
     const ticker = this.#ticker;

@@ -6,19 +6,24 @@ import { describeThrown } from "./protocol.ts";
 import { SliceReader, writeSlices } from "./state-slices.ts";
 import type { TimerQueue } from "./timer-queue.ts";
 
-/** Everything that is replicated: the author's state, and what the state machine keeps beside it. */
+/**
+ * Everything that is replicated: the state that the service's author defines, and the state machine's own bookkeeping.
+ */
 export interface Snapshot {
   state: object;
   version: number;
   nowMs: number;
-  /** Those who have called a command, and for whom `callerLeft` has not run since. */
+  /** The callers that have run a command, and for which `callerLeft` has not run since. */
   readonly callers: Set<Caller>;
   readonly timers: TimerQueue;
-  /** Absent until `membersChanged` has run. */
+  /** The members that `membersChanged` has reported to the state. Undefined until that function has run. */
   knownMembers?: KnownMembers;
 }
 
-/** The maximum length of a piece. Longer slices are split, so that queued pieces do not delay other programs for long. */
+/**
+ * The maximum length of one message of a state transfer. Longer slices are split, so that queued pieces do not delay
+ * other programs' messages for long.
+ */
 const PIECE_CHARACTERS = 80 * 1024;
 /** The maximum length of a serialized snapshot. */
 const MAX_CHARACTERS = 256 * 1024 * 1024;
@@ -26,14 +31,20 @@ const UTF8_BYTES_PER_CHARACTER = 3;
 
 export const LAST_PIECE: Piece = { type: "piece", text: "" };
 
-/** @throws RangeError if a state of this serialized length is too large */
+/**
+ * Checks the length of a serialized state against the size limit.
+ *
+ * @throws RangeError if the state is too large
+ */
 export function checkLength(characters: number): void {
   if (characters > MAX_CHARACTERS)
     throw new RangeError(`The serialized state is larger than ${MAX_CHARACTERS / 2 ** 20} MiB`);
 }
 
 /**
- * Slices are compressed, because the ring takes longer to carry a state than the nodes take to write and read it.
+ * Serializes a snapshot, and yields the pieces for a state transfer or a saved copy. The slices are compressed, because
+ * the ring takes longer to carry a state than the nodes take to write and read it.
+ *
  * @throws TypeError for a value that cannot be serialized; RangeError for a state that is too large
  */
 export function* writePieces(snapshot: Snapshot): Generator<Piece, undefined, undefined> {
@@ -65,7 +76,11 @@ export class PieceReader {
     }
   }
 
-  /** @throws Error if the pieces were malformed */
+  /**
+   * Returns the snapshot, after the last piece has been read.
+   *
+   * @throws Error if the pieces were malformed or incomplete
+   */
   finish(): Snapshot {
     const snapshot = this.#slices.finish() as Snapshot | undefined;
     if (this.#failure === null && snapshot?.callers instanceof Set) return snapshot;
@@ -73,7 +88,11 @@ export class PieceReader {
   }
 }
 
-/** @throws as `writePieces` does */
+/**
+ * Returns a deep copy of a snapshot, made by serializing it and reading it back.
+ *
+ * @throws TypeError for a value that cannot be serialized; RangeError for a state that is too large
+ */
 export function cloneSnapshot(snapshot: Snapshot): Snapshot {
   const reader = new PieceReader();
   for (const piece of writePieces(snapshot)) reader.read(piece);

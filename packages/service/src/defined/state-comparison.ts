@@ -1,35 +1,50 @@
 import type { Round } from "./round.ts";
 import { describeNodes } from "./voters.ts";
 
-/** The pause between two walks over the state. */
+/** The pause between two complete passes (walks) over the state, when the members compare their copies. */
 const WALK_PAUSE_MS = 1000;
-/** The pause between the steps of a walk, which limits it to a fiftieth of the time. */
+/** The pause between two steps of a walk over the state. It limits the comparison to about 2% of the time. */
 const STEP_PAUSE_MS = 300;
 
 /**
- * Compares the members' states from time to time, while the service is in use. The members walk over the state in short
- * steps, so that no call waits for a whole walk. Each takes a step where `compare` stands in the order, so all see the
- * same values although commands change them between the steps. The walk also measures the state, and shows whether it
- * could be sent to a joining node.
+ * Periodically checks that all members have the same state, while the service is in use.
+ *
+ * A nondeterministic command makes the copies diverge silently, but hashing a large state at once would block calls. So
+ * the members walk over the state in short steps, and exchange a digest after each step. Commands may change the state
+ * between steps. The digests still match, because each member takes its step at the point of the total order where the
+ * `compare` message is delivered. The walk also measures the size of the state, and shows whether the state could be
+ * sent to a joining node.
+ *
+ * Example: after one step, nodes 1 and 3 report the same digest, and node 2 reports another. Node 2 discards its copy,
+ * and a new round sends it the state of nodes 1 and 3.
  */
 export class StateComparison {
-  /** The number of steps that have begun. Several members may ask for the same one. */
+  /**
+   * The number of comparison steps that have begun in this round. Several members may request the same step, and this
+   * number identifies the duplicates.
+   */
   #count = 0;
-  /** The digests of the step that is under way. That of a state which cannot be serialized is null. */
+  /**
+   * The digests received for the current step by node id, or null between steps. A digest is null if that node's state
+   * cannot be serialized.
+   */
   #digests: Map<number, number | null> | null = null;
-  /** Whether a walk has begun, and this node has not taken its last step. */
+  /** True if a walk over the state has begun, and this node has not taken its last step. */
   #isWalking = false;
-  /** Whether the author's code has run since the last walk began. */
+  /** True if the service's code has run since the last walk began, so that another walk is needed. */
   #isStateUsed = false;
   #cancelTimer: (() => void) | null = null;
 
-  /** @param differed called when some members have given up their copies, and need the state again */
+  /**
+   * @param differed called when the states differed, so that some members have discarded their copies and need a state
+   *   transfer
+   */
   constructor(
     readonly round: Round,
     readonly differed: () => void,
   ) {}
 
-  /** The author's code has run, so the state may have changed. */
+  /** Called whenever the service's code runs and so may change the state. Schedules a comparison if none is pending. */
   stateUsed(): void {
     if (this.#isStateUsed) return;
     this.#isStateUsed = true;
@@ -82,7 +97,10 @@ export class StateComparison {
     this.#cancelTimer = host.setTimer(pauseMs, () => send({ type: "compare", number: this.#count }));
   }
 
-  /** The state that most members have stays, if it can be sent; among equals, that of the lowest node. */
+  /**
+   * Called when the members' digests differ. Keeps the state that the largest group of members shares, among the states
+   * that can be serialized. A tie goes to the group with the lowest node id. All other members discard their copies.
+   */
   #resolveDifference(digests: ReadonlyMap<number, number | null>): void {
     const { members, status, replica, self } = this.round;
     const nodeIds = [...members.keys()];

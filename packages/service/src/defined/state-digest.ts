@@ -1,43 +1,67 @@
 /**
- * Hashes a state by its values, in short steps between which commands may change it.
+ * Hashes a state by its values, in short steps between which commands may change the state.
  *
- * The serialized form would not do, because it shows which objects are identical. That differs between healthy nodes: one
- * that has received the state holds a clone of a module's constant, while later commands store the original. So the hash
- * of an object is made from those of its contents, as in a Merkle tree.
+ * The problem: hashing the serialized state would report false differences, because the serialized form shows which
+ * references point to the same object. That can differ between healthy nodes.
  *
- * All nodes must also end their steps at the same values. So no step ends within a small object, and a small object
- * advances the walk by its length each time it is met. A large one does so only once, or a walk might never end.
+ * Example: a command stores a module's constant `DEFAULTS` in the state. Node 3 then joins, and receives a clone of
+ * that object. The command runs again, and stores `DEFAULTS` in a second place. Node 1 now has two references to one
+ * object, and node 3 has two equal objects. Both nodes must compute the same digests.
+ *
+ * The approach: the hash of an object is computed from the hashes of its contents, as in a Merkle tree. All nodes must
+ * also end their steps at the same values. So a step never ends inside a small object, and a small object advances the
+ * walk by its full length each time it is referenced. A large object advances the walk only once, because the walk
+ * might otherwise never end.
  */
 import { VALUES } from "../serializer.ts";
 import { checkLength } from "./snapshot.ts";
 import { assertOnlyValue, containerKindOf, contentsOf, integrityOf, isJsonPrimitive } from "./value-kinds.ts";
 
-/** Calls wait for a step, which takes about 5 ms. */
+/**
+ * The amount of state that one step hashes, in serialized characters. Calls are blocked during a step, which takes
+ * about 5 ms.
+ */
 const STEP_CHARACTERS = 128 * 1024;
 const SMALL_CHARACTERS = 16 * 1024;
-/** Below this depth a step may end anywhere. The nodes of a linked list all look small until its end is reached. */
+/**
+ * At a nesting depth greater than this, a step may end even inside a small object. Otherwise a long linked list would
+ * be hashed in one step, because its nodes all look small until its end is reached.
+ */
 const SMALL_DEPTH = 32;
-/** About what the serializer writes for an object besides its kind and contents, or for a further reference to it. */
+/**
+ * The approximate number of characters that the serializer writes for an object in addition to its kind and contents,
+ * or for a repeated reference to the object.
+ */
 const REFERENCE_CHARACTERS = 10;
 const FNV_OFFSET = 0x811c9dc5 | 0;
 const FNV_PRIME = 0x01000193;
 
 export interface DigestStep {
-  /** The hash of the object in which the step has ended. That of the last step covers the whole state. */
+  /** The hash so far of the object in which the step ended. The digest of the last step covers the whole state. */
   readonly digest: number;
-  /** The estimated serialized size of what has been walked. */
+  /** The estimated serialized size of the part of the state that has been hashed so far. */
   readonly bytes: number;
   readonly isLast: boolean;
 }
 
-/** What is kept of each object. A cycle meets one that is not finished, and takes its hash so far. */
+/**
+ * What the walk remembers about each object that it has visited. A cyclic reference reaches an unfinished object, and
+ * uses that object's hash so far.
+ */
 interface Summary {
   hash: number;
-  /** By how much a further reference advances the walk. */
+  /**
+   * The number of characters by which a repeated reference to this object advances the walk. It is 0 for a large
+   * object.
+   */
   length: number;
 }
 
-/** @throws TypeError for a value that cannot be serialized; RangeError for a state that is too large */
+/**
+ * Walks over a state, and yields a digest after each step.
+ *
+ * @throws TypeError for a value that cannot be serialized; RangeError for a state that is too large
+ */
 export function* digestSteps(state: object): Generator<DigestStep, undefined, undefined> {
   const summaries = new Map<object, Summary>();
   const root: Summary = { hash: FNV_OFFSET, length: 0 };
@@ -54,7 +78,7 @@ export function* digestSteps(state: object): Generator<DigestStep, undefined, un
   const step = ({ hash }: Summary, isLast: boolean): DigestStep => {
     checkLength(position - repeated);
     stepEnd = position + STEP_CHARACTERS;
-    // The end is hashed too, so that members with equal digests agree on whether the walk is over.
+    // Include `isLast` in the digest, so that members with equal digests agree on whether the walk is over.
     return { digest: mix(hash, Number(isLast)) >>> 0, bytes: position - repeated, isLast };
   };
 
@@ -92,12 +116,19 @@ export function* digestSteps(state: object): Generator<DigestStep, undefined, un
   yield step(root, true);
 }
 
-/** Takes all steps at once. @throws as `digestSteps` does */
+/**
+ * Returns the digest of a whole state, computed without pauses.
+ *
+ * @throws TypeError for a value that cannot be serialized; RangeError for a state that is too large
+ */
 export function digestOf(state: object): number {
   return Array.from(digestSteps(state)).at(-1)!.digest;
 }
 
-/** FNV-1a with a rotation, without which an object and an equal parent would cancel each other. */
+/**
+ * Mixes a value into a hash, using FNV-1a with a rotation. Without the rotation, a child's hash would cancel out an
+ * equal hash of its parent.
+ */
 function mix(hash: number, value: number): number {
   return Math.imul(((hash << 5) | (hash >>> 27)) ^ value, FNV_PRIME);
 }

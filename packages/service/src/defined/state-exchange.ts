@@ -9,39 +9,58 @@ import { compareWithSavedCopy, ignoreSavedCopy, savedPieces } from "./saved-copy
 import { LAST_PIECE } from "./snapshot.ts";
 import { namesAllNodes } from "./voters.ts";
 
-/** The most pieces of this node that are queued or under way. It is small, because they delay other programs' messages. */
+/**
+ * The maximum number of state transfer messages that this node has queued or in transit. The limit is small, because
+ * these messages delay other programs' messages.
+ */
 const PIECES_IN_FLIGHT = 3;
 /**
- * How long this node may take to save its record before it withdraws. All members wait for the write, so the limit is
- * well below the timeout of their clients' calls.
+ * How long this node may take to write its record before it withdraws from the round. All members wait for the write,
+ * so the limit is well below the timeout of their clients' calls.
  */
 const RECORD_TIMEOUT_MS = 15_000;
 
 export interface ExchangeListener {
-  /** All members have the state, and have recorded its epoch. @param isSafe whether all of them will learn that */
+  /**
+   * Called when all members have accepted the state and recorded its epoch.
+   *
+   * @param isSafe true if all members are certain to learn this too; false if the ring ended first
+   */
   completed(copy: Copy, isSafe: boolean): void;
-  /** This node cannot take part. */
+  /**
+   * Called when this node cannot take part in the round, for example because it cannot load the state or write its
+   * record.
+   */
   failed(reason: string): void;
 }
 
 /**
- * Carries out the plan of a round, while the ring and all other services go on:
+ * Carries out the plan of a round, so that all members end up with the same state. The ring and all other services keep
+ * running meanwhile.
  *
- * 1. Each part that a member lacks is multicast in pieces.
- * 2. Each member makes the new state from the parts, and sends `accepted`.
- * 3. When all have accepted, each saves the epoch on its disk, and sends `recorded`. If it were saved earlier, a crash
- *    could leave a record of a state that no other node ever had, and they would wait for it.
+ * 1. Each part that a member lacks is multicast in pieces. For a merge, all parts are multicast.
+ * 2. Each member builds the new state from the parts, and sends `accepted`.
+ * 3. When all members have accepted, each member writes the epoch to its record on disk, and sends `recorded`.
+ *
+ * Step 3 must wait for step 2. Suppose that node 1 recorded epoch 5 as soon as it had the state, and then crashed
+ * before nodes 2 and 3 had accepted that state. Node 1's record would name an epoch of which no node has a copy, and
+ * later rounds would wait for that copy.
  */
 export class StateExchange {
-  /** The parts whose last piece has not arrived. A member that has two sends them in this order. */
+  /**
+   * The parts whose last piece has not arrived yet. A member that must send two parts sends them in the order of this
+   * list.
+   */
   readonly #awaited: Part[];
-  /** Reads nothing unless this node sends its saved copy. */
+  /**
+   * The pieces of this node's saved copy. The generator is lazy, so the file is read only if this node has to send it.
+   */
   readonly #savedPieces: AsyncGenerator<Piece, void>;
   readonly #accepted = new Set<number>();
   readonly #recorded = new Set<number>();
   /** The agreed time minus this node's monotonic clock. */
   readonly #clockOffsetMs: number;
-  /** The new state, once this node has accepted it. */
+  /** The description of the new state, or null until this node has accepted that state. */
   #copy: Copy | null = null;
   #hasWrittenAll = false;
   #hasEnded = false;
@@ -98,7 +117,10 @@ export class StateExchange {
     return this.plan.parts.length === 1 && this.holdsFirstPart;
   }
 
-  /** Adds a member to those that have been heard. Returns true if it was the last one missing. */
+  /**
+   * Adds a node to `heard`, the set of members whose message has arrived. Returns true if this node was the last member
+   * missing.
+   */
   #addHeard(heard: Set<number>, nodeId: number): boolean {
     if (heard.has(nodeId)) return false;
     heard.add(nodeId);
@@ -158,7 +180,11 @@ export class StateExchange {
       this.round.replica.run({ type: "read", source: this.plan.parts.indexOf(part), piece });
   }
 
-  /** The nodes that have the first part go on in the next round, without the other parts. */
+  /**
+   * Handles a member's report that a state cannot be sent or merged. The members that lack the first part withdraw. The
+   * members that have the first part continue in the next round, without the other parts. A node that was contributing
+   * an outdated saved copy gives up that copy instead of withdrawing.
+   */
   #receiveFailure(reason: string): void {
     const saved = this.#ownSavedPart;
     if (saved === this.plan.parts[0]) return;
@@ -223,7 +249,10 @@ export class StateExchange {
     send({ type: "accepted" });
   }
 
-  /** Returns the loss that this round accepts, or one that has happened since this node last took part. */
+  /**
+   * Returns the text of a state loss that is new to this node, or null. The loss is new if this round accepts it, or if
+   * it happened since this node last took part in a round.
+   */
   #newLoss(): string | null {
     const { loss, epoch } = this.plan.copy;
     if (loss === null) return null;
@@ -254,7 +283,8 @@ export class StateExchange {
 
   #complete(copy: Copy, isSafe: boolean): void {
     const { voters, formerVoters } = this.plan;
-    // If this write fails, the former lists stay on the disk, which is safe.
+    // All members have recorded the new nodelist, so drop the former lists from the record. If this write fails, the
+    // former lists stay on disk, which is safe.
     if (formerVoters.length > 0 && namesAllNodes(voters))
       this.round.replica.saveRecord(copy, [voters], () => undefined);
     this.listener.completed(copy, isSafe);

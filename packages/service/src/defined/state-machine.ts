@@ -20,7 +20,10 @@ import { deserialize, serialize } from "./state-slices.ts";
 import type { Effects, Entry, Failure, Prepare, RoundView, Task, TaskResult } from "./tasks.ts";
 import { cancelTimer, setTimer, takeDueTimer } from "./timer-queue.ts";
 
-/** The most timers that one entry runs, which bounds its duration. Further due timers are left to the next entry. */
+/**
+ * The maximum number of timers that one entry runs, which bounds the entry's duration. Any further due timers run in
+ * the next entry.
+ */
 const TIMERS_PER_ENTRY = 1000;
 const BEFORE_FIRST_ROUND: RoundView = { epochId: "", members: [], operations: [] };
 
@@ -28,9 +31,12 @@ const INTERRUPTED: Outcome = { thrown: "the command was interrupted" };
 
 type Outcome = { readonly result: unknown } | { readonly thrown: unknown } | Reply;
 
-/** Holds the state of a service, and is the only class that calls the author's code. */
+/**
+ * Holds the state of a service, and runs the tasks that the ring's thread sends. This is the only class that calls the
+ * code of the service's author.
+ */
 export class StateMachine {
-  /** Until the first `accept` this is an initial state, which nobody sees. */
+  /** The replicated state. Until the first `accept` task, this is a placeholder initial state that no client sees. */
   snapshot: Snapshot;
   #view = BEFORE_FIRST_ROUND;
   #memberIds: readonly number[] = [];
@@ -38,12 +44,14 @@ export class StateMachine {
   readonly #readers = new Map<number, PieceReader>();
   #prepared: Snapshot | null = null;
   #walk: Iterator<DigestStep> | null = null;
-  /** What timers can run. */
+  /** The commands that timers can run: the service's `commands` and its `timerCommands`. */
   readonly #allCommands: ServiceDefinition["commands"];
 
   /**
-   * @param guard runs each command, `callerLeft` and `membersChanged`, of which one task may run many. It may interrupt them.
-   * @throws what `initial` and `upgrades` throw; TypeError if their state could never be sent to another node
+   * @param guard wraps each call of a command, `callerLeft` or `membersChanged`, and may interrupt that call. One task
+   *   may make many such calls.
+   * @throws any error from `initial` or `upgrades`; TypeError if the state that they return could never be sent to
+   *   another node
    */
   constructor(
     readonly definition: ServiceDefinition,
@@ -94,7 +102,7 @@ export class StateMachine {
 
   #digestStep(): DigestStep {
     const walk = this.#walk ?? digestSteps(this.snapshot);
-    // A walk that throws is over too.
+    // Clear the walk first, so that a walk that throws is not resumed.
     this.#walk = null;
     const step: DigestStep = walk.next().value;
     if (!step.isLast) this.#walk = walk;
@@ -107,7 +115,7 @@ export class StateMachine {
     const effects: Effects = {};
     if (entry.type === "start") this.#enter(entry.view);
     snapshot.nowMs = Math.max(snapshot.nowMs, entry.nowMs);
-    // This comes first, so that it can cancel the overdue timer of a node that is back.
+    // Run `membersChanged` before the timers, so that it can cancel an overdue timer for a node that has returned.
     if (entry.type === "start") this.#tellMembers(effects);
     this.#runDueTimers(effects);
 
@@ -190,7 +198,7 @@ export class StateMachine {
     return {
       set: (key, delayMs, command, argument) => {
         if (typeof key !== "string") throw new TypeError("The key of a timer must be a string");
-        // A timer that sets itself again must not be due in the same entry.
+        // The delay is at least 1 ms, so that a timer that sets itself again is not due in the same entry.
         const atMs = snapshot.nowMs + Math.max(1, Math.ceil(delayMs));
         if (!Number.isSafeInteger(atMs))
           throw new RangeError(`The delay of a timer must be finite, but is ${delayMs}`);
@@ -231,7 +239,10 @@ export class StateMachine {
     );
   }
 
-  /** While a node lacks the function, the others must leave `knownMembers` alone as that node does. */
+  /**
+   * True if all nodes define `membersChanged`. While a node lacks that function, it does not update `knownMembers`, so
+   * the other nodes must not update the list either.
+   */
   get #tellsMembers(): boolean {
     return this.#view.operations.includes(MEMBERS_CHANGED);
   }
@@ -242,7 +253,8 @@ export class StateMachine {
     const { members } = this.#view;
     const change = changeOf(snapshot.knownMembers, members);
     if (change === null) return;
-    // An interruption begins a new round, in which the same call would be interrupted again.
+    // Update the list before the call. Otherwise an interrupted call would be repeated in the round that follows, and
+    // be interrupted again.
     snapshot.knownMembers = { toSomePart: members, toAllParts: members };
     effects.hasRunMembersChanged = true;
     const context = this.#context(snapshot, NO_CALLER, effects);
@@ -301,7 +313,10 @@ export class StateMachine {
     }
   }
 
-  /** Converts a copy, so that an upgrade that throws leaves the state as it was. */
+  /**
+   * Returns the snapshot upgraded to `version`. The `upgrades` functions work on a clone, so an upgrade that throws
+   * leaves `old` unchanged.
+   */
   #upgraded(old: Snapshot, version: number, startMs: number): Snapshot {
     const steps = Object.entries(this.definition.upgrades ?? {}).filter(
       ([to]) => Number(to) > old.version && Number(to) <= version,
@@ -315,11 +330,15 @@ export class StateMachine {
     return snapshot;
   }
 
-  /** All parts are received copies, so a `merge` that throws leaves every node's own state as it was. */
+  /**
+   * Upgrades the parts to `version`, and merges them into one snapshot. All parts were received by state transfer, even
+   * this node's own part, so a `merge` that throws leaves every node's current state unchanged.
+   */
   #merged(first: ReceivedPart, others: readonly ReceivedPart[], version: number, startMs: number): Snapshot {
     const readyPart = (part: ReceivedPart) => {
       const snapshot = this.#upgraded(part.snapshot, version, startMs);
-      // Absent callers are removed first, or `merge` might keep their data in place of that of a present caller.
+      // Remove absent callers first. Otherwise `merge` might keep an absent caller's data instead of a present caller's
+      // data.
       this.#removeAbsentCallers(snapshot, {});
       return { ...snapshot, members: part.members };
     };
@@ -354,7 +373,10 @@ function orFailure<Result>(work: () => Result): Result | Failure {
   }
 }
 
-/** Refuses a huge text here, so that the ring's thread never gets it. The exact limit is in bytes, and is checked there. */
+/**
+ * Serializes a result or event, and throws a RangeError if the text is clearly too long, so that a huge text never
+ * reaches the ring's thread. That thread checks the exact limit, which is in bytes.
+ */
 function serializeBounded(value: unknown): string {
   const text = serialize(value);
   if (text.length > MAX_BYTES) throw new RangeError("The value is larger than 1 MiB when serialized.");
@@ -378,7 +400,10 @@ function replyOf(outcome: Outcome): Reply {
   }
 }
 
-/** Adds an event to the effects. It never throws, because the command has usually changed the state by then. */
+/**
+ * Serializes an event, and adds it to `effects`. An invalid event is noted in `effects.lostEvent` instead of causing an
+ * exception, because the command has usually changed the state by then.
+ */
 function emit(effects: Effects, event: TypedEvent): void {
   try {
     if (typeof event?.type !== "string")
@@ -395,7 +420,11 @@ function noteMistake(effects: Effects, subject: string, thrown: unknown): void {
   effects.mistakes.push(`${subject} failed: ${describeWithStack(thrown)}`);
 }
 
-/** @throws TypeError for a promise */
+/**
+ * Returns the result of one of the service's functions unchanged.
+ *
+ * @throws TypeError if the result is a promise
+ */
 function requireSynchronous<T>(result: T): T {
   if (!(result instanceof Promise)) return result;
   result.catch(() => undefined);

@@ -1,10 +1,17 @@
 /**
- * The serializer of states, arguments, results and events. It writes slices, so that a state is sent a little at a time
- * and is never one large string. It does not recurse, so no depth overflows the stack on some nodes and not on others.
+ * Serializes the states, arguments, results and events of defined services.
  *
- * Objects are numbered as they are met, breadth first, so shared references and cycles survive. A slice is a JSON array
- * of runs. A run is the number of a container followed by some of its items, which for a map, an object or a sparse
- * array are keys and values in turn. Container 0 is an array that holds the value.
+ * A state can be too large for one string, and must be sent a little at a time. It can also be deeply nested, and a
+ * recursive serializer could overflow the stack on some nodes but not on others. So this serializer does not recurse,
+ * and writes its output as a series of slices.
+ *
+ * Objects are numbered in the order in which a breadth-first traversal meets them, so shared references and cycles are
+ * preserved. A slice is a JSON array of runs. A run is the number of a container, followed by some of that container's
+ * items. For a map, an object or a sparse array, the items are alternating keys and values. Container 0 is an array
+ * that holds the serialized value itself.
+ *
+ * Example: `{ a: [7] }` becomes `[[0,["object"]],[1,"a",["array"]],[2,7]]`. Container 0 holds a new object, which gets
+ * the number 1. The object's key "a" holds a new array, which gets the number 2, and that array holds 7.
  */
 import { VALUES } from "../serializer.ts";
 import {
@@ -18,7 +25,10 @@ import {
   isJsonPrimitive,
 } from "./value-kinds.ts";
 
-/** A JSON value as it is; a new container; an object met before; or any other value, such as a date, as text. */
+/**
+ * One serialized value. A JSON primitive stands for itself, `[kind]` creates a container, and `[number]` refers to an
+ * earlier object. `{ value }` holds any other value, such as a date, as text.
+ */
 type Item =
   | string
   | number
@@ -29,7 +39,7 @@ type Item =
 
 /** The approximate length of a slice. A single string is never split. */
 const SLICE_CHARACTERS = 256 * 1024;
-/** The estimated length of an item, apart from its text. */
+/** The estimated serialized length of an item, not counting the characters of a string. */
 const ITEM_CHARACTERS = 8;
 const ROOT_NUMBER = 0;
 
@@ -48,21 +58,36 @@ const RESTRICT = new Map<unknown, (value: object) => object>([
   ["preventExtensions", Object.preventExtensions],
 ]);
 
-/** Returns well-formed Unicode. @throws TypeError for a value that `deserialize` would not give back as it is */
+/**
+ * Serializes a value to a well-formed Unicode string, with one slice per line.
+ *
+ * @throws TypeError for a value that `deserialize` could not restore exactly
+ */
 export function serialize(value: unknown): string {
   return [...writeSlices(value)].join("\n");
 }
 
-/** @throws Error if the text is malformed */
+/**
+ * Restores a value from the output of `serialize`.
+ *
+ * @throws Error if the text is malformed
+ */
 export function deserialize(text: string): unknown {
   const reader = new SliceReader();
   for (const slice of text.split("\n")) reader.read(slice);
   return reader.finish();
 }
 
-/** Yields the slices of a value, which must not change meanwhile. @throws as `serialize` does */
+/**
+ * Serializes a value, and yields one slice at a time. The value must not change until the last slice has been taken.
+ *
+ * @throws TypeError for a value that could not be restored exactly
+ */
 export function* writeSlices(root: unknown): Generator<string, undefined, undefined> {
-  /** The objects that were met, from number 1 on. Created with the first, since many arguments and results have none. */
+  /**
+   * The number of each object met so far, starting from 1. The map is created lazily, because many arguments and
+   * results contain no objects.
+   */
   let numbers: Map<object, number> | null = null;
   const containers = [{ container: [root] as object, kind: "array" as ContainerKind, number: ROOT_NUMBER }];
   let characters = 0;
@@ -117,15 +142,21 @@ export class SliceReader {
   readonly #root: unknown[] = [];
   readonly #objects: unknown[] = [this.#root];
   readonly #sparse = new Set<unknown>();
-  /** Each freezes or seals an object, which has to wait until it is filled. */
+  /**
+   * Functions that freeze or seal the restored objects. They run at the end, because an object must be filled first.
+   */
   readonly #restrictions: (() => void)[] = [];
 
-  /** @throws Error if the slice is malformed */
+  /**
+   * Adds the contents of the next slice to the value.
+   *
+   * @throws Error if the slice is malformed
+   */
   read(slice: string): void {
     for (const run of JSON.parse(slice) as Item[][]) this.#fill(this.#known(run[0]), run);
   }
 
-  /** Returns the value, after the last slice. */
+  /** Returns the restored value. Call it after the last slice has been read. */
   finish(): unknown {
     for (const restrict of this.#restrictions) restrict();
     return this.#root[0];

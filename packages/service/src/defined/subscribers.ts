@@ -13,39 +13,60 @@ import {
 import type { ServiceStatus } from "./service-status.ts";
 import { serialize } from "./state-slices.ts";
 
-/** After writing this much, which takes a few milliseconds, the ring gets a turn. */
+/**
+ * The number of bytes of events that are written before yielding to the event loop, so that the ring can run. Writing
+ * this much takes a few milliseconds.
+ */
 const TURN_BYTES = 2 * 1024 * 1024;
-/** What each write counts besides its text. */
+/** The fixed cost that each write adds towards `TURN_BYTES`, in addition to the size of the event. */
 const WRITE_BYTES = 512;
-/** Commands stop long before the queue is this large, but timers do not. */
+/**
+ * The size of the event queue above which the subscribers are disconnected. Backpressure stops commands long before
+ * this limit, but does not stop timers that emit events.
+ */
 const QUEUE_BYTES_MAX = 2 * ENTRY_EVENT_BYTES_MAX;
 
 /** The serialized events of one entry. */
 interface Batch {
   readonly events: readonly string[];
   readonly bytes: number;
-  /** The subscribers at the time of the entry. */
+  /** The connections that were subscribed when the entry emitted its events. */
   readonly receivers: readonly ServerConnection[];
-  /** The number of writes that are done. Each event goes to all receivers before the next. */
+  /**
+   * The number of completed writes, out of events × receivers. Each event is written to all receivers before the next
+   * event.
+   */
   written: number;
   next: Batch | null;
 }
 
-/** The subscribers on this node. Their events are written over as many turns as it takes, so that the ring keeps running. */
+/**
+ * Sends a service's events to the subscribers on this node. Large bursts are spread over several turns of the event
+ * loop, so that the ring keeps running.
+ */
 export class Subscribers {
-  /** It is replaced and never changed, because batches share it. */
+  /** The subscribed connections. The array is replaced rather than modified, because queued batches refer to it. */
   #connections: readonly ServerConnection[] = [];
   #first: Batch | null = null;
   #last: Batch | null = null;
   #queuedBytes = 0;
-  /** What has been written since the last pause. At `TURN_BYTES` or more, a timer is set that ends the pause. */
+  /**
+   * The number of bytes written since the last pause. When it reaches `TURN_BYTES`, writing pauses until a timer
+   * resumes it.
+   */
   #turnBytes = 0;
-  /** Undefined until the node has a state. It is kept here because a merge can drop it from the state's description. */
+  /**
+   * The last state loss that was reported to subscribers: null if there was none, and undefined until the node has a
+   * state. It is kept here because a merge can drop it from the copy's description.
+   */
   #lastLoss: Copy["loss"] | undefined;
-  /** The serialized event `unavailable`, from when the service stops serving until it serves again. */
+  /** The serialized `unavailable` event for the current outage, or null if there is no outage. */
   #unavailable: string | null = null;
 
-  /** @param queued called when the queue grows, and with a negative number when it shrinks */
+  /**
+   * @param queued called with the number of bytes by which the event queue has grown, or with a negative number when
+   *   the queue has shrunk
+   */
   constructor(
     readonly status: ServiceStatus,
     readonly queued: (bytes: number) => void,
@@ -63,20 +84,32 @@ export class Subscribers {
     if (this.#unavailable !== null) writeEvent(connection, this.#unavailable);
   }
 
-  /** Sends `synchronized`. It precedes the events of the round, because subscribers may have missed earlier events. */
+  /**
+   * Sends `synchronized` when a round starts to serve. This event precedes the round's own events, because subscribers
+   * may have missed earlier events.
+   */
   servingStarted(members: readonly number[]): void {
     this.#unavailable = null;
     this.emit([serialize({ type: "synchronized", members } satisfies Synchronized)]);
   }
 
-  /** Sends `unavailable`, once for each outage. A new subscriber gets the latest reason. */
+  /**
+   * Sends `unavailable` when the service stops serving, but only once for each outage. Later calls update the reason
+   * that new subscribers get.
+   */
   servingStopped(reason: string): void {
     const wasServing = this.#unavailable === null;
     this.#unavailable = serialize({ type: "unavailable", reason } satisfies Unavailable);
     if (wasServing) this.emit([this.#unavailable]);
   }
 
-  /** Called for each state that the node accepts, with the last loss in its history. For `isNew`, see `LossReport`. */
+  /**
+   * Called whenever this node accepts a state. Sends a loss report for the node's first state, and when a further loss
+   * becomes known.
+   *
+   * @param loss the last loss in the state's past, or null
+   * @param isNew true if that loss has just affected this node's state
+   */
   stateAccepted(loss: Copy["loss"], isNew: boolean): void {
     const last = this.#lastLoss;
     const isLater = loss !== null && (!last || compareEpochs(loss.epoch, last.epoch) > 0);
@@ -89,7 +122,7 @@ export class Subscribers {
     this.#connections = this.#connections.filter((other) => other !== connection);
   }
 
-  /** Sends serialized events after those before them. */
+  /** Queues serialized events for all current subscribers, behind the events that are already queued. */
   emit(events: readonly string[]): void {
     if (this.#connections.length === 0 || events.length === 0) return;
     if (this.#queuedBytes > QUEUE_BYTES_MAX) {
@@ -105,7 +138,11 @@ export class Subscribers {
     if (this.#turnBytes < TURN_BYTES) this.#writeTurn();
   }
 
-  /** Disconnects the subscribers, so that they notice that they miss an event. @param reason a sentence */
+  /**
+   * Disconnects all subscribers because an event cannot be sent, so that they notice the gap.
+   *
+   * @param reason a sentence for the log that says why the event cannot be sent
+   */
   lose(reason: string): void {
     const connections = this.#connections;
     this.status.logRarely(`An event cannot be sent. ${reason}`);

@@ -1,4 +1,7 @@
-/** What the ring's thread asks of the state machine. Tasks and results are JSON, because they cross to another process. */
+/**
+ * The tasks that the ring's thread sends to a service's state machine, and their results. Both are JSON values, because
+ * the state machine usually runs in another process.
+ */
 import type { ServiceHost } from "../engine.ts";
 import type { Member } from "./caller.ts";
 import type { Caller } from "./definition.ts";
@@ -8,15 +11,18 @@ import type { DigestStep } from "./state-digest.ts";
 
 export const DEFAULT_COMMAND_TIMEOUT_MS = 10_000;
 
-/** What the author's code can see of a round. */
+/** The facts about a round that the state machine needs in order to run the service's code. */
 export interface RoundView {
   readonly epochId: string;
   readonly members: readonly Member[];
-  /** The operations that all nodes have; see `ServiceOutline`. */
+  /** The names of the operations that all nodes have. Only these operations may run; see `ServiceOutline`. */
   readonly operations: readonly string[];
 }
 
-/** A change of the state. All members of a round apply the same entries in the same order. */
+/**
+ * A task that may change the state. All members of a round apply the same entries in the same order. `nowMs` is the
+ * agreed time that the entry proposes.
+ */
 export type Entry = { readonly nowMs: number } & (
   | { readonly type: "start"; readonly view: RoundView }
   | { readonly type: "command"; readonly text: string; readonly caller: Caller; readonly needsReply: boolean }
@@ -24,52 +30,70 @@ export type Entry = { readonly nowMs: number } & (
   | { readonly type: "tick" }
 );
 
-/** What an entry or query has to tell. Fields are absent when they would be empty, because most are. */
+/** The output of an entry or a query. Empty fields are omitted, because most fields are usually empty. */
 export interface Effects {
   reply?: Reply;
-  /** Serialized events. */
+  /** The events that the entry emitted, serialized. */
   events?: string[];
-  /** Why an event could not be serialized. */
+  /** The reason why an emitted event cannot be sent, if there was such an event. */
   lostEvent?: string;
-  /** Exceptions that have no caller to go to, as sentences. */
+  /** Log messages for exceptions that cannot be returned to a caller, such as those of timers and `callerLeft`. */
   mistakes?: string[];
-  /** When the first timer is due, in the agreed time. */
+  /** The agreed time at which the state's earliest timer is due. */
   nextTimerMs?: number;
   /** Set if a timer or `callerLeft` has run, and so may have changed the state. */
   hasRunCallback?: true;
-  /** The same for `membersChanged`, which does not always count as a command; see history.ts. */
+  /**
+   * Set if `membersChanged` has run. This flag is separate from `hasRunCallback`, because that function does not always
+   * count as a command; see history.ts.
+   */
   hasRunMembersChanged?: true;
-  /** After `start`: the callers that the state knows. */
+  /** The callers that are registered in the state. Set only in the result of a `start` entry. */
   callers?: Caller[];
-  /** A sentence about a function of this entry that was interrupted. Other nodes may have got further with it, or less far. */
+  /**
+   * Set if `command_timeout` interrupted a function during this entry; a sentence that names the function. Other nodes
+   * may have been interrupted at a different place, or not at all.
+   */
   interrupted?: string;
 }
 
-/** Makes one state of the parts, without replacing the present state. */
+/**
+ * The task that builds a round's state from its parts, by upgrading and merging them. The current state is not replaced
+ * until the `accept` task.
+ */
 export interface Prepare {
   readonly type: "prepare";
-  /** `source` is that of the `read` tasks of the part, or null for this node's own state. */
+  /**
+   * The parts to build the state from. `source` is the number that the part's `read` tasks carried, or null for this
+   * node's current state.
+   */
   readonly parts: readonly { readonly source: number | null; readonly members: readonly number[] }[];
   readonly version: number;
   readonly view: RoundView;
-  /** The agreed time at which the round starts, which `upgrades` see. */
+  /** The agreed time at which the round starts. The `upgrades` functions see it as `now`. */
   readonly startMs: number;
 }
 
 export type Task =
   | Entry
   | { readonly type: "query"; readonly text: string }
-  /** Takes the next step of a walk over the state, or the first step of a new walk. */
+  /** Hashes the next portion of the state for the comparison between members, or begins a new walk over the state. */
   | { readonly type: "digest" }
   /** Does nothing. Its result shows that the earlier tasks are done. */
   | { readonly type: "ping" }
-  /** Forgets the pieces, the prepared state and the walk of an earlier round. */
+  /**
+   * Discards what is left from an earlier round: an unfinished state transfer, the prepared state, and the walk that
+   * computes digests.
+   */
   | { readonly type: "reset" }
-  /** Returns the next piece of this node's state, or of an initial state that is made at the given agreed time. */
+  /**
+   * Returns the next piece of this node's serialized state. If `initialAtMs` is set, serializes a new initial state
+   * instead, created at that agreed time.
+   */
   | { readonly type: "write"; readonly initialAtMs?: number }
   | { readonly type: "read"; readonly source: number; readonly piece: Piece }
   | Prepare
-  /** Replaces the state with the prepared one. */
+  /** Replaces the current state with the state that the `prepare` task has built. */
   | { readonly type: "accept" };
 
 export interface Failure {
@@ -82,32 +106,50 @@ interface Results
   digest: DigestStep | Failure;
   write: Piece | Failure;
   /**
-   * After a failed upgrade, the prepared state is the old one. `withStack` describes the error for the log; in the
-   * status, a stack would displace the advice.
+   * The result of a `prepare` task. If `upgradeFailure` is set, the prepared state is the state before the upgrade.
+   * `withStack` describes the error with its stack, and is only for the log: in the service's status, a stack would
+   * crowd out the advice.
    */
   prepare: ({ readonly upgradeFailure: string | null } | Failure) & { readonly withStack?: string };
 }
 
 export type TaskResult<T extends Task = Task> = Results[T["type"]];
 
-/** Runs the state machine. It reports one result for each task, in order, and never within `run`. */
+/**
+ * Runs a service's state machine, in a child process or in this thread. A runner reports one result for each task, in
+ * order, and never synchronously within `run`.
+ */
 export interface Runner {
   readonly commandTimeoutMs: number;
   start(listener: RunnerListener, host: ServiceHost): void;
-  /** @param canWait whether nobody waits for the result, so that the task may be delayed until one that cannot wait */
+  /**
+   * Queues a task for the state machine.
+   *
+   * @param canWait true if nobody is waiting for the result. The runner may then delay the task briefly, at most until
+   *   a task arrives that cannot wait.
+   */
   run(task: Task, canWait?: boolean): void;
-  /** After `failed`, starts a new state machine without a state. It ends in `restarted`, or in `failed` again. */
+  /**
+   * Starts a new state machine, without the old state, after the listener's `failed` was called. The runner then calls
+   * either `restarted` or `failed`.
+   */
   restart(): void;
   stop(): void;
 }
 
 export interface RunnerListener {
   completed(result: TaskResult): void;
-  /** The author's code has thrown outside a task, as an unawaited promise does. The state machine goes on. */
+  /**
+   * Called when the service's code has thrown outside a task, for example in a promise that nobody awaits. The state
+   * machine keeps running.
+   */
   uncaught(text: string): void;
-  /** A result is overdue. It is called again and again, until the result comes or the state machine has failed. */
+  /** Called repeatedly while the result of a task is overdue, until the result arrives or the state machine fails. */
   stalled(): void;
-  /** The state is gone, and the pending tasks get no results. `reason` is a sentence. */
+  /**
+   * Called when the state machine has failed. Its state is lost, and the pending tasks get no results. `reason` is a
+   * sentence that describes the failure.
+   */
   failed(reason: string): void;
   restarted(): void;
 }
@@ -116,16 +158,19 @@ export interface Machine {
   run(task: Task): TaskResult;
 }
 
-/** Runs the state machine in the ring's thread. It is for tests and the simulator, where a service is not a module. */
+/**
+ * Runs the state machine in the ring's thread, without a child process. It is used where a service is given as an
+ * object rather than as a module, as in tests and the simulator.
+ */
 export class InlineRunner implements Runner {
   readonly commandTimeoutMs = DEFAULT_COMMAND_TIMEOUT_MS;
   readonly #tasks: Task[] = [];
-  /** Null between `fail` and `restart`. */
+  /** The state machine, or null between `fail` and `restart`. */
   #machine: Machine | null;
-  /** Null before `start` and after `stop`. */
+  /** The listener and the host that were passed to `start`. Null before `start` and after `stop`. */
   #node: { readonly listener: RunnerListener; readonly host: ServiceHost } | null = null;
 
-  /** @param delayMs returns how long the next tasks wait */
+  /** @param delayMs returns how long the next batch of tasks waits before it runs. Defaults to no delay. */
   constructor(
     readonly createMachine: () => Machine,
     readonly delayMs: () => number = () => 0,
@@ -149,7 +194,7 @@ export class InlineRunner implements Runner {
     });
   }
 
-  /** Loses the state machine, as when the process of a service is killed. */
+  /** Discards the state machine and reports a failure, to simulate that the service's process was killed. */
   fail(reason: string): void {
     if (this.#machine === null) return;
     this.#machine = null;

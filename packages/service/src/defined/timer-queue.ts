@@ -2,17 +2,17 @@ import type { Caller } from "./definition.ts";
 
 export interface Timer {
   readonly key: string;
-  /** When it is due, in the agreed time. */
+  /** The agreed time at which the timer is due, in ms since 1970. */
   readonly atMs: number;
-  /** The command's name and argument, as in a call. */
+  /** The command that the timer runs, in the format of a call: its name, a space, and the serialized argument. */
   readonly text: string;
   readonly caller: Caller;
 }
 
-/** The timers of a state. It is plain data, so that it is serialized with the state. */
+/** The pending timers of a service. The queue is plain data, so that it can be serialized with the state. */
 export interface TimerQueue {
   readonly byKey: Map<string, Timer>;
-  /** By their times, and among equal times by their keys. */
+  /** The timers sorted by due time, and by key if their times are equal. */
   inOrder: Timer[];
 }
 
@@ -28,7 +28,7 @@ export function cancelTimer(queue: TimerQueue, key: string): boolean {
   return queue.byKey.delete(key);
 }
 
-/** Removes and returns the first timer if it is due. */
+/** Removes and returns the earliest timer if it is due at `nowMs`. Otherwise returns null. */
 export function takeDueTimer(queue: TimerQueue, nowMs: number): Timer | null {
   const first = queue.inOrder[0];
   if (first === undefined || first.atMs > nowMs) return null;
@@ -36,7 +36,9 @@ export function takeDueTimer(queue: TimerQueue, nowMs: number): Timer | null {
   return first;
 }
 
-/** Makes the queue consistent again after one of the functions above was interrupted. */
+/**
+ * Rebuilds `inOrder` from `byKey`. The two may disagree after `command_timeout` has interrupted a change to the queue.
+ */
 export function repairTimers(queue: TimerQueue): void {
   queue.inOrder = [...queue.byKey.values()].sort((a, b) => (isBefore(a, b) ? -1 : 1));
 }
@@ -45,7 +47,7 @@ function isBefore(a: Timer, b: Timer): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.key < b.key);
 }
 
-/** Returns the number of timers that come before this one. */
+/** Returns the index at which `timer` is, or belongs, in the sorted list `timers`. */
 function positionOf(timers: readonly Timer[], timer: Timer): number {
   let low = 0;
   let high = timers.length;

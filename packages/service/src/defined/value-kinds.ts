@@ -1,9 +1,15 @@
-/** Decides how the serializer writes an object, and refuses every object that would not be read back as it is. */
+/** Classifies objects for the serializer, and rejects every object that could not be restored exactly. */
 import { hasOnlyElements } from "../serializer.ts";
 
-/** `sparse` is an array with holes or named properties; `bare` is an object without a prototype. */
+/**
+ * The kinds of object that can hold other values. `sparse` is an array with holes, undefined elements or named
+ * properties. `bare` is an object without a prototype.
+ */
 export type ContainerKind = "array" | "sparse" | "object" | "bare" | "map" | "set";
-/** Names the function of `Object` that restores it. Without it, a command could throw on some nodes only. */
+/**
+ * Says whether an object is frozen, sealed or not extensible, by the name of the `Object` function that makes it so. If
+ * this were not replicated, a command that changes the object could throw on some nodes only.
+ */
 export type Integrity = "freeze" | "seal" | "preventExtensions";
 
 const KINDS = new Map<unknown, ContainerKind>([
@@ -14,13 +20,16 @@ const KINDS = new Map<unknown, ContainerKind>([
   [Set.prototype, "set"],
 ]);
 
-/** Whether JSON gives the value back as it is. */
+/** Returns true if the value is a primitive that survives a round trip through JSON unchanged. */
 export function isJsonPrimitive(value: unknown): value is string | number | boolean | null {
   if (typeof value === "number") return Number.isFinite(value) && !Object.is(value, -0);
   return typeof value === "string" || typeof value === "boolean" || value === null;
 }
 
-/** Returns undefined for an object that holds no other values, such as a date, and for an instance of a class. */
+/**
+ * Returns the kind of container that an object is. Returns undefined for an object that holds no other values, such as
+ * a date, and for an instance of any other class.
+ */
 export function containerKindOf(value: object): ContainerKind | undefined {
   const kind = KINDS.get(Object.getPrototypeOf(value));
   if (kind !== "array") return kind;
@@ -35,19 +44,23 @@ export function integrityOf(value: object): Integrity | undefined {
   return Object.isSealed(value) ? "seal" : "preventExtensions";
 }
 
-/** Whether the contents are keys and values in turn. */
+/** Returns true if `contentsOf` lists this kind of container as alternating keys and values. */
 export function hasKeys(kind: ContainerKind): boolean {
   return kind !== "array" && kind !== "set";
 }
 
-/** Returns a list of what a container holds now. @throws TypeError if it has more than the list can express */
+/**
+ * Returns the current contents of a container as a flat list: its elements, or alternating keys and values.
+ *
+ * @throws TypeError if the container has a property that the list cannot represent, such as a getter
+ */
 export function contentsOf(container: object, kind: ContainerKind): unknown[] {
   if (kind === "array") return (container as unknown[]).slice();
   if (kind !== "map" && kind !== "set") return propertiesOf(container);
   refuseProperties(container, Reflect.ownKeys(container));
   if (kind === "set") return [...(container as Set<unknown>)];
   const map = container as Map<unknown, unknown>;
-  // Calls wait for this copy, and growing a long list takes longer than filling it.
+  // Preallocate the array. Calls are blocked during this copy, and growing a long array takes longer than filling it.
   const contents = new Array<unknown>(2 * map.size);
   let at = 0;
   map.forEach((value, key) => {
@@ -76,7 +89,11 @@ function lossOf(container: object, key: PropertyKey, property: PropertyDescripto
   return isOrdinary || !Object.isExtensible(container) ? null : "is not writable or not configurable";
 }
 
-/** For an object that is no container. @throws TypeError if it has more than its value */
+/**
+ * Checks that an object that is not a container, such as a date or a typed array, has no extra properties.
+ *
+ * @throws TypeError if serializing the object would lose a property
+ */
 export function assertOnlyValue(value: object): void {
   if (ArrayBuffer.isView(value)) {
     if (!hasOnlyElements(value as Uint8Array) || !Object.isExtensible(value))
