@@ -1,8 +1,8 @@
 /** A monotonic clock in milliseconds, with timers. */
 export interface Clock {
-  /** The present time. */
+  /** Returns the current time of the clock, in milliseconds. */
   nowMs(): number;
-  /** Returns a function that cancels the timer. */
+  /** Calls `expired` once after `ms` milliseconds. Returns a function that cancels the timer. */
   setTimer(ms: number, expired: () => void): () => void;
 }
 

@@ -8,8 +8,22 @@ export type { Clock } from "./clock.ts";
 export { type AcquireOptions, type Lock, Locks } from "./locks.ts";
 
 /**
- * The distributed lock service. The daemon loads it; programs pass it to `cluster.service` of `@corosync/client`. Its
- * one setting is `lease_timeout`, in milliseconds.
+ * The distributed lock service. Load it on every node with `service { name: @corosync/lock }` in corosync.conf. A
+ * program passes this object to `cluster.service` to get a `Locks` client. The service's only setting is
+ * `lease_timeout`, in milliseconds.
+ *
+ * @example
+ * ```ts
+ * import { connect } from "@corosync/client";
+ * import { service as lockService } from "@corosync/lock";
+ *
+ * await using cluster = await connect();
+ * const locks = cluster.service(lockService);
+ *
+ * // The lock is released when `lock` goes out of scope.
+ * await using lock = await locks.acquire("billing", { waitMs: 5000 });
+ * console.log(`Holding ${lock.name} with fencing token ${lock.token}`);
+ * ```
  */
 export const service: ServicePackage & ServiceClient<Locks> = {
   ipcName: "lock",
@@ -26,10 +40,26 @@ export const service: ServicePackage & ServiceClient<Locks> = {
 const clients = new WeakMap<object, Locks>();
 
 /**
- * Resolves when this program becomes the leader of all programs that call this with the same name. The leader is the
- * holder of the lock `leader:NAME`, so one candidate on the quorate side is enough.
+ * Waits until this program is elected leader among all programs that call `leader` with the same name. Resolves with
+ * the lock `leader:NAME`; the program is the leader as long as it holds that lock. No majority of the candidates is
+ * needed: one candidate in a quorate partition is enough.
+ *
+ * @example
+ * ```ts
+ * import { setTimeout as sleep } from "node:timers/promises";
+ * import { connect } from "@corosync/client";
+ * import { leader } from "@corosync/lock";
+ *
+ * await using cluster = await connect();
+ * await using leadership = await leader(cluster, "reports");
+ * while (leadership.held) {
+ *   console.log("This program is the leader");
+ *   await sleep(1000);
+ * }
+ * ```
+ *
  * @param cluster the result of `connect` or `openCluster`
- * @throws the errors of `Locks.acquire`; CsError CS_ERR_NOT_SUPPORTED when the engine does not run the lock service
+ * @throws the errors of `Locks.acquire`; CsError CS_ERR_NOT_SUPPORTED if the node does not run the lock service
  */
 export async function leader(
   cluster: { readonly connected: boolean; service(client: ServiceClient<Locks>): Locks },

@@ -10,26 +10,45 @@ const TIMER_MAX_MS = 2 ** 31 - 1;
 /** The program ends its lease at this share of its length, so that clocks may differ in speed and timers may be late. */
 const USED_SHARE = 0.9;
 
-/** A lock that this program holds. It is renewed in the background, as long as the program's event loop runs. */
+/**
+ * A distributed lock that this program has acquired. The lock's lease is renewed in the background, as long as the
+ * program's event loop is running.
+ */
 export interface Lock extends AsyncDisposable {
   readonly name: string;
   /**
-   * A fencing token, greater than that of every lock granted before. Pass it to the resources that the lock protects,
-   * so that they can refuse requests from a former holder.
+   * The fencing token of this grant, which is greater than the token of every lock granted before. Pass the token to
+   * the resources that the lock protects, so that they can reject requests from a former holder.
    */
   readonly token: bigint;
-  /** Aborts with a CsError when the lock is lost. Unless this program hangs, that is before the next holder begins. */
+  /**
+   * A signal that aborts with a CsError when the lock is lost. Unless this program hangs, the signal aborts before
+   * another program is granted the lock.
+   */
   readonly signal: AbortSignal;
-  /** Whether the lock is held at this moment. It reads the clock, so it is right even after the program has hung. */
+  /**
+   * True if the lock is still held at this moment. The getter compares the lease with the clock, so the value is
+   * correct even just after the program has hung.
+   */
   readonly held: boolean;
-  /** Releases the lock. Resolves when the service has the request, or else when the lease would have ended. */
+  /**
+   * Releases the lock. Resolves when the lock service has received the request, or after one lease duration if the
+   * service does not answer.
+   */
   release(): Promise<void>;
 }
 
-/** Ways to end the wait for a lock. */
+/** Options that limit how long a program waits for a lock. */
 export interface AcquireOptions {
-  /** The longest time to wait, in milliseconds. By default there is no limit. */
+  /**
+   * The maximum time to wait for the lock, in milliseconds. After that time the call rejects with CS_ERR_TIMEOUT.
+   * Defaults to no limit.
+   */
   readonly waitMs?: number;
+  /**
+   * Cancels the request if the signal aborts before the lock is granted. The signal has no effect on a lock that is
+   * already held.
+   */
   readonly signal?: AbortSignal;
 }
 
@@ -43,8 +62,9 @@ interface Request {
 }
 
 /**
- * Locks that only one program in the cluster can hold at a time. They share one lease, and a program loses them all
- * with that lease or with its connection to the service.
+ * The client of the lock service. It acquires named locks that only one program in the cluster can hold at a time. All
+ * locks of one client share a lease, so the program loses all of them if that lease expires or the connection to the
+ * service is lost.
  */
 export class Locks {
   readonly #connection: SharedConnection;
@@ -54,7 +74,10 @@ export class Locks {
   #lease = { durationMs: 0, endMs: 0, stopTimer: () => {} };
   #lastNumber = 0;
 
-  /** @param clock only simulations pass one */
+  /**
+   * @param clock the clock that measures leases and timeouts. Defaults to the system's monotonic clock; only
+   *   simulations pass another.
+   */
   constructor(connector: ServiceConnector, clock = SYSTEM_CLOCK) {
     this.#clock = clock;
     this.#connection = new SharedConnection(connector, {
@@ -69,16 +92,26 @@ export class Locks {
   }
 
   /**
-   * Waits for a lock. Locks are granted in the order of the requests.
-   * @throws CsError CS_ERR_TIMEOUT after `waitMs`, CS_ERR_INVALID_PARAM if the name is empty or over 255 bytes,
-   *   CS_ERR_NO_RESOURCES if the node has too many requests, CS_ERR_BUSY if the ring has too many, CS_ERR_INTERRUPT if
-   *   the lock is lost as soon as it is granted; the signal's reason when it aborts; TypeError for an invalid argument
+   * Waits until the lock with this name is granted to this program. Requests for the same lock are granted in order.
+   *
+   * Rejects with a CsError that has one of these codes:
+   *
+   * - CS_ERR_TIMEOUT if the lock is not granted within `waitMs`.
+   * - CS_ERR_INVALID_PARAM if the name is empty or longer than 255 bytes.
+   * - CS_ERR_NO_RESOURCES if this node has too many lock requests.
+   * - CS_ERR_BUSY if the whole ring has too many lock requests.
+   * - CS_ERR_INTERRUPT if the lock is lost as soon as it is granted.
+   *
+   * @throws CsError as listed above; the signal's reason when it aborts; TypeError for an invalid argument
    */
   acquire(name: string, options: AcquireOptions = {}): Promise<Lock> {
     return this.#request(name, true, options);
   }
 
-  /** Returns the lock if it is free and nobody waits for it, else null. Without quorum no lock is free. */
+  /**
+   * Acquires the lock if it is free and no other request is waiting for it. Otherwise resolves with null. Also resolves
+   * with null while the ring has no quorum.
+   */
   tryAcquire(name: string, options: AcquireOptions = {}): Promise<Lock | null> {
     return this.#request(name, false, options).catch((error: unknown) => {
       if (error instanceof CsError && error.code === "CS_ERR_BUSY") return null;
@@ -86,7 +119,10 @@ export class Locks {
     });
   }
 
-  /** Returns the node and the token of the holder, or null, and how many requests wait. */
+  /**
+   * Returns the status of a lock. `holder` has the node id and the fencing token of the current holder, or is null if
+   * nobody holds the lock. `waiting` is the number of requests that are waiting for the lock.
+   */
   async status(name: string, signal?: AbortSignal) {
     checkArgument("name", name, STRING);
     if (signal !== undefined) checkArgument("signal", signal, SIGNAL);

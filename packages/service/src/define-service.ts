@@ -7,11 +7,14 @@ import { StateMachine } from "./defined/state-machine.ts";
 import { InlineRunner } from "./defined/tasks.ts";
 import type { ServiceClient, ServicePackage } from "./service-package.ts";
 
-/** What `defineService` returns. Export it under the name `service`. */
+/**
+ * A service created by `defineService`. Export it from your module under the name `service`, so that a node can load
+ * it. Pass it to `cluster.service` to get a typed client.
+ */
 export interface DefinedService<State, Client> extends ServicePackage, ServiceClient<Client> {
-  /** The argument of `defineService`. */
+  /** The definition that was passed to `defineService`. */
   readonly definition: ServiceDefinition;
-  /** Carries the type of the state for `simulateService`. It is never set. */
+  /** Exists only to carry the type of the state, for `simulateService`. It is always undefined. */
   readonly stateType?: State;
 }
 
@@ -38,9 +41,33 @@ const OPTIONS = [
 ];
 
 /**
- * Makes a service whose state is the same on all nodes of a ring, and its client. The daemon, `openCluster` and the
- * simulator can load it. The state is in memory. A node saves it when it stops cleanly, so changes are lost only when
- * all nodes that have them crash.
+ * Creates a replicated service and its typed client from an initial state and the commands that change it. All nodes
+ * apply the commands in the same order, and so have the same state. The daemon, `openCluster` and the simulator can
+ * load the service.
+ *
+ * The state is kept in memory. A node saves the state to disk when it stops cleanly, so changes are lost only if all
+ * nodes that have them crash.
+ *
+ * @example
+ * ```ts
+ * import { defineService } from "@corosync/service";
+ *
+ * export const service = defineService({
+ *   name: "counter",
+ *   id: 20,
+ *   requireQuorum: true,
+ *   initial: () => ({ value: 0 }),
+ *   commands: {
+ *     add(state, amount: number) {
+ *       state.value += amount;
+ *       return state.value;
+ *     },
+ *   },
+ *   queries: { read: (state) => state.value },
+ * });
+ *
+ * // In a program: await cluster.service(service).add(1);
+ * ```
  *
  * @throws TypeError or RangeError that names the invalid option
  */

@@ -7,23 +7,31 @@ import type { ConfigurationChange, Proposal, RingId } from "@corosync/virtual-sy
 import type { QuorumState } from "./quorum-state.ts";
 import type { ServiceStorage } from "./service-storage.ts";
 
-/** Handles one kind of request. The bytes of the request are valid during the call only. */
+/** Handles one type of client request in a service engine. The bytes of the request are valid only during the call. */
 export interface RequestHandler {
   /**
-   * True when the request leads to a multicast and therefore waits while a synchronization runs or
-   * the ring's queue has no room (spec ipc 8.1, "flow control required"). All others are answered in every state.
+   * True if the request causes a multicast. Such a request waits while a synchronization is running or the ring's send
+   * queue is full (spec ipc 8.1, "flow control required"). All other requests are handled in every state.
    */
   readonly flowControl: boolean;
-  /** Returns `later` when the ring has no room; the same request then comes again. */
+  /**
+   * Handles a request. Returns `"later"` if the ring's send queue is full, in which case the handler is called again
+   * with the same request.
+   */
   handle(connection: ServerConnection, request: ByteSpan): RequestOutcome;
 }
 
-/** Handles one message of the ring, at the same point of the total order on every node. */
+/**
+ * Handles a message that node `nodeId` has multicast to the service. The handler is called at the same point of the
+ * total order on every node.
+ */
 export type MessageHandler = (nodeId: number, message: ByteSpan) => void;
 
-/** The ring for which a synchronization starts (spec services-cpg-sam 2.2). */
+/** Describes the new ring for which a synchronization is starting (spec services-cpg-sam 2.2). */
 export interface SyncStart {
-  /** The members that come from this node's previous ring, in the order of the transitional configuration. */
+  /**
+   * The ids of the members that were also in this node's previous ring, in the order of the transitional configuration.
+   */
   readonly transitional: readonly number[];
   readonly members: readonly number[];
   readonly ringId: RingId;
@@ -31,30 +39,38 @@ export interface SyncStart {
 
 /** The callbacks of a service that synchronizes its state when the membership changes. */
 export interface SyncCallbacks {
-  /** Starts a synchronization. Any synchronization that was in progress has been aborted. */
+  /** Called when a synchronization starts. Any earlier synchronization that was still in progress has been aborted. */
   init(start: SyncStart): void;
   /**
-   * Multicasts this node's state. Returns false to be called again after the next token, because the queue is full or
-   * a peer's answer is missing. The whole ring waits meanwhile. A service with id 63 must not wait for an answer: it
-   * has the last round, in which a peer that has finished holds its messages back.
+   * Multicasts this node's state, and returns true when that is done. Return false to be called again after the next
+   * token, for example because the send queue is full or a peer's answer is missing. The whole ring waits meanwhile.
+   *
+   * A service with id 63 must not wait for an answer. That service is synchronized last, and a peer that has already
+   * finished holds its messages back.
    */
   process(): boolean;
-  /** A member has multicast all its state. Members that lack the service are reported too. */
+  /** Called when a member has multicast all of its state. It is also called for members that do not run the service. */
   memberDone?(nodeId: number): void;
-  /** Every member's state has been delivered: make it the new state. */
+  /**
+   * Called when every member's state has been delivered. The service must now switch to the state that it has
+   * collected.
+   */
   activate(): void;
-  /** Cancels the synchronization, because the membership has changed again. */
+  /** Called when the synchronization is cancelled because the membership has changed again. */
   abort(): void;
 }
 
 /**
- * A service that runs on every node. Its ring messages have the ids `id << 16 | fn` and are handled by `messages[fn]`;
- * client requests are handled by `requests[fn]`. An engine never touches sockets, clocks or files.
+ * The low-level interface of a service that runs on every node. Most services can use `defineService` instead.
+ *
+ * The service's ring messages have the ids `id << 16 | fn`, and are handled by `messages[fn]`. Client requests are
+ * handled by `requests[fn]`. An engine never uses sockets, clocks or files directly, but only through its
+ * `ServiceHost`.
  */
 export interface ServiceEngine {
   /** The service id, 0..63. Ids below 8 belong to Corosync's own services. */
   readonly id: number;
-  /** Engine name, e.g. `corosync_cpg`. */
+  /** The engine's name, such as `corosync_cpg`. */
   readonly name: string;
   /** The description in the log, e.g. `closed process groups (cpg)`. */
   readonly description: string;
@@ -62,16 +78,20 @@ export interface ServiceEngine {
   readonly subsystem: string;
   /** The name that clients connect to, or null for a service without clients. */
   readonly ipcName: string | null;
-  /** Services of higher priority are unloaded first. */
+  /** Determines the order of unloading at shutdown. Services with a higher priority are unloaded first. */
   readonly unloadPriority: number;
   /**
-   * True if the service relies on ring sequences that grow even when a node has lost its ring id file. The node then
-   * starts from a sequence that follows its clock.
+   * True if the service needs ring sequence numbers to keep growing even when a node has lost its ring id file. The
+   * node then starts from a sequence number that is derived from its clock.
    */
   readonly needsGrowingRingSequence?: boolean;
   /**
-   * The versions of its formats that the service has, unless they are C's. The host then stamps its messages, and keeps
-   * those in other formats from it. Its client must call `stampRequest`; other requests get CS_ERR_VERSION.
+   * The range of message format versions that the service supports. Omit it if the service uses the formats of C
+   * Corosync.
+   *
+   * If it is set, the host marks the service's ring messages with their format version, and drops incoming messages in
+   * unsupported formats. The service's client must call `stampRequest` on each request; other requests fail with
+   * CS_ERR_VERSION.
    */
   readonly formats?: Formats;
   readonly requests: readonly RequestHandler[];
@@ -79,79 +99,99 @@ export interface ServiceEngine {
   readonly sync: SyncCallbacks | null;
 
   /**
-   * Starts the service. It is called before any other method.
-   * @throws when the service cannot start; the message is the reason
+   * Starts the service. This method is called before any other method.
+   *
+   * @throws Error if the service cannot start; the error's message is reported as the reason
    */
   start(host: ServiceHost): void;
   /**
-   * The node is about to stop cleanly. The ring and the clients keep running until the promise settles, for at most
-   * 20 s. Reject it if the state cannot be saved, which the owner of the node is then told. `stop` follows.
+   * Called when the node is about to stop cleanly, so that the service can save its state. The ring and the clients
+   * keep running until the promise settles, for at most 20 s. Reject the promise if the state cannot be saved; the
+   * error is then reported to the program that runs the node. `stop` is called afterwards.
    */
   prepareStop?(): Promise<void>;
-  /** Ends the service. Its clients are gone already. */
+  /** Called to stop the service, after its clients have been disconnected. */
   stop?(): void;
-  /** A client has connected. */
+  /** Called when a client has connected to the service. */
   connectionOpened?(connection: ServerConnection): void;
-  /** A client is gone. */
+  /** Called when a client's connection has closed. */
   connectionClosed?(connection: ServerConnection): void;
-  /** Called while the node tries to form a new ring. A quorum provider needs it to learn that the node is cut off. */
+  /**
+   * Called while the node is trying to form a new ring. A quorum provider uses this call to learn that the node is cut
+   * off.
+   */
   ringProposed?(proposal: Proposal): void;
   /** Called when the ring has changed, before the synchronization starts. */
   configurationChanged?(change: ConfigurationChange): void;
-  /** The host has logged and dropped a message that is in none of `formats`. `reason` is a sentence. */
+  /**
+   * Called when the host has logged and dropped a message from node `nodeId`, because the message's format version is
+   * outside `formats`. `reason` is a sentence that describes the mismatch.
+   */
   messageUnreadable?(nodeId: number, reason: string): void;
-  /** The synchronization of all services is complete; normal multicasts flow again. */
+  /** Called when all services have finished their synchronization, and normal multicasts are delivered again. */
   synchronized?(): void;
 }
 
 /** Gives a service access to the ring, timers, the configuration map and the log. */
 export interface ServiceHost {
   readonly nodeId: number;
-  /** True from a configuration change until the end of the synchronization it causes. */
+  /** True from a configuration change until the resulting synchronization has ended. */
   readonly synchronizing: boolean;
-  /** Largest message that `multicast` takes, header and payload together, in bytes. */
+  /** The size of the largest message that `multicast` accepts, in bytes, counting both header and payload. */
   readonly maxMessageBytes: number;
   /**
-   * Multicasts to this service on every node, including this one. The host fills in the first 16 bytes of `header` (id
-   * and size); the service's own fields follow. Returns false and sends nothing if the queue is full. It may be called
-   * at any time, but a message sent while `synchronizing` can overtake those from before the configuration change.
+   * Multicasts a message to this service on every node, including this node. Returns false, and sends nothing, if the
+   * send queue is full.
+   *
+   * The host fills in the first 16 bytes of `header` with the id and size, and the service's own fields follow. This
+   * method may be called at any time, but a message sent while `synchronizing` is true can overtake messages that were
+   * sent before the configuration change.
+   *
+   * @param fn the index in the engine's `messages` of the handler for this message
    * @throws RangeError when the message is longer than `maxMessageBytes`
    */
   multicast(fn: number, header: ByteSpan, payload?: ByteSpan): boolean;
   /**
-   * Calls `work` after each token that this node sends, until it returns true. Use it to repeat a multicast
-   * that found no room. Returns a function that cancels it.
+   * Calls `work` each time this node has passed on the token, until `work` returns true. Use it to retry a multicast
+   * that found the send queue full. Returns a function that cancels the calls.
    */
   afterToken(work: () => boolean): () => void;
   /**
-   * Calls `done` with true when the messages delivered so far are safe: every member of the ring has them, and delivers
-   * them before its next configuration change unless it crashes. If the ring ends first, `done` is called with false
-   * before that change is reported. Callbacks run in the order of these calls, and never within one.
+   * Calls `done(true)` once all messages delivered so far are safe. A message is safe when every ring member has
+   * received it, and so will deliver it before its next configuration change unless that member crashes.
+   *
+   * If the ring ends first, `done(false)` is called before the configuration change is reported. Callbacks run in the
+   * order in which they were registered, and never synchronously within `whenSafe`.
    */
   whenSafe(done: (isSafe: boolean) => void): void;
   /**
-   * Starts another service that this one depends on. Call it only during `start`.
-   * @throws any error from that service's `start`
+   * Starts another service on which this service depends. Call this method only during `start`.
+   *
+   * @throws any error from the other service's `start`
    */
   load(engine: ServiceEngine): void;
   /** This node's configuration map, which holds the configuration and the keys that services add. */
   readonly map: Icmap;
   /** Whether this node is quorate, and whether it has a quorum provider. */
   readonly quorum: QuorumState;
-  /** What the service keeps across restarts of this node. */
+  /** Persistent storage for the data that the service keeps across restarts of this node. */
   readonly storage: ServiceStorage;
-  /** The time of day on this node, in ms since 1970. It may jump, and differs between nodes. */
+  /** Returns this node's time of day, in milliseconds since 1970. The time may jump, and differs between nodes. */
   timeOfDayMs(): number;
-  /** The time of a monotonic clock, in ms. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   nowMs(): number;
-  /** Calls `expired` once after `ms`, unless the service is unloaded first. Returns a function that cancels it. */
+  /**
+   * Calls `expired` once after `ms` milliseconds, unless the service is unloaded first. Returns a function that cancels
+   * the timer.
+   */
   setTimer(ms: number, expired: () => void): () => void;
   /** Returns 32 random bits. */
   random(): number;
   /** Writes a line to the log. */
   log(level: LogLevel, text: string): void;
   /**
-   * Like `log`, but at most once a second for each `subject`. Use it for everything that bad input can cause.
+   * Writes a line to the log, but at most once a second for each `subject`. Use it for every message that bad input can
+   * cause.
    */
   logRarely(level: LogLevel, subject: string, text: string): void;
 }

@@ -5,18 +5,23 @@ import type { MessageHandler, RequestHandler, ServiceHost } from "./engine.ts";
 import { requestHeader, responseHeader } from "./message-header.ts";
 
 /**
- * The result of a request: success, an error, or a response with fields of its own. `later` means that the request
- * waits for room on the ring. `pending` means that the result depends on the ring, and the engine will call
- * `sendResponse`. Responses must keep the order of the requests, so until then the engine must return `later` for any
- * request of that connection whose response would come first.
+ * What a function passed to `requestHandler` returns:
+ *
+ * - `"CS_OK"` or the name of an error, for a response that has only a header.
+ * - A `Uint8Array`, for a successful response with further fields.
+ * - `"later"` if the ring's send queue is full. The request is then retried.
+ * - `"pending"` if the engine will answer with `sendResponse`, because the result depends on the ring.
+ *
+ * Responses must keep the order of the requests. So while a request is pending, the engine must return `"later"` for
+ * any request on the same connection whose response would overtake the pending response.
  */
 export type RequestResult = "CS_OK" | CsErrorName | Uint8Array | "later" | "pending";
 
 /**
- * Creates a request handler that sends the result of `handle` as the response, and fills in the header. A request that
- * cannot be decoded is answered with `CS_ERR_INVALID_PARAM`.
+ * Creates a request handler that sends the result of `handle` as the response, and fills in the response's header. If
+ * `handle` throws a CodecError, the request is answered with `CS_ERR_INVALID_PARAM`.
  *
- * @param flowControl see `RequestHandler`
+ * @param flowControl true if the request causes a multicast; see `RequestHandler`
  * @param handle receives the request's bytes, which are valid only during the call
  */
 export function requestHandler(
@@ -35,9 +40,12 @@ export function requestHandler(
 }
 
 /**
- * Answers a request that was `pending`. It is not an error if the client has disconnected.
+ * Sends the response to a request whose handler returned `"pending"`. It is not an error if the client has
+ * disconnected.
+ *
  * @param id the id of the request
- * @param result if it is a response, this function supplies its header (the first 24 bytes)
+ * @param result `"CS_OK"`, the name of an error, or the bytes of a response. This function fills in the header, which
+ *   is the first 24 bytes.
  */
 export function sendResponse(
   connection: ServerConnection,
@@ -53,10 +61,11 @@ export function sendResponse(
 }
 
 /**
- * Creates a handler for ring messages. A message that cannot be decoded is skipped on all nodes alike, and logged with
- * its sender.
+ * Creates a handler for ring messages. If `handle` throws a CodecError, the message is skipped, as it is on all other
+ * nodes, and a warning with the sender's id is logged.
  *
- * @param engine its `host` is read only when a message arrives, so it need not be set yet
+ * @param engine the engine whose `host` logs the warning. `host` is read only when a message arrives, so it need not be
+ *   set yet.
  * @param handle receives the message's bytes, which are valid only during the call
  */
 export function messageHandler(
@@ -76,7 +85,7 @@ export function messageHandler(
   };
 }
 
-/** Sends an event, and supplies its header (the first 24 bytes). */
+/** Sends an event to a client. This function fills in the header, which is the first 24 bytes of `event`. */
 export function sendEvent(connection: ServerConnection, id: number, event: Uint8Array): void {
   const span = connection.event(event.length);
   span.write(0, event);

@@ -1,10 +1,10 @@
 import { CodecError, i32, struct } from "@corosync/codec";
 import { type Formats, writeStamp } from "@corosync/codec/internal";
 
-/** Header of requests and of messages on the ring, 16 bytes (spec services-cpg-sam 1.3). */
+/** The layout of the 16-byte header of client requests and ring messages (spec services-cpg-sam 1.3). */
 export const requestHeader = struct("request header", 16, { id: [0, i32], size: [8, i32] });
 
-/** Header of responses and events, 24 bytes; `error` is a `cs_error_t`. */
+/** The layout of the 24-byte header of responses and events. `error` is a Corosync error code (`cs_error_t`). */
 export const responseHeader = struct("response header", 24, {
   id: [0, i32],
   size: [8, i32],
@@ -14,7 +14,10 @@ export const responseHeader = struct("response header", 24, {
 /** The header's padding after the id holds the stamp of a service that has `formats`. */
 export const STAMP_AT = 4;
 
-/** Says in the header of a request in which of the service's `formats` it is written. Returns the request. */
+/**
+ * Writes the format version into the header of a request, as a service that declares `formats` requires. Returns the
+ * same request.
+ */
 export function stampRequest(request: Uint8Array, formats: Formats): Uint8Array {
   writeStamp(request, STAMP_AT, formats);
   return request;
@@ -50,7 +53,10 @@ function writeI32(bytes: Uint8Array, at: number, value: number): void {
 const FUNCTION_BITS = 16;
 const FUNCTION_MASK = 0xffff;
 
-/** The id that a message of a service's function carries on the ring. */
+/**
+ * Returns the id that a message carries on the ring, given the service's id and the index `fn` of the message's
+ * handler.
+ */
 export function messageId(service: number, fn: number): number {
   return (service << FUNCTION_BITS) | fn;
 }

@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import type { ServiceHost } from "./engine.ts";
 
-/** A message on its way to the ring. */
+/** A message that is waiting to be multicast. `fn` is the index of its handler in the engine's `messages`. */
 export interface OutgoingMessage {
   readonly fn: number;
   /** Builds the message just before it is sent. The host fills in the first 16 bytes. */
@@ -12,7 +12,7 @@ export interface OutgoingMessage {
  * Multicasts the waiting messages in order, and removes each sent message from the list. Use it in a synchronization
  * when a node's state takes more than one message.
  *
- * @returns false when the ring has no room for the next message
+ * @returns true if all messages were sent, or false if the ring's send queue is full and some remain
  */
 export function multicastAll(host: ServiceHost, waiting: OutgoingMessage[]): boolean {
   for (let next = waiting[0]; next !== undefined; next = waiting[0]) {
@@ -24,8 +24,9 @@ export function multicastAll(host: ServiceHost, waiting: OutgoingMessage[]): boo
 }
 
 /**
- * A queue of messages that are sent in order as soon as the ring has room and no synchronization runs. Use it for
- * messages that no client can retry, such as the notice that a client died. The engine must limit its length.
+ * A queue of messages that are multicast in order, as soon as the ring's send queue has room and no synchronization is
+ * running. Use it for messages that no client can retry, such as the notice that a client has died. The queue is
+ * unbounded, so the engine must limit how many messages it posts.
  */
 export class Outbox {
   readonly #host: ServiceHost;
@@ -41,7 +42,10 @@ export class Outbox {
     return this.#waiting.length;
   }
 
-  /** Queues a message. `message` builds it just before sending; the host fills in the first 16 bytes. */
+  /**
+   * Queues a message for the handler `messages[fn]`. The function `message` builds the bytes just before they are sent,
+   * and the host fills in the first 16 bytes.
+   */
   post(fn: number, message: () => Uint8Array): void {
     this.#waiting.push({ fn, message });
     if (this.#waiting.length === 1) this.flush();

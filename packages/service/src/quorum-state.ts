@@ -3,9 +3,11 @@ import type { RingId } from "@corosync/virtual-synchrony";
 const NO_RING: RingId = { representative: 0, sequence: 0 };
 
 /**
- * Whether this node is quorate, as last reported by its quorum provider (spec services-quorum-cmap-cfg 2.1). Without a
- * provider, the node is always quorate and the view is empty. All services share one instance: a provider (votequorum)
- * reports to it, the quorum service passes it on to clients, and any service may read it.
+ * Holds this node's quorum status, as last reported by its quorum provider (spec services-quorum-cmap-cfg 2.1). Without
+ * a provider, the node is always quorate and `view` is empty.
+ *
+ * All services of a node share one instance. A provider such as votequorum writes the status, the quorum service passes
+ * the status on to clients, and any service may read it.
  */
 export class QuorumState {
   #hasProvider = false;
@@ -23,22 +25,26 @@ export class QuorumState {
     return this.#quorate;
   }
 
-  /** Whether the node counts as inquorate whatever its provider says; see `suspend`. */
+  /** True if `suspend` has made the node inquorate, regardless of what the quorum provider reports. */
   get suspended(): boolean {
     return this.#suspended;
   }
 
-  /** The members of the last report, ascending. */
+  /** The node ids in the quorum provider's last report, in ascending order. */
   get view(): readonly number[] {
     return this.#view;
   }
 
-  /** The ring of the last report; 0.0 before the first. */
+  /** The ring id in the quorum provider's last report. Both of its fields are 0 before the first report. */
   get ringId(): RingId {
     return this.#ringId;
   }
 
-  /** Registers a provider. The node is inquorate until it reports otherwise. @throws Error if there already is one */
+  /**
+   * Registers a quorum provider. The node is inquorate until the provider reports otherwise.
+   *
+   * @throws Error if a provider is already registered
+   */
   provide(): void {
     if (this.#hasProvider) throw new Error("a quorum provider is already registered");
     this.#hasProvider = true;
@@ -55,8 +61,8 @@ export class QuorumState {
   }
 
   /**
-   * Makes the node inquorate until the provider reports a newer ring. It is for a node that cannot form a ring, and so
-   * would not notice that the others have excluded it. Without a provider it has no effect.
+   * Makes the node inquorate until the quorum provider reports a newer ring. This is for a node that cannot form a
+   * ring, and so would not notice that the other nodes have excluded it. Has no effect without a provider.
    */
   suspend(): void {
     if (!this.#hasProvider || this.#suspended) return;
@@ -64,7 +70,10 @@ export class QuorumState {
     this.report(this.#view, false, this.#ringId);
   }
 
-  /** Calls `listener` during each report, in the order of subscription. Returns a function that unsubscribes. */
+  /**
+   * Calls `listener` whenever the quorum provider makes a report. Listeners are called in the order of subscription.
+   * Returns a function that unsubscribes.
+   */
   subscribe(listener: () => void): () => void {
     const own = () => listener();
     this.#listeners.add(own);

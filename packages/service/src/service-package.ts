@@ -2,7 +2,10 @@ import { expecting } from "@corosync/support";
 import type { ServiceConnector } from "./client/service-connector.ts";
 import type { ServiceEngine } from "./engine.ts";
 
-/** The keys of a `service` section of corosync.conf except `name`, by their paths within the section. */
+/**
+ * A service's settings: all keys of its `service` section in corosync.conf except `name`. The map is keyed by each
+ * key's path within the section.
+ */
 export type ServiceSettings = ReadonlyMap<string, string>;
 
 /**
@@ -11,20 +14,25 @@ export type ServiceSettings = ReadonlyMap<string, string>;
  */
 export interface ServicePackage {
   /**
-   * Creates the engine when a node starts. Its id must be from 8 to 63, and the same on all nodes.
-   * @throws when the settings are invalid; the message is the reason
+   * Creates the service's engine when a node starts. The engine's id must be from 8 to 63, and the same on all nodes.
+   *
+   * @throws Error if the settings are invalid; the error's message is reported as the reason
    */
   createEngine(settings: ServiceSettings): ServiceEngine;
 }
 
-/** The client side of a service. The package's `service` export implements this interface too. */
+/**
+ * The client side of a service, which programs pass to `cluster.service`. A package's `service` export implements this
+ * interface as well as `ServicePackage`.
+ */
 export interface ServiceClient<Client> {
-  /** The listening name, the engine's `ipcName`. */
+  /** The name under which the service accepts client connections. It must equal the engine's `ipcName`. */
   readonly ipcName: string;
   /**
-   * Creates the client that a program uses.
-   * @param connector opens connections that close with the cluster object that owns the client. If reconnecting is
-   *   enabled, they are restored after a restart of the executive.
+   * Creates the client object through which a program uses the service.
+   *
+   * @param connector opens connections to the service, which close together with the cluster object that owns the
+   *   client. If reconnecting is enabled, the connections are restored after the daemon restarts.
    */
   createClient(connector: ServiceConnector): Client;
 }

@@ -31,6 +31,31 @@ const OPTIONS: OptionSchemas<ServiceSimulation<unknown, unknown>> = {
  * Runs a service of `defineService` on simulated clusters, under partitions, crashes, pauses, packet loss and killed
  * callers, or under the given `faults`.
  *
+ * @example
+ * ```ts
+ * import assert from "node:assert/strict";
+ * import { defineService } from "@corosync/service";
+ * import { simulateService } from "@corosync/simulator";
+ *
+ * const service = defineService({
+ *   name: "tickets",
+ *   id: 20,
+ *   requireQuorum: true,
+ *   initial: () => ({ last: 0 }),
+ *   commands: { next: (state) => ++state.last },
+ * });
+ *
+ * await simulateService(service, {
+ *   seeds: [1],
+ *   told: () => new Set<number>(),
+ *   async operate(client, _random, issued) {
+ *     const ticket = await client.next();
+ *     assert.ok(!issued.has(ticket), `ticket ${ticket} was issued twice`);
+ *     issued.add(ticket);
+ *   },
+ * });
+ * ```
+ *
  * @throws Error that names an invalid option or fault, or a fault that begins before the service has started on all
  *   nodes, or while its node is down
  * @throws Error that names the seed, when `operate` or a check fails; nodes differ; a query changes the state; the

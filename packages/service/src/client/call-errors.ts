@@ -2,7 +2,10 @@
 import { CsError } from "@corosync/ipc";
 import { brandError } from "@corosync/support";
 
-/** The call ran out of time before it was sent, or found the queue full. It is safe to repeat. */
+/**
+ * Thrown when a call or write is known not to have been applied, because it timed out before it could run or because
+ * the queue was full. It is safe to retry. The error's `code` is CS_ERR_TRY_AGAIN.
+ */
 export class NotAppliedError extends CsError {
   override readonly name = "NotAppliedError";
 
@@ -12,7 +15,10 @@ export class NotAppliedError extends CsError {
 }
 brandError(NotAppliedError, "NotAppliedError");
 
-/** The write or command was sent, and may or may not be applied. Read the state, or repeat it if that is harmless. */
+/**
+ * Thrown when a command or write was sent, but it is not known whether it was applied or still will be. Read the state
+ * to find out, or retry if a repetition is harmless. The error's `code` is CS_ERR_LIBRARY.
+ */
 export class OutcomeUnknownError extends CsError {
   override readonly name = "OutcomeUnknownError";
 
@@ -22,7 +28,10 @@ export class OutcomeUnknownError extends CsError {
 }
 brandError(OutcomeUnknownError, "OutcomeUnknownError");
 
-/** The write or the argument exceeds the limit that the message names. It was not sent. */
+/**
+ * Thrown when a write or the argument of a call exceeds a size limit, which the error's message states. Nothing was
+ * sent. The error's `code` is CS_ERR_TOO_BIG.
+ */
 export class TooLargeError extends CsError {
   override readonly name = "TooLargeError";
 
@@ -32,7 +41,10 @@ export class TooLargeError extends CsError {
 }
 brandError(TooLargeError, "TooLargeError");
 
-/** A command or query threw. `message` and `code` are those of its error, and `cause` has its stack. */
+/**
+ * Thrown by a service's client when the command or query itself threw an error. `message` and `code` are copied from
+ * the original error, and `cause` holds the original stack trace.
+ */
 export class ServiceError extends Error {
   override readonly name = "ServiceError";
   readonly code: string | undefined;

@@ -18,34 +18,51 @@ import { LossTracker } from "./loss-tracker.ts";
 import type { ServiceConnector } from "./service-connector.ts";
 import { type Subscription, type SubscriptionEvent, subscribe } from "./subscription.ts";
 
-/** The options of a call. */
+/** Options for calling a command or query of a service. */
 export interface CallOptions {
-  /** Ends the wait. Without it, a call gives up when the service has answered nothing for 30 s. */
+  /**
+   * Stops waiting for the call when the signal aborts. Without a signal, a call times out when the service has answered
+   * no call for 30 s.
+   */
   readonly signal?: AbortSignal;
 }
 
-/** A command or query of the client. Its argument is the input of its schema, if it has one. */
+/**
+ * The type of the client method for a command or query. If the operation has a schema, the method's argument has the
+ * schema's input type.
+ */
 export type ClientMethod<Operation, Schema> = (
   ...parameters: CallParameters<
     Schema extends StandardSchemaV1<infer Input, unknown> ? Input : ArgumentOf<Operation>
   >
 ) => Promise<Operation extends (...parameters: never) => infer Result ? Result : never>;
 
-/** The parameters of a method whose argument has this type. */
+/**
+ * The parameter list of a client method: the argument, followed by `CallOptions`. The argument is optional if its type
+ * includes `undefined`.
+ */
 export type CallParameters<Argument> = undefined extends Argument
   ? [argument?: Argument, options?: CallOptions]
   : [argument: Argument, options?: CallOptions];
 
 /**
- * The client of a service that `defineService` made. It has a method for each command and query. Calls on one cluster
- * object run in the order in which they were made, and wait for quorum and for the state. They reject with:
+ * The client of a service created with `defineService`. The client has a method for each command and query. Calls on
+ * the same cluster object run in the order in which they were made. A call waits while the node lacks a required quorum
+ * or does not have the state yet.
  *
- * - `ServiceError`, if the command or query threw;
- * - `OutcomeUnknownError`, if a command was sent and may have been applied;
- * - CsError CS_ERR_MESSAGE_ERROR, if it has run, but its result is above 1 MiB or cannot be serialized;
- * - one of these, if it was not applied: `NotAppliedError` or the signal's reason when the wait ends, `TooLargeError`,
- *   CsError CS_ERR_INVALID_PARAM with the validator's issues as `cause`, CS_ERR_NOT_SUPPORTED while a node lacks the
- *   operation, or CS_ERR_INIT if the service has stopped on this node.
+ * A call that has run, or may have run, rejects with:
+ *
+ * - `ServiceError` if the command or query threw.
+ * - `OutcomeUnknownError` if a command was sent and may have been applied.
+ * - CsError CS_ERR_MESSAGE_ERROR if the call has run, but its result exceeds 1 MiB or cannot be serialized.
+ *
+ * A call that was not applied rejects with:
+ *
+ * - `NotAppliedError` if it timed out, or the signal's reason if its signal aborted.
+ * - `TooLargeError` if the argument is too large.
+ * - CsError CS_ERR_INVALID_PARAM if the argument is invalid. `cause` holds the validator's issues.
+ * - CsError CS_ERR_NOT_SUPPORTED while some node lacks the operation.
+ * - CsError CS_ERR_INIT if the service has stopped on this node.
  *
  * Treat any other error as an unknown outcome.
  */
@@ -55,7 +72,10 @@ export type DefinedClient<Operations, Schemas, Event extends TypedEvent> = {
     Name extends keyof Schemas ? Schemas[Name] : undefined
   >;
 } & {
-  /** Subscribes to the events that the service emits from now on. `signal` ends the wait for the subscription. */
+  /**
+   * Subscribes to the events that the service emits from now on. `options.signal` aborts only the wait for the
+   * subscription to be set up.
+   */
   subscribe(
     options?: CallOptions,
   ): Promise<Subscription<SubscriptionEvent<Event | Synchronized | Unavailable | StateLost>>>;

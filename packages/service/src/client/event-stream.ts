@@ -17,15 +17,21 @@ type Iteration =
   /** The program stopped iterating and the queue was dropped. The next iteration throws. */
   | { readonly name: "abandoned" };
 
-/** The buffer limit of an event stream. */
+/** Options that control how an event stream buffers events that the program has not read yet. */
 export interface EventStreamOptions<E> {
-  /** Bytes of events that may wait before `flow` is paused. Default 4 MiB. */
+  /** The total size of unread events, in bytes, above which the stream pauses its source. Defaults to 4 MiB. */
   readonly maxBytes?: number;
-  /** The size of an event, in bytes. Default 128. */
+  /** Returns the size that an event counts towards `maxBytes`. By default every event counts as 128 bytes. */
   readonly sizeOf?: (event: E) => number;
-  /** Called for an event that has no listener, while the program reads only through listeners. */
+  /**
+   * Called for an event whose type has no listener, but only while the program has other listeners and is not iterating
+   * over the events.
+   */
   readonly unhandled?: (event: E) => void;
-  /** Whether a full queue is read without letting the event loop turn, for a source that cannot wait. Default false. */
+  /**
+   * If true, an iteration reads a full queue without yielding to the event loop. Use it for a source that cannot wait.
+   * Defaults to false.
+   */
   readonly drainsWhenFull?: boolean;
 }
 
@@ -35,15 +41,17 @@ export interface IterationOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Events that a program can receive by iterating or through listeners. */
+/** A stream of events, which a program can receive with `for await` or through listeners. */
 export interface Events<E extends TypedEvent> extends AsyncIterable<E> {
   /**
-   * Calls `listener` with each event of that type, until the returned function is called or the signal aborts. If no
-   * iteration has been started, the listeners also receive the events already queued, and no events are kept for an
-   * iteration as long as there is a listener.
+   * Adds a listener for the events of the given type, and returns a function that removes the listener. The listener is
+   * also removed when `options.signal` aborts.
    *
-   * A listener for `error` gets the error that ends the events, and does not affect iteration. If there are only other
-   * listeners and no iteration is running, that error is thrown as an uncaught exception.
+   * If no iteration has been started, the listeners also receive the events that are already queued. In that case no
+   * events are kept for a later iteration as long as there is a listener.
+   *
+   * A listener for `error` receives the error that ends the stream, and does not affect iteration. If the stream has
+   * listeners but none for `error`, and no iteration is running, that error is thrown as an uncaught exception.
    */
   on<T extends EventType<E> | "error">(
     type: T,
@@ -51,12 +59,17 @@ export interface Events<E extends TypedEvent> extends AsyncIterable<E> {
     options?: ListenOptions,
   ): () => void;
   /**
-   * Yields the events in order, from where the last iteration stopped. If there are listeners and no iteration is
-   * running, events are kept for the next iteration only up to the buffer limit.
-   * @throws CsError CS_ERR_BUSY while another iteration waits; CS_ERR_NO_SPACE, once, when events were dropped
+   * Yields the events in order, continuing where the previous iteration stopped. While there are listeners and no
+   * iteration is running, events are kept for the next iteration only up to the buffer limit.
+   *
+   * @throws CsError CS_ERR_BUSY if another iteration is waiting for an event; CS_ERR_NO_SPACE, once, if events were
+   *   dropped
    */
   events(options?: IterationOptions): AsyncGenerator<E, void, undefined>;
-  /** Yields all queued events as one array at a time, which needs fewer promises under load. */
+  /**
+   * Yields the events in arrays, each of which holds all events that are queued at that moment. Under load this creates
+   * fewer promises than `events`.
+   */
   batches(options?: IterationOptions): AsyncGenerator<E[], void, undefined>;
 }
 

@@ -31,8 +31,10 @@ export function requireOk(response: Uint8Array, operation: string): void {
 }
 
 /**
- * Checks a response and reads its fields.
- * @throws CsError with the response's error; CodecError when it is too short
+ * Checks that a response reports success, and decodes its fields with `layout`.
+ *
+ * @param operation the name of the operation in error messages, such as `"cmap get"`
+ * @throws CsError with the response's error code; CodecError if the response is too short
  */
 export function decodeResponse<T>(response: Uint8Array, layout: Struct<T>, operation: string): T {
   requireOk(response, operation);

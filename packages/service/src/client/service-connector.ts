@@ -7,15 +7,15 @@ import { whenAborted } from "@corosync/support";
  */
 export interface ServiceConnector {
   /**
-   * Returns the connection that all callers share for simple requests. If reconnecting is enabled and the executive is
-   * unavailable, it waits until the executive is back.
+   * Returns the connection that all callers share for simple requests. If reconnecting is enabled and the daemon is
+   * unavailable, waits until the daemon is back.
    *
    * @throws CsError when the service cannot be reached; the signal's reason when it aborts
    */
   shared(signal?: AbortSignal): Promise<ClientConnection>;
   /**
-   * Opens a connection that holds state in the engine, such as a group membership or a tracker. Resolves after
-   * `handler.resume` has resolved.
+   * Opens a dedicated connection for which the engine keeps state, such as a group membership or a tracker. Resolves
+   * after `handler.resume` has resolved.
    *
    * @throws CsError when the service cannot be reached, or the error of `resume`; the connection is then closed
    */
@@ -25,38 +25,49 @@ export interface ServiceConnector {
 /** Sets up a session, and is notified when its connection is lost or restored. */
 export interface SessionHandler {
   /**
-   * Sets up the session's state in the executive, on the first connection and after each reconnect. It must set
-   * `connection.onEvent` before its first request. The signal aborts when the session is closed.
+   * Sets up the session's state in the service's engine. Called on the first connection and after each reconnect. This
+   * method must set `connection.onEvent` before it sends its first request. `signal` aborts when the session is closed.
    */
   resume(connection: ClientConnection, signal: AbortSignal): Promise<void>;
-  /** The connection was lost, and the connector is trying to reconnect. */
+  /** Called when the connection was lost, and the connector is trying to reconnect. */
   disconnected?(error: CsError): void;
-  /** `resume` has succeeded on a new connection. */
+  /** Called after a reconnect, when `resume` has succeeded on the new connection. */
   reconnected?(): void;
-  /** The owner of the connector is about to close the connection. It first awaits the result, which must not reject. */
+  /**
+   * Called before the connector's owner, such as a cluster object, closes the connection. The owner first awaits the
+   * returned promise, which must not reject.
+   */
   closing?(): Promise<void> | undefined;
-  /** The session has ended; `error` is null after `close`. This is the last call. */
+  /**
+   * Called when the session has ended. `error` is null if the session was ended with `close`. No method of the handler
+   * is called afterwards.
+   */
   ended(error: Error | null): void;
 }
 
-/** One connection to a service. If reconnecting is enabled, it is restored when it breaks. */
+/** A dedicated connection to a service. If reconnecting is enabled, the connection is restored when it breaks. */
 export interface Session {
   /** Ends the session. Resolves when the connection is closed and `ended` has been called. */
   close(): Promise<void>;
 }
 
-/** The executive is gone or has closed this connection. The tracked state is unknown from now on. */
+/**
+ * The event that reports a lost connection, because the daemon has stopped or has closed the connection. Any state that
+ * the program was tracking through events may be out of date from now on.
+ */
 export interface Disconnected {
   readonly type: "disconnected";
   readonly error: CsError;
 }
 
-/** The connection was restored. The events that follow come from the new connection. */
+/** The event that reports a restored connection. The events that follow come from the new connection. */
 export interface Reconnected {
   readonly type: "reconnected";
 }
 
-/** Creates a connector over an open connection. It supports one session and never reconnects. */
+/**
+ * Creates a connector from a connection that is already open. The connector supports one session, and never reconnects.
+ */
 export function soleConnection(connection: ClientConnection): ServiceConnector {
   return {
     shared: () => Promise.resolve(connection),

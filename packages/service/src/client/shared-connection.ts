@@ -7,13 +7,16 @@ import type { ServiceConnector, SessionHandler } from "./service-connector.ts";
 export interface SharedConnectionOptions {
   /** Prepares each new connection before any caller gets it. The signal aborts when the session is closed. */
   readonly resume?: (connection: ClientConnection, signal: AbortSignal) => Promise<void>;
-  /** Called when the connection and its state in the engine are lost, and also when connecting fails. */
+  /**
+   * Called when the connection is lost, together with any state that the engine kept for it. Also called when
+   * connecting fails.
+   */
   readonly lost?: (error: CsError) => void;
 }
 
 /**
- * One connection that all callers share. It is opened on first use, and again on the next use after it has ended.
- * During a reconnect, callers wait.
+ * A connection to a service that several callers share. The connection is opened on first use, and reopened on the next
+ * use after it has ended. Callers wait during a reconnect.
  */
 export class SharedConnection {
   readonly #connector: Pick<ServiceConnector, "session">;
@@ -25,7 +28,11 @@ export class SharedConnection {
     this.#options = options;
   }
 
-  /** @throws CsError when the service cannot be reached; the signal's reason when it aborts */
+  /**
+   * Returns the shared connection, and opens it first if necessary.
+   *
+   * @throws CsError when the service cannot be reached; the signal's reason when it aborts
+   */
   get(signal?: AbortSignal): Promise<ClientConnection> {
     const session = this.#session ?? this.#open();
     return session.connection(signal);

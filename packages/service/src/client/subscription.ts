@@ -13,33 +13,41 @@ import type {
 
 /** Describes how to request a service's events and how to decode them. */
 export interface SubscriptionOptions<E extends TypedEvent> extends EventStreamOptions<SubscriptionEvent<E>> {
-  /** Asks the executive to send the events, on the first connection and on each later one. */
+  /**
+   * Sends the request that makes the service start sending events. Called on the first connection and after each
+   * reconnect.
+   */
   start(connection: ClientConnection, signal: AbortSignal): Promise<void>;
-  /** Decodes an event, or returns null to ignore it. On a CodecError, it is counted as malformed and dropped. */
+  /**
+   * Decodes an event, or returns null to ignore the event. If this method throws a CodecError, the event is dropped and
+   * counted in `malformedEvents`.
+   */
   decode(event: ByteSpan): E | null;
   readonly signal?: AbortSignal;
 }
 
-/** The events of a subscription: those of the service, and those about its connection. */
+/** An event of a subscription: either one of the service's own events, or `disconnected` or `reconnected`. */
 export type SubscriptionEvent<E extends TypedEvent> = E | Disconnected | Reconnected;
 
 /**
- * The events of a service, on a dedicated connection. If the connector reconnects, the stream continues: it yields
- * `disconnected`, and then `reconnected` before the first event of the new connection. Otherwise a lost connection ends
- * the stream with the error.
+ * A stream of a service's events, received on a dedicated connection.
+ *
+ * If reconnecting is enabled, the stream survives a lost connection: it yields `disconnected`, and then `reconnected`
+ * before the first event of the new connection. Otherwise a lost connection ends the stream with an error.
  */
 export interface Subscription<E extends TypedEvent> extends Events<E>, AsyncDisposable {
   /** Resolves when the subscription has ended: with null after `close`, otherwise with the error. */
   readonly closed: Promise<Error | null>;
   /** The number of events that could not be decoded and were dropped. */
   readonly malformedEvents: number;
-  /** Ends the tracking and closes its connection. */
+  /** Ends the subscription, and closes its connection. */
   close(): Promise<void>;
 }
 
 /**
- * Subscribes to a service's events. Resolves once the executive has accepted the subscription.
- * @throws any error of `connector.session` or `start`
+ * Subscribes to a service's events. Resolves once the service has accepted the subscription.
+ *
+ * @throws any error from `connector.session` or `options.start`
  */
 export async function subscribe<E extends TypedEvent>(
   connector: ServiceConnector,

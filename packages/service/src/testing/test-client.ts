@@ -19,11 +19,14 @@ export class TestClient implements ServerConnection {
   open = true;
   readonly responses: ByteSpan[] = [];
   readonly events: ByteSpan[] = [];
-  /** Is called for each event before the engine fills it. Use it to see the order of events across clients. */
+  /**
+   * Called for each event before the engine has filled in its bytes. Use it to observe the order of events across
+   * several clients.
+   */
   onEvent: ((event: ByteSpan) => void) | null = null;
   readonly #handler: ConnectionHandler;
 
-  /** @param service an engine, or the handler through which an executive serves it */
+  /** @param service the engine to call, or the connection handler through which an executive serves that engine */
   constructor(service: ServiceEngine | ConnectionHandler) {
     this.#handler = "accept" in service ? service : engineHandler(service);
     this.#handler.connectionOpened(this);
@@ -44,7 +47,12 @@ export class TestClient implements ServerConnection {
     this.#handler.connectionClosed(this);
   }
 
-  /** Sends a request. @returns the bytes of the response, "later", or null when there is none yet */
+  /**
+   * Sends a request to the engine.
+   *
+   * @returns the bytes of the response; `"later"` if the engine has postponed the request; or null if the engine has
+   *   not responded yet
+   */
   ask(bytes: Uint8Array): Uint8Array | "later" | null {
     const before = this.responses.length;
     const borrowed = new ByteSpan(new Uint8Array(bytes.length + ODD_OFFSET), ODD_OFFSET);
@@ -55,7 +63,11 @@ export class TestClient implements ServerConnection {
     return this.responses.length === before ? null : this.lastResponse();
   }
 
-  /** Sends a request that must be answered at once. */
+  /**
+   * Sends a request, and returns the engine's immediate response.
+   *
+   * @throws Error if the engine postpones the request or does not respond at once
+   */
   responseTo(bytes: Uint8Array): Uint8Array {
     const response = this.ask(bytes);
     if (!(response instanceof Uint8Array))
@@ -63,25 +75,30 @@ export class TestClient implements ServerConnection {
     return response;
   }
 
-  /** Sends a request. @returns the `cs_error_t` of the response, "later", or null when there is none yet */
+  /**
+   * Sends a request to the engine.
+   *
+   * @returns the error code (`cs_error_t`) of the response; `"later"` if the engine has postponed the request; or null
+   *   if the engine has not responded yet
+   */
   request(bytes: Uint8Array): number | "later" | null {
     const response = this.ask(bytes);
     return response instanceof Uint8Array ? this.error() : response;
   }
 
-  /** The error of the latest response. */
+  /** Returns the error code (`cs_error_t`) of the latest response. */
   error(): number {
     return checkedHeader(this.lastResponse()).error;
   }
 
-  /** The bytes of the latest response. */
+  /** Returns a copy of the latest response. Throws if the engine has not responded yet. */
   lastResponse(): Uint8Array {
     const response = this.responses.at(-1);
     if (response === undefined) throw new Error("the engine has not responded");
     return response.copy();
   }
 
-  /** Takes the events since the last call. */
+  /** Removes and returns the events that the engine has sent since the last call. */
   takeEvents(): Uint8Array[] {
     return this.events.splice(0).map((span) => {
       const bytes = span.copy();

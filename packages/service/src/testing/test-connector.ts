@@ -4,7 +4,10 @@ import { soleConnection } from "../client/service-connector.ts";
 import type { ServiceEngine } from "../engine.ts";
 import { engineHandler } from "./engine-handler.ts";
 
-/** A connector to an engine in the same process. The test can break its connections. */
+/**
+ * Connects a service's client to an engine in the same process, for tests. A test can call `break` to simulate lost
+ * connections.
+ */
 export class TestConnector implements ServiceConnector {
   #engine: ServiceEngine;
   #handled: (requestId: number | null) => void;
@@ -57,7 +60,10 @@ export class TestConnector implements ServiceConnector {
     };
   }
 
-  /** Breaks all connections. New ones go to the engine of `other`. Resolves when all sessions have reconnected. */
+  /**
+   * Breaks all connections, and resolves when all sessions have reconnected. New connections go to the engine of
+   * `other`, which defaults to this connector.
+   */
   async break(other: TestConnector = this): Promise<void> {
     const { server } = this.#transport;
     const lost = this.#connections;
@@ -72,7 +78,7 @@ export class TestConnector implements ServiceConnector {
     for (const reopen of this.#reopen) await reopen();
   }
 
-  /** The service closes every connection for good. */
+  /** Closes all connections permanently from the service's side. Sessions do not reconnect. */
   async close(): Promise<void> {
     await this.#transport.server.close();
   }

@@ -12,9 +12,9 @@ const ODD_OFFSET = 3;
 
 /** A message that an engine has multicast, with its header. */
 export interface RingMessage {
-  /** Id of the engine. */
+  /** The id of the engine that handles the message. If it is omitted, the node's first engine handles the message. */
   readonly service?: number;
-  /** Which of the engine's `messages` handles it. */
+  /** The index of the message's handler in the engine's `messages`. */
   readonly fn: number;
   readonly bytes: Uint8Array;
 }
@@ -26,17 +26,20 @@ interface Timer {
   readonly expired: () => void;
 }
 
-/** A host for engines in which the test controls the ring, clock, configuration map and log. */
+/**
+ * A simulated node that hosts service engines in a test. The test controls the ring, the clock and the configuration
+ * map, and can read the log.
+ */
 export class TestNode implements OrderedNode<RingMessage> {
   readonly map = new Icmap();
   readonly quorum = new QuorumState();
   /** The engines, in the order in which they were started. */
   readonly engines: ServiceEngine[] = [];
-  /** The level and the text of each line. */
+  /** The lines that the engines have logged, each as its level, a space and its text. */
   readonly log: string[] = [];
   /** Messages that were multicast and are not delivered yet. */
   readonly sent: RingMessage[] = [];
-  /** How many more messages the ring accepts. */
+  /** How many more messages `multicast` accepts before it reports a full send queue. Defaults to no limit. */
   room = Number.POSITIVE_INFINITY;
   synchronizing = false;
   ring: OrderedRing<RingMessage> | null = null;
@@ -44,14 +47,20 @@ export class TestNode implements OrderedNode<RingMessage> {
   /** The members of the latest transitional configuration, including this node. */
   transitional: readonly number[] = [];
   nowMs = 0;
-  /** What `host.random` returns. */
+  /** The value that `host.random()` returns to the engines. */
   random = 0xdeadbeef;
   timers: Timer[] = [];
-  /** Work that engines do after a token. */
+  /** The callbacks that engines have registered with `afterToken`. `token` runs them. */
   works: (() => boolean)[] = [];
-  /** Whether a token shows that all members have the delivered messages. */
+  /**
+   * If true, which is the default, `token` tells the callbacks of `whenSafe` that the delivered messages are safe. Set
+   * it to false to keep those callbacks waiting.
+   */
   confirmsSafe = true;
-  /** The storage of each service. Give it to the next node with this id to restart with the same disk. */
+  /**
+   * The in-memory storage of each service. To simulate a restart with the same disk, assign it to a new `TestNode` with
+   * the same node id.
+   */
   storage = memoryStorage();
   /** The time of day when `nowMs` is 0, in ms since 1970. */
   startedAtMs = 0;
@@ -66,17 +75,17 @@ export class TestNode implements OrderedNode<RingMessage> {
     return engine;
   }
 
-  /** Takes a message that an engine multicasts. */
+  /** Called with each message that an engine multicasts. Appends the message to `sent`. */
   protected queue(message: RingMessage): void {
     this.sent.push(message);
   }
 
-  /** A synchronization begins or ends. */
+  /** Sets whether a synchronization is running, which engines see as `host.synchronizing`. */
   setSynchronizing(synchronizing: boolean): void {
     this.synchronizing = synchronizing;
   }
 
-  /** Notifies the engines of a new ring, with which a synchronization begins. */
+  /** Reports a configuration change to the engines. A transitional configuration also sets `synchronizing`. */
   configurationChanged(change: ConfigurationChange): void {
     for (const done of this.#safeWaiters.splice(0)) done(false);
     if (change.kind === "transitional") {
@@ -86,7 +95,10 @@ export class TestNode implements OrderedNode<RingMessage> {
     for (const engine of this.engines) engine.configurationChanged?.(change);
   }
 
-  /** Delivers a message in unaligned memory to the engine that it names, or else to the first engine. */
+  /**
+   * Delivers a message to the engine with the id `service`, or to the first engine if the message has no such id. The
+   * bytes are passed at an unaligned offset, to expose engines that assume alignment.
+   */
   deliver(sender: number, { service, fn, bytes }: RingMessage): void {
     const engine = service === undefined ? this.engines[0] : this.engines.find(({ id }) => id === service);
     const span = new ByteSpan(new Uint8Array(bytes.length + ODD_OFFSET), ODD_OFFSET);
@@ -96,7 +108,7 @@ export class TestNode implements OrderedNode<RingMessage> {
     handler(sender, span);
   }
 
-  /** Hands bytes to the first engine, as a message from another node. */
+  /** Delivers `bytes` to the first engine's handler `messages[fn]`, as a message from node `sender`. */
   receive(sender: number, fn: number, bytes: Uint8Array): void {
     this.deliver(sender, { fn, bytes });
   }
@@ -106,7 +118,7 @@ export class TestNode implements OrderedNode<RingMessage> {
     for (const message of this.sent.splice(0)) this.deliver(this.nodeId, message);
   }
 
-  /** Runs the work that waits for this node to send a token. */
+  /** Simulates a token visit: runs the callbacks that engines have registered with `whenSafe` and `afterToken`. */
   token(): void {
     if (this.confirmsSafe) for (const done of this.#safeWaiters.splice(0)) done(true);
     for (const work of this.works.splice(0)) {
@@ -115,7 +127,7 @@ export class TestNode implements OrderedNode<RingMessage> {
     }
   }
 
-  /** The node's clock, in nanoseconds. */
+  /** Returns the time of the node's simulated clock, in nanoseconds. */
   monotonicNs(): bigint {
     return BigInt(this.nowMs) * 1_000_000n;
   }
@@ -129,7 +141,7 @@ export class TestNode implements OrderedNode<RingMessage> {
     };
   }
 
-  /** Lets time pass; timers expire in their order. */
+  /** Advances the node's clock by `ms` milliseconds, and fires the timers that become due, in order. */
   pass(ms: number): void {
     const end = this.nowMs + ms;
     for (;;) {
@@ -143,7 +155,7 @@ export class TestNode implements OrderedNode<RingMessage> {
     this.nowMs = end;
   }
 
-  /** Fires all timers that are currently set. */
+  /** Fires all timers that are currently set, whether or not they are due, without advancing the clock. */
   expireTimers(): void {
     for (const { expired } of this.timers.splice(0)) expired();
   }

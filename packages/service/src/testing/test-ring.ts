@@ -4,23 +4,38 @@ import { TotalOrder } from "./total-order.ts";
 /** A service that needs more rotations than this to send its state counts as stuck. */
 const MAX_ROTATIONS = 10_000;
 
-/** A pause in a synchronization: a service has exchanged its state, but has not activated it yet. */
+/**
+ * Describes a pause in `TestRing.change`: the nodes have exchanged the state of `service`, but have not activated that
+ * state yet.
+ */
 export interface Exchanged {
   readonly service: string;
-  /** The nodes whose `process` returned false. It is called again until it returns true. */
+  /**
+   * The ids of the nodes whose `sync.process` returned false. After the pause, `process` is called again until it
+   * returns true.
+   */
   readonly waiting: readonly number[];
 }
 
-/** Rings of nodes that synchronize under a test's control. A multicast reaches all members at once. */
+/**
+ * Groups test nodes into rings, and runs their synchronization under a test's control. A multicast reaches all members
+ * of a ring at once.
+ */
 export class TestRing<Node extends TestNode> extends TotalOrder<RingMessage, Node> {
-  /** These nodes form a ring and synchronize, whatever rings they were in. */
+  /**
+   * Forms a new ring from the nodes with these ids, whatever rings they were in, and runs the synchronization to its
+   * end.
+   */
   form(...members: readonly number[]): void {
     for (const _pause of this.change(...members)) {
       // Go on at once.
     }
   }
 
-  /** Like `form`, but pauses once for each service. */
+  /**
+   * Forms a new ring as `form` does, but yields once for each service, after the nodes have exchanged the service's
+   * state and before they activate it.
+   */
   *change(...members: readonly number[]): Generator<Exchanged, void, undefined> {
     const ring = this.install(members);
     const nodes = members.map((nodeId) => this.node(nodeId));

@@ -21,7 +21,10 @@ const PACKET_BYTES = 1500;
 /** A bus that is still busy after this many rotations counts as stuck. */
 const MAX_ROTATIONS = 10_000;
 
-/** A node's process groups on the bus. Like a real node, it has two send queues and runs work after tokens. */
+/**
+ * A simulated node on a `TotalOrderBus`, with its process groups. Like a real node, it has a normal and a transitional
+ * send queue, and runs callbacks after each token.
+ */
 export class BusNode extends MemoryGroups implements OrderedNode<GroupMessage> {
   ring: OrderedRing<GroupMessage> | null = null;
   delivered = 0;
@@ -41,7 +44,10 @@ export class BusNode extends MemoryGroups implements OrderedNode<GroupMessage> {
     this.#reportLevel();
   }
 
-  /** Whether anything is queued, undelivered or waiting for a token. */
+  /**
+   * True if the node is in a ring and has queued messages, undelivered messages, or callbacks that are waiting for a
+   * token.
+   */
   get busy(): boolean {
     const queued = this.#normal.messages.length + this.#transitional.messages.length + this.waitingWorks;
     return this.ring !== null && (queued > 0 || this.ring.log.length > this.delivered);
@@ -52,7 +58,10 @@ export class BusNode extends MemoryGroups implements OrderedNode<GroupMessage> {
     this.hand(group, sender, bytes);
   }
 
-  /** Reports a change to all local groups. Until it is acknowledged, only the transitional queue is sent. */
+  /**
+   * Reports a configuration change to all local groups. After a transitional configuration, only the transitional queue
+   * is sent until `acknowledgeTransition` is called.
+   */
   configurationChanged(change: ConfigurationChange): void {
     if (change.kind === "transitional") {
       this.#waitingForAcknowledge = true;
@@ -61,7 +70,7 @@ export class BusNode extends MemoryGroups implements OrderedNode<GroupMessage> {
     this.notify(change);
   }
 
-  /** Gives up to `window` queued messages their positions in the order. */
+  /** Moves at most `window` queued messages into the ring's total order. `window` defaults to 50. */
   send(window = WINDOW): void {
     const usable = this.#waitingForAcknowledge ? [this.#transitional] : [this.#transitional, this.#normal];
     let left = window;
@@ -75,7 +84,7 @@ export class BusNode extends MemoryGroups implements OrderedNode<GroupMessage> {
     }
   }
 
-  /** The token leaves the node. */
+  /** Simulates that this node passes on the token, which runs the callbacks that are waiting for a token. */
   token(): void {
     this.tokenPassed();
   }
@@ -113,9 +122,15 @@ function visitingOrder(members: readonly number[], first: number | undefined): r
   return [...members.slice(start), ...members.slice(0, start)];
 }
 
-/** Rings of process groups whose tokens the test moves. Use it to test executives and other users of groups. */
+/**
+ * Simulates rings of process groups in memory, with tokens that the test moves. Use it to test executives and other
+ * users of process groups.
+ */
 export class TotalOrderBus<Node extends BusNode = BusNode> extends TotalOrder<GroupMessage, Node> {
-  /** One rotation of every ring's token; a ring that has node `first` starts there. */
+  /**
+   * Performs one token rotation in every ring. In the ring that contains the node `first`, the rotation starts at that
+   * node.
+   */
   rotate(first?: number): void {
     const rings = new Set([...this.nodes.values()].map(({ ring }) => ring));
     for (const ring of rings) {
@@ -127,7 +142,10 @@ export class TotalOrderBus<Node extends BusNode = BusNode> extends TotalOrder<Gr
     }
   }
 
-  /** Rotates until nothing is queued, undelivered or waiting for a token. */
+  /**
+   * Rotates the tokens until no node has queued messages, undelivered messages, or callbacks that are waiting for a
+   * token.
+   */
   settle(first?: number): void {
     const isBusy = () => [...this.nodes.values()].some(({ busy }) => busy);
     for (let rotations = 0; isBusy(); rotations++) {

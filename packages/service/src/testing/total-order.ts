@@ -7,7 +7,7 @@ const RING_SEQUENCE_STEP = 4;
 export interface OrderedRing<Message> {
   readonly id: RingId;
   readonly members: readonly number[];
-  /** The total order so far; members are at different positions in it. */
+  /** The ring's messages so far, in total order. Each member may have delivered a different number of them. */
   readonly log: { readonly sender: number; readonly message: Message }[];
 }
 
@@ -18,15 +18,18 @@ export interface OrderedNode<Message> {
   ring: OrderedRing<Message> | null;
   /** The number of messages in the ring's log that the node has processed. */
   delivered: number;
-  /** Takes the next message of the ring. */
+  /** Called with the next message in the ring's total order. */
   deliver(sender: number, message: Message): void;
-  /** Takes the transitional and then the regular configuration of a new ring. */
+  /**
+   * Called twice for each new ring: first with the transitional configuration, and then with the regular configuration.
+   */
   configurationChanged(change: ConfigurationChange): void;
 }
 
 /**
- * Extended virtual synchrony without packets. The test decides when rings form and when a member receives its next
- * message. Subclasses decide when a multicast gets its position in the order.
+ * Simulates the ordering and membership guarantees of a ring (extended virtual synchrony) in memory, without packets.
+ * The test decides when rings form, and when each member receives its next message. Subclasses decide when a multicast
+ * gets its position in the total order.
  */
 export class TotalOrder<Message, Node extends OrderedNode<Message>> {
   readonly nodes = new Map<number, Node>();
@@ -39,12 +42,12 @@ export class TotalOrder<Message, Node extends OrderedNode<Message>> {
     return node;
   }
 
-  /** Removes a node as if it had crashed. The others notice when they form their next ring. */
+  /** Removes a node as if it had crashed. The remaining nodes notice when they form their next ring. */
   remove(nodeId: number): void {
     this.nodes.delete(nodeId);
   }
 
-  /** Delivers up to `count` messages to a node. @returns whether there were any */
+  /** Delivers at most `count` pending messages to a node, by default all. Returns true if any message was delivered. */
   catchUp(node: Node, count = Number.POSITIVE_INFINITY): boolean {
     const before = node.delivered;
     while (node.delivered - before < count && undeliveredCount(node) > 0) deliverNext(node);
@@ -52,8 +55,9 @@ export class TotalOrder<Message, Node extends OrderedNode<Message>> {
   }
 
   /**
-   * Forms a ring of these nodes. The first `safe` messages of their old rings (by default all) count as received by
-   * everyone. Later messages reach only the nodes that move to the new ring together with the sender.
+   * Forms a ring of the nodes with these ids, and reports the configuration changes to those nodes. The first `safe`
+   * messages of their old rings, by default all, count as received by every node. A later message reaches only the
+   * nodes that move to the new ring together with its sender.
    */
   install(nodeIds: readonly number[], safe = Number.POSITIVE_INFINITY): OrderedRing<Message> {
     const members = [...nodeIds].sort((a, b) => a - b);
@@ -77,7 +81,11 @@ export class TotalOrder<Message, Node extends OrderedNode<Message>> {
     return ring;
   }
 
-  /** @throws Error for a node that was not added */
+  /**
+   * Returns the node with this id.
+   *
+   * @throws Error if no such node was added
+   */
   node(nodeId: number): Node {
     const node = this.nodes.get(nodeId);
     if (node === undefined) throw new Error(`node ${nodeId} was not added`);
