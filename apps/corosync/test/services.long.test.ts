@@ -196,15 +196,15 @@ recovery: foo
     const loaded = (what: string) => `notice  [SERV  ] Service started: ${what}`;
     expect(lines.slice(lines.indexOf(loaded("load test (pload) [4]")), -1)).toEqual([
       loaded("load test (pload) [4]"),
-      'info    [MON   ] Resource memory_used goes from "stopped" to "running" on "config_changed"',
-      'info    [MON   ] Resource memory_used goes from "running" to "failed" on "failure"',
-      'info    [MON   ] Resource load_15min goes from "stopped" to "running" on "config_changed"',
+      'info    [MON   ] Resource memory_used changed from state "stopped" to "running" after the event "config_changed"',
+      'info    [MON   ] Resource memory_used changed from state "running" to "failed" after the event "failure"',
+      'info    [MON   ] Resource load_15min changed from state "stopped" to "running" after the event "config_changed"',
       loaded("resource monitor (mon) [6]"),
       "debug   [WD    ] The watchdog expires after 7 s",
       "debug   [WD    ] The watchdog is tickled every 3500 ms",
       "warning [WD    ] No watchdog is used: resources.watchdog_device is not set",
-      'info    [WD    ] Resource load_15min goes from "stopped" to "running" on "config_changed"',
-      'info    [WD    ] Resource memory_used goes from "stopped" to "running" on "config_changed"',
+      'info    [WD    ] Resource load_15min changed from state "stopped" to "running" after the event "config_changed"',
+      'info    [WD    ] Resource memory_used changed from state "stopped" to "running" after the event "config_changed"',
       loaded("watchdog (wd) [7]"),
     ]);
   });

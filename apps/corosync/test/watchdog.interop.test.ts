@@ -44,5 +44,5 @@ it("sets the watchdog's timeout at the start and when the key changes (spec serv
   await cluster.cmap.set("resources.watchdog_timeout", "u32", 20);
   await daemon.logged("The driver's timeout is 20 s");
   await cluster.cmap.set("resources.watchdog_timeout", "u32", 100);
-  await daemon.logged("The watchdog keeps its timeout of 20 s, and refuses 100 s");
+  await daemon.logged("The watchdog refused a timeout of 100 s, and is using 20 s instead");
 });

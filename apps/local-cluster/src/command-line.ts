@@ -67,7 +67,8 @@ function addService(arg: string, before: readonly string[]): string[] {
 function wholeNumber(limit: number) {
   return (arg: string): number => {
     const value = /^\d{1,6}$/.test(arg) ? Number(arg) : 0;
-    if (value < 1 || value > limit) throw new InvalidArgumentError(`It must be a number from 1 to ${limit}.`);
+    if (value < 1 || value > limit)
+      throw new InvalidArgumentError(`The value must be a number from 1 to ${limit}.`);
     return value;
   };
 }

@@ -77,7 +77,7 @@ describe("a change of key", () => {
     node.flush();
     phase(node, 4, CRYPTO_PHASE.cleanup);
     expect(warnings(node)).toEqual([
-      "warning The new key is in use, but node 3 left the ring without having loaded it. Node 2 runs C Corosync, which does not wait for the others. Install the new key on node 3 and reload there.",
+      "warning The new key is in use, but node 3 left the ring without having loaded that key. Node 2 runs C Corosync, which switches keys without waiting for the other nodes. Install the new key on node 3 and reload there.",
     ]);
     expect(node.done).toEqual(["activate", "cleanup"]);
   });
@@ -91,9 +91,9 @@ describe("a change of key", () => {
     expect(node.done).toEqual([]);
     expect(warnings(node)).toEqual([
       expect.stringMatching(
-        /^warning During the change of key, node 3 left the ring\. If it runs C Corosync, /,
+        /^warning During the change of key, node 3 left the ring\. If that node runs C Corosync, /,
       ),
-      "warning The new key is not used yet: it has not been loaded by node 2",
+      "warning The new encryption key is not in use yet, because it has not been loaded by node 2",
     ]);
   });
 
@@ -122,7 +122,9 @@ describe("a change of key", () => {
     node.expireTimers();
     node.flush();
     expect(node.done).toEqual([]);
-    expect(node.log).toContain("warning The new key is not used yet: it has not been loaded by node 3");
+    expect(node.log).toContain(
+      "warning The new encryption key is not in use yet, because it has not been loaded by node 3",
+    );
   });
 
   it("is not activated by members that loaded another key", () => {
@@ -140,7 +142,9 @@ describe("a change of key", () => {
     node.expireTimers();
     node.flush();
     expect(node.done).toEqual(["activate"]);
-    expect(node.log).toContain("warning The old key is kept: it may still be used by node 2");
+    expect(node.log).toContain(
+      "warning The old encryption key is still accepted, because node 2 may still be using it",
+    );
   });
 
   it("cleans up without those who joined with the new key from the start", () => {
@@ -158,7 +162,7 @@ describe("a change of key", () => {
     node.flush();
     for (const unknown of [0, 3]) phase(node, 2, unknown);
     expect(node.done).toEqual([]);
-    expect(node.log).toContain("warning from node 2: crypto_reconfig of the unknown phase 3");
+    expect(node.log).toContain("warning Node 2 sent a crypto_reconfig message with the unknown phase 3");
   });
 
   it("ends when a reload reverts it", () => {

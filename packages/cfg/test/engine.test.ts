@@ -265,7 +265,7 @@ describe("bad input", () => {
     for (let length = 16; length < size; length++) node.receive(4, fn, new Uint8Array(length));
     expect(node.done).toEqual([]);
     expect(new Set(node.log.map((line) => line.replace(/ of \d+ bytes/, "")))).toEqual(
-      new Set([`warning from node 4: malformed ${name}`]),
+      new Set([`warning Node 4 sent a malformed ${name} message`]),
     );
     expect(node.log).toHaveLength(size - 16);
   });
@@ -276,7 +276,7 @@ describe("bad input", () => {
     new DataView(message.buffer).setUint16(24, 0xffff, true);
     node.receive(4, RING_FN.killNode, message);
     expect(node.done).toEqual([]);
-    expect(node.log).toEqual(["warning from node 4: malformed killnode of 288 bytes"]);
+    expect(node.log).toEqual(["warning Node 4 sent a malformed killnode message of 288 bytes"]);
   });
 
   it("a ringreenable is ignored", () => {

@@ -29,7 +29,7 @@ it("starts a load", async () => {
   const { node, open } = daemonWith(createPloadEngine({ endHard: () => undefined }));
   await using cluster = await connect({ open });
   await cluster.pload.start({ count: 3, bytes: 100 });
-  expect(node.log.splice(0)).toContain("info node 1 starts a load of 3 messages of 100 bytes");
+  expect(node.log.splice(0)).toContain("info Node 1 is starting a load test with 3 messages of 100 bytes");
 });
 
 it("tracks the node's resources as in the README", async () => {

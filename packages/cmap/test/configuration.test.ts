@@ -71,7 +71,7 @@ describe("the version of the configuration (spec quorum 4.8)", () => {
     const node = nodeWith(own);
     meet(node, other);
     expect(node.outdated).toBe(outdated);
-    const text = `error Received config version (${other}), but this node has an older one (${own}) and exits. Copy the current corosync.conf to it.`;
+    const text = `error Received config version (${other}), but this node has an older version (${own}) and is exiting. Copy the current corosync.conf to this node.`;
     expect(node.log).toEqual(outdated === 1 ? [text] : []);
     expect(node.map.u64("runtime.members.1.config_version")).toBe(own ?? 0n);
     expect(node.map.u64("runtime.members.2.config_version")).toBe(other ?? 0n);
@@ -134,7 +134,7 @@ describe("the version of the configuration (spec quorum 4.8)", () => {
     expect(node.map.has("runtime.members.3.config_version")).toBe(false);
     expect(node.log).toEqual([
       expect.stringContaining("from node 3: cmap mcast item.size: needs 280 bytes"),
-      "warning from node 3: config version of type str",
+      "warning Malformed message from node 3: config version of type str",
     ]);
   });
 });

@@ -133,17 +133,27 @@ describe("messages from peers", () => {
     return bytes;
   };
   const cases: [what: string, fn: number, message: Uint8Array, logged: string][] = [
-    ["a name of 129 bytes", RING_FN.mcast, longName(mcast), "message of 184 bytes"],
+    ["a name of 129 bytes", RING_FN.mcast, longName(mcast), "A group message of 184 bytes"],
     [
       "a name of 129 bytes in a fragment",
       RING_FN.partialMcast,
       longName(partial(PARTIAL_TYPE.first)),
-      "message of 200 bytes",
+      "A group message of 200 bytes",
     ],
-    ["a fragment of type 0", RING_FN.partialMcast, partial(PARTIAL_TYPE.first - 1), "message of 200 bytes"],
-    ["a fragment of type 4", RING_FN.partialMcast, partial(PARTIAL_TYPE.last + 1), "message of 200 bytes"],
-    ["a leave with reason 1", RING_FN.procLeave, leave(REASON.join), "leave with reason 1"],
-    ["a leave with reason 77", RING_FN.procLeave, leave(77), "leave with reason 77"],
+    [
+      "a fragment of type 0",
+      RING_FN.partialMcast,
+      partial(PARTIAL_TYPE.first - 1),
+      "A group message of 200 bytes",
+    ],
+    [
+      "a fragment of type 4",
+      RING_FN.partialMcast,
+      partial(PARTIAL_TYPE.last + 1),
+      "A group message of 200 bytes",
+    ],
+    ["a leave with reason 1", RING_FN.procLeave, leave(REASON.join), "A group leave message with reason 1"],
+    ["a leave with reason 77", RING_FN.procLeave, leave(77), "A group leave message with reason 77"],
   ];
   for (const [what, fn, message, logged] of cases)
     it(`with ${what} are dropped and logged (D7)`, () => {

@@ -121,7 +121,7 @@ describe("a request that is too short for its fields", () => {
       expect(client.request(raw(REQUEST_ID.mcast, length))).toBeNull();
     expect(node.sent).toEqual([]);
     expect(node.log).toHaveLength(protocol.mcastRequest.size - requestHeader.size);
-    expect(node.log[0]).toBe("warning mcast request of 16 bytes is malformed");
+    expect(node.log[0]).toBe("warning A client's multicast request of 16 bytes is malformed");
   });
 });
 
@@ -199,7 +199,7 @@ describe("mcast", () => {
       const client = member(node);
       client.mcast(nameBytes("abc"), claimed);
       expect(node.sent).toEqual([]);
-      expect(node.log).toEqual(["warning mcast request of 43 bytes is malformed"]);
+      expect(node.log).toEqual(["warning A client's multicast request of 43 bytes is malformed"]);
     });
 
   it("that declares fewer bytes than it has sends only those", () => {
@@ -213,7 +213,7 @@ describe("mcast", () => {
     const node = new CpgNode();
     member(node).mcast(new Uint8Array(protocol.MAX_ATOMIC_MESSAGE_BYTES + 1));
     expect(node.sent).toEqual([]);
-    expect(node.log).toEqual(["warning mcast of 1047553 bytes is too long and was dropped"]);
+    expect(node.log).toEqual(["warning A client's multicast of 1047553 bytes is too long and was dropped"]);
   });
 
   it("is sent with agreed delivery, whatever guarantee it requests", () => {

@@ -51,7 +51,7 @@ describe("the announced length of a message", () => {
   it("above the limit fails at the sender before anything is sent", async () => {
     const { connection, group } = await joined();
     const long = new Uint8Array(MAX_MESSAGE_BYTES + 1);
-    const refused = `cpg multicast of ${long.length} bytes, more than ${MAX_MESSAGE_BYTES}: CS_ERR_TOO_BIG`;
+    const refused = `cpg multicast of ${long.length} bytes (the limit is ${MAX_MESSAGE_BYTES}): CS_ERR_TOO_BIG`;
     await expect(group.multicast(long)).rejects.toThrow(refused);
     await expect(group.multicastBatch([nameBytes("a"), long])).rejects.toThrow(refused);
     expect(connection.read()).toEqual([]);

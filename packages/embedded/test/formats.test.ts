@@ -42,7 +42,7 @@ it("a release without a common format is named in the log, and no service goes o
     "has format 4, which is from a newer release. This release reads format 1; upgrade this installation.";
   const older =
     "has format 1, which is from an older release. This release reads formats 4 to 5; upgrade the older installation first";
-  expect(errors).toContainEqual(`A message of node 2 for the service corosync_lock ${newer}`);
+  expect(errors).toContainEqual(`A message from node 2 for the service corosync_lock ${newer}`);
   expect(errors).toContainEqual(expect.stringContaining(`node 1 for the service corosync_lock ${older}`));
   expect((await present.health()).services).toMatchObject([
     { problem: expect.stringContaining("has format 4") },

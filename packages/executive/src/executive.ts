@@ -153,7 +153,12 @@ class RunningExecutive implements Executive {
         afterToken: (work) => totem.afterToken(work),
         completed: () => this.#synchronized(),
         malformed: (nodeId, reason) =>
-          this.#rareLog.write("SYNC", "warning", `node ${nodeId}`, `from node ${nodeId}: ${reason}`),
+          this.#rareLog.write(
+            "SYNC",
+            "warning",
+            `node ${nodeId}`,
+            `Malformed message from node ${nodeId}: ${reason}`,
+          ),
       },
       callbacks,
     );
@@ -284,10 +289,11 @@ class RunningExecutive implements Executive {
     if (!this.#admitting) return -Errno.EAGAIN;
     const isAllowed = this.#options.access?.(credentials) ?? true;
     if (isAllowed) return ACCEPTED;
-    const who = credentials === null ? "an unidentified peer" : `${credentials.uid}:${credentials.gid}`;
+    const who =
+      credentials === null ? "an unidentified peer" : `uid ${credentials.uid}, gid ${credentials.gid}`;
     const line = this.#refusalLimiter.admit(
       who,
-      `No uidgid section admits the client ${who}`,
+      `Refused a connection from ${who}, because no uidgid section admits this client`,
       this.#options.nowMs(),
     );
     if (line !== null) this.#options.log("MAIN", "error", line);

@@ -62,7 +62,9 @@ export class MessageRouter {
   multicast(service: number, fn: number, header: ByteSpan, payload: ByteSpan | undefined): boolean {
     const size = header.length + (payload === undefined ? 0 : payload.length);
     if (size > this.totem.maxMessageBytes)
-      throw new RangeError(`message of ${size} bytes exceeds ${this.totem.maxMessageBytes}`);
+      throw new RangeError(
+        `a message of ${size} bytes exceeds the limit of ${this.totem.maxMessageBytes} bytes`,
+      );
     header.setI32(requestHeader.at.id, messageId(service, fn));
     header.setI32(requestHeader.at.size, size);
     const formats = this.#engines[service]?.formats;
@@ -78,7 +80,7 @@ export class MessageRouter {
   deliver(nodeId: number, message: ByteSpan): void {
     if (nodeId === this.totem.nodeId) this.#countReturned();
     if (message.length < requestHeader.size) {
-      const text = `message of ${message.length} bytes from node ${nodeId} has no header`;
+      const text = `A message of ${message.length} bytes from node ${nodeId} has no header`;
       this.rareLog.write("SERV", "warning", `short ${nodeId}`, text);
       return;
     }
@@ -93,14 +95,14 @@ export class MessageRouter {
     const unreadable =
       engine.formats && unreadableFormat(message.bytes[message.offset + STAMP_AT], engine.formats);
     if (unreadable) {
-      const text = `A message of node ${nodeId} for the service ${engine.name} ${unreadable}.`;
+      const text = `A message from node ${nodeId} for the service ${engine.name} ${unreadable}.`;
       this.rareLog.write(engine.subsystem, "error", `format ${nodeId}`, text);
       engine.messageUnreadable?.(nodeId, text);
       return;
     }
     const handler = engine.messages[fn];
     if (handler === undefined) {
-      const text = `Ignoring message type ${fn} of service ${service}, which has ${engine.messages.length} types`;
+      const text = `Ignoring message type ${fn} of service ${service}, which has only ${engine.messages.length} message types`;
       this.rareLog.write("SERV", "warning", `unknown ${nodeId}`, text);
       return;
     }

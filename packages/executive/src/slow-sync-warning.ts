@@ -33,7 +33,7 @@ export function warnOfSlowSync(
     log(
       "SYNC",
       "warning",
-      `The synchronization has held up all messages for ${seconds} s. It waits for ${describeRound(service, engines)} on ${nodes}. Check the log there.`,
+      `Service synchronization has held up all messages for ${seconds} s, and is still waiting for ${describeRound(service, engines)} on ${nodes}. Check the log on ${nodes}.`,
     );
     delayMs = Math.min(2 * delayMs, INTERVAL_MAX_MS);
     cancelTimer = setTimer(delayMs, warn);

@@ -64,9 +64,13 @@ describe("executive", () => {
       expect(accept(uid, gid), `${uid}:${gid}`).toBe(ACCEPTED);
     expect(accept(5, 5)).toBe(-Errno.EACCES);
     expect(handler.accept(null)).toBe(-Errno.EACCES);
-    expect(log).toContain("error No uidgid section admits the client 5:5");
+    expect(log).toContain(
+      "error Refused a connection from uid 5, gid 5, because no uidgid section admits this client",
+    );
     for (; nowMs < 3_600_000; nowMs += 1000) accept(5, 5);
-    expect(log.at(-1)).toBe("error No uidgid section admits the client 5:5 (599 more suppressed)");
+    expect(log.at(-1)).toBe(
+      "error Refused a connection from uid 5, gid 5, because no uidgid section admits this client (599 more suppressed)",
+    );
     uids.add(5);
     expect(accept(5, 5)).toBe(ACCEPTED);
   });

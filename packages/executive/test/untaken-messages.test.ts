@@ -69,8 +69,8 @@ describe("messages on the ring that no service handles", () => {
     for (let i = 0; i < 5; i++) inject(cluster, messageFor(protocol.CPG_SERVICE_ID, UNKNOWN_FN));
     inject(cluster, new Uint8Array(7));
     expect(log.slice(before)).toEqual([
-      "SERV warning Ignoring message type 99 of service 2, which has 7 types",
-      "SERV warning message of 7 bytes from node 1 has no header",
+      "SERV warning Ignoring message type 99 of service 2, which has only 7 message types",
+      "SERV warning A message of 7 bytes from node 1 has no header",
     ]);
     cluster.nowMs = 1000;
     inject(cluster, messageFor(protocol.CPG_SERVICE_ID, UNKNOWN_FN));

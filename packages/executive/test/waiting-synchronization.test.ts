@@ -110,7 +110,7 @@ describe("a synchronization that lasts", () => {
     expect(loggedIn(1)).toEqual([expect.stringContaining("the list of services on nodes 1, 2, 3.")]);
     await cluster.turns(5);
     expect(loggedIn(20)).toEqual([
-      expect.stringContaining("30 s. It waits for the service table on nodes 2, 3."),
+      expect.stringContaining("30 s, and is still waiting for the service table on nodes 2, 3."),
     ]);
     stuck.delete(2);
     await cluster.turns(5);

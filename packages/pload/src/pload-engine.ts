@@ -104,7 +104,7 @@ class PloadEngine implements ServiceEngine {
     let bytes = map.number(SIZE_KEY, "u32") ?? DEFAULT_BYTES;
     if (bytes > limit) {
       bytes = limit;
-      this.host.log("warning", `Reducing the message size to ${limit}`);
+      this.host.log("warning", `Reducing the message size of the load test to the limit of ${limit} bytes`);
     }
     if (this.#load !== null || this.#asked || !this.#wanted) return;
     this.#asked = true;
@@ -119,7 +119,7 @@ class PloadEngine implements ServiceEngine {
     const limit = Math.min(MCAST_MAX_BYTES, this.host.maxMessageBytes);
     if (bytes > limit) throw new CodecError("pload start", "size", `${bytes} bytes, the limit is ${limit}`);
     if (this.#load !== null || count === 0) return;
-    this.host.log("info", `node ${nodeId} starts a load of ${count} messages of ${bytes} bytes`);
+    this.host.log("info", `Node ${nodeId} is starting a load test with ${count} messages of ${bytes} bytes`);
     this.#load = {
       count,
       bytes,
@@ -157,7 +157,7 @@ class PloadEngine implements ServiceEngine {
     const elapsedMs = Math.max(this.host.nowMs() - load.firstMs, 0.001);
     this.host.log("notice", loadReport(load.delivered, load.bytes, elapsedMs));
     if (!this.#wanted) return;
-    this.host.log("warning", "The load test is over, so the daemon exits");
+    this.host.log("warning", "The load test is over, so the daemon is exiting");
     this.environment.endHard();
   }
 }

@@ -74,7 +74,7 @@ describe("the load test (spec services-cpg-sam 9)", () => {
     }
     expect([one, two].map(({ log }) => log[0])).toEqual([
       "warning Starting pload!",
-      "info node 1 starts a load of 25 messages of 2048 bytes",
+      "info Node 1 is starting a load test with 25 messages of 2048 bytes",
     ]);
   });
 
@@ -82,7 +82,7 @@ describe("the load test (spec services-cpg-sam 9)", () => {
     await two.begin(3);
     ring.settle();
     expect([one, two].map(({ ends }) => ends)).toEqual([0, 1]);
-    expect(two.log.at(-1)).toBe("warning The load test is over, so the daemon exits");
+    expect(two.log.at(-1)).toBe("warning The load test is over, so the daemon is exiting");
   });
 
   it("starts only with the complete confirmation text", () => {
@@ -140,7 +140,9 @@ describe("the load test (spec services-cpg-sam 9)", () => {
   it("limits the size to the ring's maximum", async () => {
     await one.begin(1, 2 * 1024 * 1024);
     ring.settle();
-    expect(one.log).toContain("warning Reducing the message size to 1048576");
+    expect(one.log).toContain(
+      "warning Reducing the message size of the load test to the limit of 1048576 bytes",
+    );
     expect(two.log.at(-1)).toMatch(/^notice {5}1 Writes 1048576 bytes/);
   });
 

@@ -221,7 +221,7 @@ describe("hostile requests to the quorum service", () => {
   it("a request without a model is logged", () => {
     const node = withVotes();
     node.client("c").answer(bare(4));
-    expect(node.log.at(-1)).toBe("error quorum_model_type request without a model");
+    expect(node.log.at(-1)).toBe("error A client sent a quorum_model_type request without a model");
   });
 
   it("unknown flags are accepted and ignored", () => {

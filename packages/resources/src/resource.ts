@@ -70,7 +70,10 @@ export class Resource {
   #configure(deleted: string | null): void {
     const periodMs = this.#readPeriod(deleted);
     if (periodMs !== this.#periodMs) {
-      this.host.log("debug", `poll_period is now ${periodMs} ms instead of ${this.#periodMs} ms`);
+      this.host.log(
+        "debug",
+        `poll_period of ${this.measure.name} is now ${periodMs} ms instead of ${this.#periodMs} ms`,
+      );
       this.#periodMs = periodMs;
     }
     this.#cancelTimer();
@@ -124,7 +127,10 @@ export class Resource {
   #enter(next: State, event: string): void {
     if (next === this.#state) return;
     const { host, measure } = this;
-    host.log("info", `Resource ${measure.name} goes from "${this.#state}" to "${next}" on "${event}"`);
+    host.log(
+      "info",
+      `Resource ${measure.name} changed from state "${this.#state}" to "${next}" after the event "${event}"`,
+    );
     this.#state = next;
     host.map.setString(`${this.#path}state`, next);
   }

@@ -131,7 +131,11 @@ export class Tickler {
     if (this.#timeoutS === wantedS) {
       log("debug", `The watchdog expires after ${this.#timeoutS} s`);
       log("debug", `The watchdog is tickled every ${this.#timeoutS * 500} ms`);
-    } else log("warning", `The watchdog keeps its timeout of ${this.#timeoutS} s, and refuses ${wantedS} s`);
+    } else
+      log(
+        "warning",
+        `The watchdog refused a timeout of ${wantedS} s, and is using ${this.#timeoutS} s instead`,
+      );
     // The device restarts its countdown only if the timeout changes. Otherwise the next tickle must not be put off.
     if (this.#timeoutS !== previousS) this.#wait();
   }

@@ -109,14 +109,17 @@ export class WatchedResource {
       return;
     }
     const recovery = this.host.map.string(`${this.path}recovery`) ?? "";
-    this.host.log("crit", `${recovery} resource "${this.name}" failed!`);
+    this.host.log("crit", `Resource "${this.name}" has failed; its recovery action is "${recovery}"`);
     this.listener.failed(recovery);
     this.#enter("failed", "failure");
   }
 
   #enter(next: State, event: string): void {
     if (next === this.#state) return;
-    this.host.log("info", `Resource ${this.name} goes from "${this.#state}" to "${next}" on "${event}"`);
+    this.host.log(
+      "info",
+      `Resource ${this.name} changed from state "${this.#state}" to "${next}" after the event "${event}"`,
+    );
     this.#state = next;
   }
 
@@ -130,7 +133,7 @@ export class WatchedResource {
     if (late <= 0n) return state !== "failed";
     this.host.log(
       "error",
-      `A resource's update is ${late / 1_000_000n} ms overdue; its period is ${this.#periodMs} ms.`,
+      `The update of resource "${this.name}" is ${late / 1_000_000n} ms overdue; its poll_period is ${this.#periodMs} ms.`,
     );
     return false;
   }

@@ -52,8 +52,8 @@ describe("resource monitoring (spec services-quorum-cmap-cfg 7.1)", () => {
     node.map.setString(`${LOAD}max`, "0.7");
     start();
     expect(node.log.splice(0)).toEqual([
-      'info Resource memory_used goes from "stopped" to "running" on "config_changed"',
-      'info Resource load_15min goes from "stopped" to "running" on "config_changed"',
+      'info Resource memory_used changed from state "stopped" to "running" after the event "config_changed"',
+      'info Resource load_15min changed from state "stopped" to "running" after the event "config_changed"',
     ]);
     expect(node.map.number(`${MEMORY}current`, "u32")).toBe(60);
     expect(node.map.number(`${LOAD}current`, "dbl")).toBe(0.5);
@@ -63,8 +63,8 @@ describe("resource monitoring (spec services-quorum-cmap-cfg 7.1)", () => {
     expect(state(MEMORY)).toBe("running");
     node.pass(1);
     expect(node.log.splice(0)).toEqual([
-      'info Resource memory_used goes from "running" to "failed" on "failure"',
-      'info Resource load_15min goes from "running" to "failed" on "failure"',
+      'info Resource memory_used changed from state "running" to "failed" after the event "failure"',
+      'info Resource load_15min changed from state "running" to "failed" after the event "failure"',
     ]);
     expect([state(MEMORY), state(LOAD)]).toEqual(["failed", "failed"]);
     expect(node.map.u64(`${MEMORY}last_updated`)).toBe(3_000_000_000n);
@@ -74,7 +74,7 @@ describe("resource monitoring (spec services-quorum-cmap-cfg 7.1)", () => {
     expect([state(MEMORY), node.map.number(`${MEMORY}current`, "u32")]).toEqual(["failed", 10]);
     node.map.setString(`${MEMORY}max`, "61");
     expect(node.log.splice(0)).toEqual([
-      'info Resource memory_used goes from "failed" to "running" on "config_changed"',
+      'info Resource memory_used changed from state "failed" to "running" after the event "config_changed"',
     ]);
   });
 
@@ -84,7 +84,7 @@ describe("resource monitoring (spec services-quorum-cmap-cfg 7.1)", () => {
     node.log.splice(0);
     node.map.setString(`${MEMORY}max`, "xx");
     expect(node.log.splice(0)).toEqual([
-      'info Resource memory_used goes from "running" to "stopped" on "config_changed"',
+      'info Resource memory_used changed from state "running" to "stopped" after the event "config_changed"',
     ]);
     node.pass(10_000);
     expect(node.map.u64(`${MEMORY}last_updated`)).toBe(0n);
@@ -114,8 +114,8 @@ describe("resource monitoring (spec services-quorum-cmap-cfg 7.1)", () => {
     start();
     node.map.setString(`${LOAD}max`, "0.4");
     expect(node.log.splice(0)).toEqual([
-      'info Resource load_15min goes from "stopped" to "running" on "config_changed"',
-      'info Resource load_15min goes from "running" to "failed" on "failure"',
+      'info Resource load_15min changed from state "stopped" to "running" after the event "config_changed"',
+      'info Resource load_15min changed from state "running" to "failed" after the event "failure"',
     ]);
     expect(node.timers.length).toBe(1);
   });
@@ -141,7 +141,7 @@ describe("resource monitoring (spec services-quorum-cmap-cfg 7.1)", () => {
     node.map.delete(`${LOAD}max`);
     expect(node.log.splice(0)).toEqual([
       'warning The keys of resource "load_15min" were deleted',
-      'info Resource load_15min goes from "running" to "stopped" on "config_changed"',
+      'info Resource load_15min changed from state "running" to "stopped" after the event "config_changed"',
     ]);
     expect([node.timers.length, contents()]).toEqual([0, before]);
   });

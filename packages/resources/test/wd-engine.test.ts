@@ -111,7 +111,9 @@ describe("the watchdog (spec services-quorum-cmap-cfg 7.2)", () => {
     device = "untrained";
     node.map.setString("resources.watchdog_device", "/dev/w");
     start();
-    expect(node.log.splice(0)).toContain("warning The watchdog keeps its timeout of 60 s, and refuses 6 s");
+    expect(node.log.splice(0)).toContain(
+      "warning The watchdog refused a timeout of 6 s, and is using 60 s instead",
+    );
     done();
     node.pass(60_000);
     expect(done()).toEqual(["tickle 30000", "tickle 60000"]);
@@ -178,12 +180,12 @@ describe("watched resources (spec services-quorum-cmap-cfg 7.2)", () => {
     resource("resources.system.load_15min.", "none");
     start();
     expect(node.log.splice(0)).toContain(
-      'info Resource load_15min goes from "stopped" to "running" on "config_changed"',
+      'info Resource load_15min changed from state "stopped" to "running" after the event "config_changed"',
     );
     expect(node.map.u64("resources.system.load_15min.poll_period")).toBe(6000n);
     resource(MY, "quit");
     expect(node.log.splice(0)).toEqual([
-      'info Resource my goes from "stopped" to "running" on "config_changed"',
+      'info Resource my changed from state "stopped" to "running" after the event "config_changed"',
     ]);
     node.map.setString("resources.other.x.state", "running");
     node.map.setString("resources.process.x.y.state", "running");
@@ -200,7 +202,7 @@ describe("watched resources (spec services-quorum-cmap-cfg 7.2)", () => {
     ]);
     node.map.setString(`${MY}recovery`, "reboot");
     expect(node.log.splice(0)).toEqual([
-      'info Resource my goes from "stopped" to "running" on "config_changed"',
+      'info Resource my changed from state "stopped" to "running" after the event "config_changed"',
     ]);
   });
 
@@ -220,8 +222,8 @@ describe("watched resources (spec services-quorum-cmap-cfg 7.2)", () => {
     expect(node.log.splice(0)).toEqual([]);
     node.pass(4000);
     expect(node.log.splice(0)).toEqual([
-      `crit ${recovery} resource "my" failed!`,
-      'info Resource my goes from "running" to "failed" on "failure"',
+      `crit Resource "my" has failed; its recovery action is "${recovery}"`,
+      'info Resource my changed from state "running" to "failed" after the event "failure"',
       ...lines,
     ]);
     expect(done()).toEqual(expected);
@@ -237,16 +239,16 @@ describe("watched resources (spec services-quorum-cmap-cfg 7.2)", () => {
     expect(node.log.splice(0)).toEqual([]);
     node.pass(1000);
     expect(node.log.splice(0)).toEqual([
-      "error A resource's update is 1000 ms overdue; its period is 1000 ms.",
-      'crit other resource "my" failed!',
-      'info Resource my goes from "running" to "failed" on "failure"',
+      'error The update of resource "my" is 1000 ms overdue; its poll_period is 1000 ms.',
+      'crit Resource "my" has failed; its recovery action is "other"',
+      'info Resource my changed from state "running" to "failed" after the event "failure"',
     ]);
     node.pass(10_000);
     expect(node.log.splice(0)).toEqual([]);
     node.map.setU64(`${MY}last_updated`, node.monotonicNs());
     node.map.setString(`${MY}state`, "running again");
     expect(node.log.splice(0)).toEqual([
-      'info Resource my goes from "failed" to "running" on "config_changed"',
+      'info Resource my changed from state "failed" to "running" after the event "config_changed"',
     ]);
   });
 
@@ -258,7 +260,7 @@ describe("watched resources (spec services-quorum-cmap-cfg 7.2)", () => {
     start();
     change();
     node.pass(12_000);
-    expect(node.log.splice(0)).toContain('crit other resource "my" failed!');
+    expect(node.log.splice(0)).toContain('crit Resource "my" has failed; its recovery action is "other"');
   });
 
   it("log an error when the system refuses their reboot, and the node continues", () => {
@@ -325,7 +327,7 @@ describe("watched resources (spec services-quorum-cmap-cfg 7.2)", () => {
     node.pass(999);
     expect(node.log.splice(0)).toEqual([]);
     node.pass(1);
-    expect(node.log.splice(0)[0]).toBe('crit other resource "my" failed!');
+    expect(node.log.splice(0)[0]).toBe('crit Resource "my" has failed; its recovery action is "other"');
     node.map.setU64(`${MY}poll_period`, 3n);
     expect(node.log.splice(0)[0]).toBe(
       "warning poll_period of my must be between 500 and 120000 ms, but is 3",
@@ -342,7 +344,7 @@ describe("watched resources (spec services-quorum-cmap-cfg 7.2)", () => {
     expect(node.log.splice(0)).toEqual(['warning The keys of resource "my" were deleted']);
     node.map.setString(`${MY}state`, "running");
     expect(node.log.splice(0)).toEqual([
-      'info Resource my goes from "stopped" to "running" on "config_changed"',
+      'info Resource my changed from state "stopped" to "running" after the event "config_changed"',
     ]);
   });
 

@@ -91,7 +91,7 @@ function checkFaults(faults: readonly Fault[], nodeCount: number, durationMs: nu
     const fault = checkedFault(item, where, nodeCount);
     if (endOf(fault) > durationMs)
       throw new Error(
-        `${where}: it ends at ${endOf(fault)} ms, but durationMs is ${durationMs}. Raise durationMs.`,
+        `${where}: the fault ends at ${endOf(fault)} ms, but durationMs is ${durationMs}. Raise durationMs.`,
       );
     if ("link" in fault && fault.link)
       throw new Error(`${where}: link must be 0, because the nodes have only one link`);
@@ -103,7 +103,7 @@ function checkFaultsFollowStart(faults: readonly Fault[], servedAtMs: number | n
   const early = faults.findIndex(({ atMs }) => servedAtMs === null || atMs < servedAtMs);
   if (early === -1) return;
   throw new Error(
-    `faults[${early}]: it begins before the service has started on all nodes, so it tests no failover. Raise atMs to ${FIRST_FAULT_MS} or more.`,
+    `faults[${early}]: the fault begins before the service has started on all nodes, so it tests no failover. Raise atMs to ${FIRST_FAULT_MS} or more.`,
   );
 }
 
@@ -123,7 +123,7 @@ export async function runService<State, Client, Told>(
   const skipped = faults?.findIndex((fault) => skippedFaults.includes(fault)) ?? -1;
   if (skipped !== -1)
     throw new Error(
-      `faults[${skipped}]: its node is already down at that time, because of another fault or the upgrade. Change atMs.`,
+      `faults[${skipped}]: the fault's node is already down at that time, because of another fault or the upgrade. Change atMs.`,
     );
   if (violation === null) return;
   throw new Error(`${describeFailure(violation)}\nTo repeat this run, pass seeds: [${workload.run.seed}].`, {

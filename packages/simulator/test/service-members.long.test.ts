@@ -74,13 +74,13 @@ describe("scripted faults", () => {
   it.each<[unknown, string]>([
     [kill, "faults must be a list of faults"],
     [[kill, { ...kill, node: 4 }], "faults[1]: node must be a node from 1 to 3"],
-    [[{ ...kill, forMs: 6001 }], "faults[0]: it ends at 8001 ms, but durationMs is 8000"],
+    [[{ ...kill, forMs: 6001 }], "faults[0]: the fault ends at 8001 ms, but durationMs is 8000"],
     [[{ kind: "link", link: 1, nodes: [1], loss: 1, atMs: 0, forMs: 1 }], "faults[0]: link must be 0"],
-    [[kill, { ...kill, atMs: 3000 }], "faults[1]: its node is already down"],
-    [[{ ...kill, atMs: 0 }], "faults[0]: it begins before the service has started on all nodes"],
+    [[kill, { ...kill, atMs: 3000 }], "faults[1]: the fault's node is already down"],
+    [[{ ...kill, atMs: 0 }], "faults[0]: the fault begins before the service has started on all nodes"],
     [
       [kill, { kind: "partition", sides: [[1]], atMs: 1, forMs: 1000 }],
-      "faults[1]: it begins before the service",
+      "faults[1]: the fault begins before the service",
     ],
   ])("are refused if they would not happen as written (%#)", async (faults, text) => {
     const run = simulateService(viewService(true), { ...options, faults: faults as Fault[] });

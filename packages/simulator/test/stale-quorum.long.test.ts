@@ -28,7 +28,7 @@ describe("two of five nodes are cut off, and lose 90 % between them (spec servic
     const outcomes = await run([]);
     for (const { lostQuorum } of outcomes) expect([...lostQuorum].sort()).toEqual(minority);
     const texts = outcomes.flatMap(({ log }) => log.map(({ text }) => text));
-    expect(texts).toContainEqual(expect.stringContaining("This node gives up its quorum"));
+    expect(texts).toContainEqual(expect.stringContaining("This node is giving up its quorum"));
   });
 
   it("each of our nodes then has a ring of its own, in which its programs get their messages back", async () => {
@@ -73,6 +73,6 @@ it("on knet, our node gives up its quorum next to a C node whose tokens it never
   });
   expect(lostQuorum).toContain(4);
   expect(log.map(({ text }) => text)).toContainEqual(
-    expect.stringContaining("This node gives up its quorum"),
+    expect.stringContaining("This node is giving up its quorum"),
   );
 });

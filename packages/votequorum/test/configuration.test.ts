@@ -225,7 +225,7 @@ describe("changes at run time (spec services-quorum-cmap-cfg 3.10)", () => {
     for (const key of [...one.map.keys("nodelist.")]) one.map.delete(key);
     one.map.setNumber("config.totemconfig_reload_in_progress", "u8", 0);
     cluster.settle();
-    expect(one.log).toContain("crit The votes stay as they were");
+    expect(one.log).toContain("crit The previous vote settings remain in effect");
     expect(one.client().info()).toMatchObject({ expectedVotes: 2, votes: 1 });
   });
 

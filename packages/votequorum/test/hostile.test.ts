@@ -91,7 +91,9 @@ describe("hostile messages on the ring", () => {
     const bytes = deviceRegistration.encode({ operation: 1, name: "QD" });
     node.deliver(1, { fn: RING_FN.deviceRegistration, bytes });
     expect(node.client().info()).toMatchObject({ deviceName: "", flags: 0 });
-    expect(node.log.at(-1)).toBe("warning No client is waiting for this registration of a quorum device");
+    expect(node.log.at(-1)).toBe(
+      "warning Ignoring the registration of a quorum device, because no client is waiting for it",
+    );
   });
 
   it("votes of an unknown node are logged and ignored, and sums beyond 32 bits wrap as in C", () => {

@@ -40,7 +40,9 @@ describe("a node whose candidates lack the votes (spec services-quorum-cmap-cfg 
     expect(isQuorateAfter(TOKEN_MS - 1)).toBe(true);
     expect(isQuorateAfter(1)).toBe(false);
     expect(reasons).toEqual([{ kind: "quorumExpired", nodeIds: [1, 2], ms: TOKEN_MS }]);
-    expect(node.log.at(-1)).toMatch(/^warning This node gives up its quorum: .*\(node 1, node 2\).* 3.0 s/);
+    expect(node.log.at(-1)).toMatch(
+      /^warning This node is giving up its quorum: .*\(node 1, node 2\).* 3.0 s/,
+    );
   });
 
   it("tells votequorum's clients, and changes no count", () => {

@@ -148,7 +148,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
       restart({ "totem.config_version": 1 }, [2]),
       quorate("1,3"),
     ],
-    log: /Copy the current corosync.conf to it/,
+    log: /Copy the current corosync.conf to this node/,
     follow: [copyThirdFile, restart({}, [2])],
   },
   "a node that runs with the package's example": {

@@ -82,7 +82,7 @@ it.concurrent("a node that encrypts with @noble shares a ring, and its file, wit
 
 describe.concurrent("a new key that one member lacks", () => {
   const config: ConfigOptions = { ...TWO_LINKS, links: 1 };
-  const NAMED = /(not been loaded by node 3$|but node 3 left the ring without having loaded it)/;
+  const NAMED = /(not been loaded by node 3$|but node 3 left the ring without having loaded that key)/;
 
   it.each<[string, Mix, boolean]>([
     ["keeps the ring if no C member has it", ["ts", "ts", "c"], false],

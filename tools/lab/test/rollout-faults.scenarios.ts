@@ -35,7 +35,7 @@ describe("corosync-cluster apply under faults", { timeout: 300_000 }, () => {
     for (const number of ALL)
       await cluster()
         .node(number)
-        .waitForLog(/Returned to config_version 1/);
+        .waitForLog(/Rolled back to config_version 1/);
     await cluster().waitForRing(ALL);
     expect(files()).toEqual(old);
     await lab.heal();
@@ -54,7 +54,7 @@ describe("corosync-cluster apply under faults", { timeout: 300_000 }, () => {
     await apply(host(1), edit, "--yes");
     await cluster()
       .start(3)
-      .waitForLog(/Took over corosync.conf/);
+      .waitForLog(/Adopted corosync.conf/);
     await cluster().waitForRing(ALL);
     expect(files().size).toBe(1);
   });

@@ -73,7 +73,7 @@ describe("changes of corosync.conf on all nodes", () => {
     for (const number of [1, 2])
       await cluster()
         .node(number)
-        .waitForLog(/Returned to config_version 1/);
+        .waitForLog(/Rolled back to config_version 1/);
     expect(await value(2, "runtime.config.totem.token")).toBe("3650");
     expect(files(1, 2, 3)).toEqual(new Set([old]));
   });
@@ -91,7 +91,7 @@ describe("changes of corosync.conf on all nodes", () => {
     expect(await json()).toMatchObject({ changed: false, configVersion: "2" });
 
     const node = cluster().start(3);
-    await node.waitForLog(/Conflict: \S+ was written in another way/);
+    await node.waitForLog(/Conflict: \S+ was written outside a corosync-cluster rollout/);
     await node.process.exited;
     await cluster().waitForRing([1, 2]);
     expect(etc(host(3))).toBe(old);
@@ -163,7 +163,7 @@ describe("changes of corosync.conf on all nodes", () => {
     missAddition();
     await cluster()
       .start(3)
-      .waitForLog(/Took over corosync.conf with config_version 5/);
+      .waitForLog(/Adopted corosync.conf with config_version 5/);
     await cluster().waitForRing([1, 2, 3, 4]);
   });
 

@@ -137,13 +137,13 @@ function cryptoDelivered(host: ServiceHost, crypto: CryptoChange, nodeId: number
   if (fields === null) malformed(host, nodeId, "crypto_reconfig", message);
   else if (PHASES.includes(fields.phase)) crypto.delivered(nodeId, fields.phase, announcedSuite(fields));
   else {
-    const text = `from node ${nodeId}: crypto_reconfig of the unknown phase ${fields.phase}`;
+    const text = `Node ${nodeId} sent a crypto_reconfig message with the unknown phase ${fields.phase}`;
     host.logRarely("warning", `phase ${nodeId}`, text);
   }
 }
 
 function malformed(host: ServiceHost, nodeId: number, name: string, message: ByteSpan): void {
-  const text = `from node ${nodeId}: malformed ${name} of ${message.length} bytes`;
+  const text = `Node ${nodeId} sent a malformed ${name} message of ${message.length} bytes`;
   host.logRarely("warning", `${name} ${nodeId}`, text);
 }
 

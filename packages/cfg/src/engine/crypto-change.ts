@@ -181,10 +181,10 @@ export class CryptoChange {
     const why =
       change.forcedBy === null
         ? ""
-        : `Node ${change.forcedBy} runs C Corosync, which does not wait for the others. `;
+        : `Node ${change.forcedBy} runs C Corosync, which switches keys without waiting for the other nodes. `;
     const text = change.activated
-      ? `The new key is in use, but node ${nodes} left the ring without having loaded it. ${why}Install the new key on node ${nodes} and reload there.`
-      : `During the change of key, node ${nodes} left the ring. If it runs C Corosync, it has switched to the new key without waiting, and returns when all members have loaded that key.`;
+      ? `The new key is in use, but node ${nodes} left the ring without having loaded that key. ${why}Install the new key on node ${nodes} and reload there.`
+      : `During the change of key, node ${nodes} left the ring. If that node runs C Corosync, it has switched to the new key without waiting, and will rejoin when all members have loaded that key.`;
     this.host.log("warning", text);
   }
 
@@ -194,8 +194,8 @@ export class CryptoChange {
     const nodes = waitedFor.join(", ");
     if (nodes === "") return;
     const text = change.activated
-      ? `The old key is kept: it may still be used by node ${nodes}`
-      : `The new key is not used yet: it has not been loaded by node ${nodes}`;
+      ? `The old encryption key is still accepted, because node ${nodes} may still be using it`
+      : `The new encryption key is not in use yet, because it has not been loaded by node ${nodes}`;
     this.host.log("warning", text);
     if (change.activated) return;
     change.isBlocked = true;

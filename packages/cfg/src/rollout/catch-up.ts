@@ -114,7 +114,11 @@ export class CatchUp {
         if (this.#mayTransfer) handle(nodeId, json);
       } catch (error) {
         if (!(error instanceof CodecError)) throw error;
-        this.#host.logRarely("warning", `datagram ${nodeId}`, `from node ${nodeId}: ${error.message}`);
+        this.#host.logRarely(
+          "warning",
+          `datagram ${nodeId}`,
+          `Malformed message from node ${nodeId}: ${error.message}`,
+        );
       }
     });
   }
@@ -160,11 +164,12 @@ export class CatchUp {
   #logConflict(nodeId: number, theirs: FileStamp, own = this.#environment.store.running.stamp): void {
     if (this.#conflicts.get(nodeId) === own.digest + theirs.digest) return;
     this.#conflicts.set(nodeId, own.digest + theirs.digest);
-    const provenance = ({ sequence }: FileStamp) => (sequence > 0 ? "by corosync-cluster" : "in another way");
+    const provenance = ({ sequence }: FileStamp) =>
+      sequence > 0 ? "by corosync-cluster" : "outside a corosync-cluster rollout";
     this.#host.log(
       "warning",
       `Conflict: ${this.#environment.store.path} was written ${provenance(own)}, and differs from the file of node ` +
-        `${nodeId}, which was written ${provenance(theirs)}. It is not replaced`,
+        `${nodeId}, which was written ${provenance(theirs)}. This node's file is not replaced`,
     );
   }
 
@@ -223,12 +228,12 @@ export class CatchUp {
         next();
         return;
       }
-      host.log("error", `Could not take over ${what}: ${error}`);
+      host.log("error", `Could not adopt ${what}: ${error}`);
       giveUp();
     };
     const loaded = unless(() => {
       this.#isAdopting = false;
-      host.log("notice", `Took over ${what}`);
+      host.log("notice", `Adopted ${what}`);
       this.committed();
     });
     const installed = unless(() => store.load(text, loaded));
@@ -237,7 +242,7 @@ export class CatchUp {
     store.check(text, ({ error, nodeIds, diskDigest }) => {
       const checked = unless(() => store.stage(text, diskDigest, staged));
       if (this.#replaceable(stamp).includes(diskDigest))
-        checked(error ?? (nodeIds === null ? "it does not list this node" : null));
+        checked(error ?? (nodeIds === null ? "the file does not list this node" : null));
       else {
         this.#logConflict(nodeId, stamp, { ...store.running.stamp, digest: diskDigest, sequence: 0 });
         giveUp();

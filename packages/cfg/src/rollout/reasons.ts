@@ -3,11 +3,11 @@ const TEXTS = {
   notAuthenticated: () =>
     "the ring is not authenticated, so anyone on its network could send a file. Set totem.crypto_hash",
   keyNotEncrypted: () =>
-    "the file holds totem.key, perhaps in a comment, and the ring is not encrypted. Use totem.keyfile, or set totem.crypto_cipher",
+    "the file contains totem.key, perhaps in a comment, and the ring is not encrypted. Use totem.keyfile, or set totem.crypto_cipher",
   overtaken: () => "another change came first",
   inProgress: () => "another change is in progress",
   membersChanged: () => "the members have changed",
-  ringStalled: () => "the ring does not carry messages",
+  ringStalled: () => "the ring is not delivering messages",
   timedOut: () => "the request has timed out",
   newerFile: (nodes: string) => `${nodes} has a newer file`,
   unusable: (nodes: string) => `${nodes} cannot use the file`,
@@ -16,7 +16,7 @@ const TEXTS = {
   lost: (nodes: string) => `the ring lost ${nodes}`,
   ringBroke: () => "the ring broke and formed again",
   gaveUp: (nodes: string) => `${nodes} restarted or gave up`,
-  notQuorate: (nodes: string) => `${nodes} is not quorate with the file`,
+  notQuorate: (nodes: string) => `${nodes} is not quorate with the new file`,
   keysDiffer: () => "the members have not all loaded the same key, cipher and hash",
   noAnswer: (nodes: string, { ms = 0 }: Fields) => `no answer came from ${nodes} in ${ms / 1000} s`,
   loadFailed: (nodes: string, { error }: Fields) => `${nodes} could not load the file: ${error}`,

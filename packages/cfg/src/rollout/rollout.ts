@@ -321,7 +321,7 @@ export class Rollout {
     };
     this.#enter(change, "finishing");
     if (change.removed.includes(host.nodeId)) {
-      host.log("notice", "This node has been removed from the cluster, and stops");
+      host.log("notice", "This node has been removed from the cluster, and is stopping");
       done(null);
       environment.stop();
       return;
@@ -368,7 +368,7 @@ export class Rollout {
     if (!change.proposal.isDryRun) {
       this.#host.log(
         "warning",
-        `The new corosync.conf is not installed, because ${describeRolloutReasons(reasons)}`,
+        `The new corosync.conf was not installed, because ${describeRolloutReasons(reasons)}`,
       );
       // The staged file is this node's consent to take the file from a node that has committed it.
       if (result !== "unknown") this.#environment.store.discard();
@@ -385,8 +385,8 @@ export class Rollout {
         host.setTimer(RESTORE_INTERVAL_MS, () => this.#restore(attempts - 1, done));
         return;
       }
-      if (error === null) host.log("notice", `Returned to config_version ${store.running.stamp.version}`);
-      else host.log("crit", `Could not return to the old corosync.conf: ${error}`);
+      if (error === null) host.log("notice", `Rolled back to config_version ${store.running.stamp.version}`);
+      else host.log("crit", `Could not roll back to the old corosync.conf: ${error}`);
       done();
     });
   }

@@ -147,7 +147,7 @@ const METRICS: readonly Metric[] = [
   {
     type: "gauge",
     name: "corosync_crypto_change_blocked",
-    help: "1 for each member that has not loaded a new key, cipher or hash; in_use is the cipher and hash meanwhile",
+    help: "1 for each member that has not loaded a new key, cipher or hash; in_use names the cipher and hash that are still in use",
     read: ({ nodes, blockedCrypto }) =>
       nodes.flatMap((node) =>
         blockedCrypto?.nodeIds.includes(node.nodeId)
@@ -188,7 +188,7 @@ const METRICS: readonly Metric[] = [
   {
     type: "gauge",
     name: "corosync_link_queue_delay_seconds",
-    help: "Delay of a link that counts as slow, otherwise 0 (knet; not on a C daemon)",
+    help: "Queueing delay of a link if the link counts as slow, otherwise 0 (knet; not on a C daemon)",
     read: (status) => linkSamples(status, "queueDelayMs", MS_PER_SECOND),
   },
   {
@@ -297,7 +297,7 @@ const METRICS: readonly Metric[] = [
   {
     type: "counter",
     name: "corosync_rings_formed_total",
-    help: "Rings that this node has been in",
+    help: "Number of rings that this node has been a member of",
     read: statistic("srp.operational_entered"),
   },
   {
@@ -327,7 +327,7 @@ const METRICS: readonly Metric[] = [
   {
     type: "gauge",
     name: "corosync_unclean_restart_age_seconds",
-    help: "Time since this daemon started, if the previous one was not shut down; otherwise absent (not on a C daemon)",
+    help: "Time since this daemon started, if the previous daemon was not shut down cleanly; otherwise absent (not on a C daemon)",
     read: statistic("unclean_restart_age", MS_PER_SECOND),
   },
   {
@@ -349,7 +349,11 @@ const METRICS: readonly Metric[] = [
     help: "Whether a defined service is in each state on this node",
     read: ({ services }) => services.flatMap(stateSamples),
   },
-  serviceGauge("version", "Version at which the ring runs a service", ({ version }) => version),
+  serviceGauge(
+    "version",
+    "Version of a defined service that the cluster is running",
+    ({ version }) => version,
+  ),
   serviceGauge(
     "declared_version",
     "Version of a service's code on this node",

@@ -62,7 +62,7 @@ export async function ringReason(
     return await abortable(probe(), signal);
   } catch (error) {
     if (!signal.aborted) throw error;
-    return `the ring did not deliver a message within ${timeoutMs} ms: its members are changing, or it is overloaded`;
+    return `the ring did not deliver a message within ${timeoutMs} ms: the membership is changing, or the ring is overloaded`;
   }
 }
 

@@ -72,7 +72,7 @@ export class ConfigVersion implements SyncCallbacks {
   }
 
   #exit(highest: bigint, own: bigint): void {
-    const text = `Received config version (${highest}), but this node has an older one (${own}) and exits. Copy the current corosync.conf to it.`;
+    const text = `Received config version (${highest}), but this node has an older version (${own}) and is exiting. Copy the current corosync.conf to this node.`;
     this.#host.log("error", text);
     this.#outdated(text);
   }
@@ -112,7 +112,7 @@ export class ConfigVersion implements SyncCallbacks {
   }
 
   #warnMalformed(nodeId: number, reason: string): void {
-    this.#host.logRarely("warning", `version ${nodeId}`, `from node ${nodeId}: ${reason}`);
+    this.#host.logRarely("warning", `version ${nodeId}`, `Malformed message from node ${nodeId}: ${reason}`);
   }
 
   #announceChange(): void {

@@ -8,7 +8,7 @@ import type { CpgReceiver } from "./group-options.ts";
 export function warnOfMissed(group: Uint8Array, { nodeId, pid }: CpgMissed): void {
   process.emitWarning(
     `This process missed a message from process ${pid} of node ${nodeId} in group ` +
-      `"${groupText(group)}". Handle the event "missed", and ask the others for their state again.`,
+      `"${groupText(group)}". Handle the event "missed", and ask the other group members to send their state again.`,
     "ClusterWarning",
   );
 }

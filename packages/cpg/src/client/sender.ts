@@ -194,5 +194,8 @@ function requireBytes(bytes: Uint8Array): void {
 
 function requirePossibleLength({ length }: Uint8Array): void {
   if (length > MAX_MESSAGE_BYTES)
-    throw new CsError("CS_ERR_TOO_BIG", `cpg multicast of ${length} bytes, more than ${MAX_MESSAGE_BYTES}`);
+    throw new CsError(
+      "CS_ERR_TOO_BIG",
+      `cpg multicast of ${length} bytes (the limit is ${MAX_MESSAGE_BYTES})`,
+    );
 }

@@ -149,7 +149,7 @@ function procLeaveDelivered(
   if (change === null) return;
   // Check the reason, because it is passed to clients. A join's reason is never read (spec services-cpg-sam 4.1).
   if (change.reason !== REASON.leave && change.reason !== REASON.procDown) {
-    const text = `leave with reason ${change.reason} from node ${nodeId} is malformed`;
+    const text = `A group leave message with reason ${change.reason} from node ${nodeId} is malformed`;
     membership.host.logRarely("warning", `change ${nodeId}`, text);
     return;
   }

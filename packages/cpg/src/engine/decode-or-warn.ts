@@ -15,7 +15,11 @@ export function decodeOrWarn<T>(
     return decode();
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
-    host.logRarely("warning", `${subject} ${nodeId}`, `from node ${nodeId}: ${error.message}`);
+    host.logRarely(
+      "warning",
+      `${subject} ${nodeId}`,
+      `Malformed message from node ${nodeId}: ${error.message}`,
+    );
     return null;
   }
 }

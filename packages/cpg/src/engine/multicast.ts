@@ -34,20 +34,28 @@ export class Multicast {
     const { host } = this.membership;
     const dataBytes = request.length - mcastRequest.size;
     if (dataBytes < 0 || request.u32(mcastRequest.at.messageLength) > dataBytes) {
-      host.logRarely("warning", "mcast request", `mcast request of ${request.length} bytes is malformed`);
+      host.logRarely(
+        "warning",
+        "mcast request",
+        `A client's multicast request of ${request.length} bytes is malformed`,
+      );
       return "done";
     }
     if (!connection.maySend) {
       host.logRarely(
         "warning",
         "mcast state",
-        `mcast from pid ${connection.pid} was dropped: it is not in a group`,
+        `A multicast from pid ${connection.pid} was dropped, because the process is not in a group`,
       );
       return "done";
     }
     const length = request.u32(mcastRequest.at.messageLength);
     if (length > MAX_ATOMIC_MESSAGE_BYTES || mcastHeader.size + length > host.maxMessageBytes) {
-      host.logRarely("warning", "mcast length", `mcast of ${length} bytes is too long and was dropped`);
+      host.logRarely(
+        "warning",
+        "mcast length",
+        `A client's multicast of ${length} bytes is too long and was dropped`,
+      );
       return "done";
     }
     connection.mcast.setU32(mcastHeader.at.messageLength, length);
@@ -176,7 +184,7 @@ export class Multicast {
   }
 
   #malformed(nodeId: number, message: ByteSpan): void {
-    const text = `message of ${message.length} bytes from node ${nodeId} is malformed`;
+    const text = `A group message of ${message.length} bytes from node ${nodeId} is malformed`;
     this.membership.host.logRarely("warning", `message ${nodeId}`, text);
   }
 

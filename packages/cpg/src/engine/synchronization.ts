@@ -108,7 +108,12 @@ export class Synchronization implements SyncCallbacks {
     const { host } = this.membership;
     decodeOrWarn(host, "state", nodeId, () => {
       const isStored = this.#joinlists.add(nodeId, message);
-      if (!isStored) host.logRarely("warning", "joinlist", `too many joinlist entries from node ${nodeId}`);
+      if (!isStored)
+        host.logRarely(
+          "warning",
+          "joinlist",
+          `Node ${nodeId} sent too many joinlist entries (group members) during the synchronization`,
+        );
     });
   }
 

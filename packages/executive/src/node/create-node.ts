@@ -293,7 +293,7 @@ class RunningNode implements ClusterNode {
         this.#platform.log(
           "WD",
           "error",
-          `This node cannot trigger a ${how} of the machine, and stops instead`,
+          `This node cannot trigger a ${how} of the machine, so the node is stopping instead`,
         );
         this.die();
       },

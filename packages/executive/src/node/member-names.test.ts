@@ -63,7 +63,7 @@ it("gives a member its address when its name appears, and logs the wait once", a
   expect(changed).toEqual([2]);
   expect(warnings).toEqual([]);
   expect(logs).toEqual([
-    "warning: The name n2 of node 2 does not resolve. The node is absent until it does.",
+    "warning: The name n2 of node 2 does not resolve. The node is treated as absent until its name resolves.",
     "notice: The name n2 of node 2 resolves to 10.0.0.2",
   ]);
 });
@@ -169,19 +169,19 @@ it.each([
     answers: { n2: ["10.0.0.2"], n3: ["10.0.0.2"] },
     expected: ["10.0.0.2", null],
     warning:
-      "The name n3 of node 3 resolves to 10.0.0.2, where node 2 (n2) has the same port. Correct the name, or give each node its own address or port.",
+      "The name n3 of node 3 resolves to 10.0.0.2, but node 2 (n2) already uses that address with the same port. Correct the name, or give each node its own address or port.",
   },
   {
     answers: { n2: ["10.0.0.1"] },
     expected: [null, null],
     warning:
-      "The name n2 of node 2 resolves to 10.0.0.1, where this node (10.0.0.1) has the same port. Correct the name, or give each node its own address or port.",
+      "The name n2 of node 2 resolves to 10.0.0.1, but this node (10.0.0.1) already uses that address with the same port. Correct the name, or give each node its own address or port.",
   },
   {
     answers: { n2: ["fd00::2"] },
     expected: [null, null],
     warning:
-      "The name n2 of node 2 resolves only to fd00::2, but this node uses 10.0.0.1. Give it an IPv4 address.",
+      "The name n2 of node 2 resolves only to fd00::2, but this node uses 10.0.0.1. Give the name an IPv4 address.",
   },
 ])("warns once about $answers", async ({ answers, expected, warning }) => {
   const { hosts, addresses, warnings } = start([SELF, named(2), named(3)]);
@@ -226,7 +226,7 @@ it("repeats a change that the transport could not apply", async () => {
   });
   await pass(5000);
   expect(ring.setMemberList).toHaveBeenCalledTimes(2);
-  expect(logs.at(-1)).toBe("error: A new address could not be applied yet: EMFILE");
+  expect(logs.at(-1)).toBe("error: The new address of a member could not be applied yet: EMFILE");
 });
 
 it("has no timer without names", () => {

@@ -229,11 +229,13 @@ export class MemberNames {
     const own = this.#addressOf(this.#self, name.link);
     if (answers.length > 0 && own !== null) {
       const problem = `resolves only to ${answers.join(", ")}, but this node uses ${own}.`;
-      this.#report(name, "family", `${problem} Give it an ${familyOf(own)} address.`);
+      this.#report(name, "family", `${problem} Give the name an ${familyOf(own)} address.`);
       return;
     }
     const effect =
-      current === null ? "The node is absent until it does" : `Its last address ${current} is kept`;
+      current === null
+        ? "The node is treated as absent until its name resolves"
+        : `The node's last known address ${current} remains in use`;
     this.#report(name, "unresolved", `does not resolve. ${effect}.`);
   }
 
@@ -242,7 +244,7 @@ export class MemberNames {
     const name = this.#member(this.#self)?.names?.[link] ?? null;
     if (name === null || this.#hasReportedLoopback) return;
     this.#hasReportedLoopback = true;
-    const message = `The name ${name} of this node resolves to ${own}, which ${text} cannot reach from another machine. Correct it, usually in /etc/hosts, and restart this node.`;
+    const message = `The name ${name} of this node resolves to ${own}, which ${text} cannot reach from another machine. Correct the name's address, usually in /etc/hosts, and restart this node.`;
     this.#platform.log("TOTEM", "warning", message);
     this.#platform.warn?.(message);
   }
@@ -276,7 +278,11 @@ export class MemberNames {
     const who = nodeId === this.#self ? "this node" : `node ${nodeId}`;
     const holder = `${who} (${names?.[name.link] ?? address})`;
     const advice = "Correct the name, or give each node its own address or port.";
-    this.#report(name, "conflict", `resolves to ${address}, where ${holder} has the same port. ${advice}`);
+    this.#report(
+      name,
+      "conflict",
+      `resolves to ${address}, but ${holder} already uses that address with the same port. ${advice}`,
+    );
     // The warning names both members, so it is not repeated for the other one.
     other?.reported.add("conflict");
   }
@@ -311,7 +317,11 @@ export class MemberNames {
     this.#mustReapply = false;
     this.#ring.setMemberList(members).catch(({ message }: Error) => {
       if (!isRepeat)
-        this.#platform.log("TOTEM", "error", `A new address could not be applied yet: ${message}`);
+        this.#platform.log(
+          "TOTEM",
+          "error",
+          `The new address of a member could not be applied yet: ${message}`,
+        );
       this.#mustReapply = true;
     });
   }

@@ -81,15 +81,15 @@ describe("keys of totem that are written while the ring runs (spec config 7.2)",
   });
 
   it.each([
-    ["block_unlisted_ips str no", "only transport udpu uses it", {}],
-    ["block_unlisted_ips str no", "only transport udpu uses it", { knet: false }],
-    ["downcheck u32 77", "only transports udp and udpu use it", {}],
-    ["knet_compression_model str zlib", "change it in corosync.conf", {}],
-    ["knet_compression_threshold u32 500", "change it in corosync.conf", {}],
-    ["knet_mtu u32 575", "it must be 0 or between 576 and 65535, but is 575", {}],
-    ["knet_mtu u32 65536", "it must be 0 or between 576 and 65535, but is 65536", {}],
-    ["knet_mtu u32 1200", "only transport knet uses it", { knet: false }],
-    ["knet_mtu u32 1200", "it is read only when the node starts", { applyMtu: null }],
+    ["block_unlisted_ips str no", "only transport udpu uses this key", {}],
+    ["block_unlisted_ips str no", "only transport udpu uses this key", { knet: false }],
+    ["downcheck u32 77", "only transports udp and udpu use this key", {}],
+    ["knet_compression_model str zlib", "change this key in corosync.conf", {}],
+    ["knet_compression_threshold u32 500", "change this key in corosync.conf", {}],
+    ["knet_mtu u32 575", "the value must be 0 or between 576 and 65535, but is 575", {}],
+    ["knet_mtu u32 65536", "the value must be 0 or between 576 and 65535, but is 65536", {}],
+    ["knet_mtu u32 1200", "only transport knet uses this key", { knet: false }],
+    ["knet_mtu u32 1200", "this key is read only at startup", { applyMtu: null }],
   ])("are not shown as effective if they are not: %s, %s", (write, reason, more) => {
     const applyMtu = vi.fn();
     const { map, log, applied } = start(1, { knet: true, transport: {}, applyMtu, ...more });
@@ -158,7 +158,10 @@ describe("trigger keys (spec config 7.2)", () => {
   it("form a new ring for any value except no, and are reset to no", () => {
     const { map, done } = start();
     map.setString("runtime.force_gather", "yes");
-    expect(done).toEqual(["error Forming a new ring on request", "gather while no"]);
+    expect(done).toEqual([
+      "error Forming a new ring on request, because runtime.force_gather was set",
+      "gather while no",
+    ]);
     map.setNumber("runtime.force_gather", "u8", 0);
     expect(done).toHaveLength(4);
     map.delete("runtime.force_gather");

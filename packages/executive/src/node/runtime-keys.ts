@@ -73,18 +73,20 @@ function unusableKeys(
   { knet, transport, applyMtu }: ChangingRing,
 ): ReadonlyMap<string, string> {
   const reasons = new Map<string, string>();
-  if (!transport.setBlockUnlistedIps) reasons.set("totem.block_unlisted_ips", "only transport udpu uses it");
-  if (!transport.setDowncheckMs) reasons.set("totem.downcheck", "only transports udp and udpu use it");
+  if (!transport.setBlockUnlistedIps)
+    reasons.set("totem.block_unlisted_ips", "only transport udpu uses this key");
+  if (!transport.setDowncheckMs) reasons.set("totem.downcheck", "only transports udp and udpu use this key");
   if (!knet || applyMtu === null) {
     for (const key of [...MTU_KEYS, ...COMPRESSION_KEYS])
-      reasons.set(key, knet ? "it is read only when the node starts" : "only transport knet uses it");
+      reasons.set(key, knet ? "this key is read only at startup" : "only transport knet uses this key");
     return reasons;
   }
-  for (const key of COMPRESSION_KEYS) reasons.set(key, "change it in corosync.conf on all nodes, and reload");
+  for (const key of COMPRESSION_KEYS)
+    reasons.set(key, "change this key in corosync.conf on all nodes, and reload");
   const bytes = published.number(EFFECTIVE + MTU, "u32");
   const { min, max } = MTU_BYTES;
   if (bytes && (bytes < min || bytes > max))
-    reasons.set(MTU, `it must be 0 or between ${min} and ${max}, but is ${bytes}`);
+    reasons.set(MTU, `the value must be 0 or between ${min} and ${max}, but is ${bytes}`);
   return reasons;
 }
 

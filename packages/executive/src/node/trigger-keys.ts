@@ -22,7 +22,7 @@ export function watchTriggers(map: Icmap, triggers: MapTriggers): void {
     // A key that is being deleted is still in the map, and resetting it would keep it there.
     if (event === "delete" || map.string(key) === "no") return;
     map.setString(key, "no");
-    triggers.log("error", "Forming a new ring on request");
+    triggers.log("error", "Forming a new ring on request, because runtime.force_gather was set");
     triggers.forceGather();
   });
 }

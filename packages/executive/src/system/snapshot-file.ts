@@ -53,7 +53,7 @@ export async function* readSnapshotFile(path: string): AsyncGenerator<string> {
     let position = 0;
     const read = async (length: number) => {
       const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, position);
-      if (bytesRead < length) throw new Error(`${path} has changed while it was read`);
+      if (bytesRead < length) throw new Error(`${path} changed while it was being read`);
       position += length;
       return buffer;
     };

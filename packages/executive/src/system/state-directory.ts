@@ -99,7 +99,7 @@ export class StateDirectory {
       this.#log(
         "MAIN",
         "warning",
-        `${text} Check ${this.#disk()}. This node cannot join a new ring without it.`,
+        `${text} Check ${this.#disk()}. This node cannot join a new ring while the directory is stalled.`,
       );
       this.#stalled.add(write);
       this.#publish();
@@ -133,8 +133,8 @@ export class StateDirectory {
 
   #disk(): string {
     const mounts = orNull(() => readFileSync("/proc/self/mounts", "utf8"));
-    if (mounts === null || this.#realPath === null) return "its disk";
-    return describeMount(mounts, this.#realPath) ?? "its disk";
+    if (mounts === null || this.#realPath === null) return "the directory's disk";
+    return describeMount(mounts, this.#realPath) ?? "the directory's disk";
   }
 }
 

@@ -83,7 +83,8 @@ export class ClientRequests {
     const model = tryDecode(modelGetTypeRequest, request)?.model;
     const known = model === MODEL.v0 || model === MODEL.v1;
     if (known) client.model = model;
-    else if (model === undefined) this.logError("model", "quorum_model_type request without a model");
+    else if (model === undefined)
+      this.logError("model", "A client sent a quorum_model_type request without a model");
     else this.logError("model", `A client asked for the unknown quorum model ${model}`);
     this.#answerType(client, RESPONSE_ID.modelGetType, known ? null : "CS_ERR_INVALID_PARAM");
   }

@@ -93,7 +93,11 @@ class YkdProvider {
       state = decodeMessage(message);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
-      this.#host.logRarely("warning", `ykd ${nodeId}`, `from node ${nodeId}: ${error.message}`);
+      this.#host.logRarely(
+        "warning",
+        `ykd ${nodeId}`,
+        `Malformed message from node ${nodeId}: ${error.message}`,
+      );
       return;
     }
     if (this.#phase === "nothing" || !this.#members.includes(nodeId)) return;

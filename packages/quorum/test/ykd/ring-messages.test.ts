@@ -96,7 +96,7 @@ describe("a malformed message is dropped and logged", () => {
     const cluster = new YkdCluster(2);
     cluster.install([1, 2]);
     cluster.deliver(2, message);
-    expect(cluster.node(1).log).toEqual([`warning from node 2: ykd ${reason}`]);
+    expect(cluster.node(1).log).toEqual([`warning Malformed message from node 2: ykd ${reason}`]);
     cluster.settle();
     expect(cluster.quorate).toEqual([1, 2]);
   });

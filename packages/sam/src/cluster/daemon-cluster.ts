@@ -45,7 +45,7 @@ async function followQuorum({ quorum }: Cluster, changed: (quorate: boolean) => 
       resolve();
     });
     tracking.on("disconnected", () => changed(false));
-    tracking.on("error", (error) => process.emitWarning(`SAM no longer follows quorum: ${error.message}`));
+    tracking.on("error", (error) => process.emitWarning(`SAM has stopped tracking quorum: ${error.message}`));
     // This has an effect only if the tracking ends before its first report.
     void tracking.closed.then(reject);
   });

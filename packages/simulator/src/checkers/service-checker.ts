@@ -12,8 +12,8 @@ import { Violation } from "./violation.ts";
 /** The language throws these for mistakes in the code. A service refuses a call with an error of any other class. */
 const MISTAKES = [TypeError, ReferenceError, SyntaxError, RangeError];
 
-const USE_NOW = "Use `now` of the third argument.";
-const USE_TIMERS = "Use `timers` of the third argument.";
+const USE_NOW = "Use `now` from the function's third argument instead.";
+const USE_TIMERS = "Use `timers` from the function's third argument instead.";
 const USE_ARGUMENT = "Let the caller pass the value as an argument.";
 /** The functions that give each node another result, or that run code outside the order. */
 const FORBIDDEN = [

@@ -22,15 +22,25 @@ async function main(): Promise<void> {
     noise,
   } = newParser("npm test -- differential")
     .description(
-      'Compares a ring of our nodes with one that has the timing of C. Figures are shown as "ours : C".',
+      'Compares a ring of this implementation with a ring that has the timing of C Corosync. Figures are shown as "ours : C".',
     )
-    .option("--seed <S>", "the first random case", integer("seed", 0, 2 ** 32 - 1), 1)
+    .option("--seed <S>", "the seed of the first random case", integer("seed", 0, 2 ** 32 - 1), 1)
     .option("--seeds <COUNT>", "the number of random cases", integer("seeds", 1, 1e6), 1)
-    .option("--slow", "draw slow processors, and some rings of 16", false)
-    .option("--known <TEXT>", "instead, the known cases whose title contains TEXT")
-    .option("--timings <COUNT>", "the least number of timings of each case", integer("timings", 1, 1e6), 1)
-    .addOption(new Option("--trace <RING>", "print the case and one timing's events").choices(["ours", "c"]))
-    .option("--noise <N>", "the timing to trace", integer("noise", 0, 1e6), 0)
+    .option("--slow", "generate cases with slow processors, some of them with 16 nodes", false)
+    .option("--known <TEXT>", "run the known cases whose title contains TEXT, instead of random cases")
+    .option(
+      "--timings <COUNT>",
+      "run each case with at least this many random timings",
+      integer("timings", 1, 1e6),
+      1,
+    )
+    .addOption(
+      new Option("--trace <RING>", "print the case, and the events of one run on this ring").choices([
+        "ours",
+        "c",
+      ]),
+    )
+    .option("--noise <N>", "the number of the random timing that --trace runs", integer("noise", 0, 1e6), 0)
     .parse()
     .opts();
   const cases: [string, Scenario][] =

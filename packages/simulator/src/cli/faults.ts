@@ -25,11 +25,13 @@ async function main(): Promise<void> {
     trace,
   } = newParser("npm test -- faults")
     .description(
-      "Draws faults, and compares the hosts and the time that they cost with C, with our nodes, and with both.",
+      "Generates random faults, and compares what they cost in fenced hosts and downtime on three rings: one of C Corosync nodes, one of this implementation, and a mixed one.",
     )
-    .option("--seed <S>", "the first case", integer("seed", 0, 2 ** 32 - 1), 1)
+    .option("--seed <S>", "the seed of the first case", integer("seed", 0, 2 ** 32 - 1), 1)
     .option("--seeds <COUNT>", "the number of cases", integer("seeds", 1, 1e6), 1)
-    .addOption(new Option("--only <KIND...>", "skip the cases of other kinds").choices(FAULT_KINDS))
+    .addOption(
+      new Option("--only <KIND...>", "run only the cases with these kinds of fault").choices(FAULT_KINDS),
+    )
     .addOption(
       new Option("--trace <RING>", "print the first case, and its events on this ring").choices(RINGS),
     )
@@ -59,10 +61,11 @@ async function main(): Promise<void> {
     else {
       byKind.get(scenario.kind)!.push(costs);
       if (isWorse(costs, "ours") || isWorse(costs, "mixed"))
-        console.log(`${title} is worse: ${JSON.stringify(brief([costs]))}`);
+        console.log(`${title} is worse than with C Corosync: ${JSON.stringify(brief([costs]))}`);
     }
   }
-  if (count === 0) throw new Error("None of these seeds has such a fault. Raise --seeds.");
+  if (count === 0)
+    throw new Error("None of these seeds generates a fault of the kinds given with --only. Raise --seeds.");
   const all = [...byKind.values()].flat();
   console.table({
     ...Object.fromEntries([...byKind].map(([kind, cases]) => [kind, brief(cases)])),

@@ -36,7 +36,9 @@ async function printShrunk(
   failed: SimulationResult,
 ): Promise<void> {
   const { faults, hours, noise, result } = await shrinkFailure(options, command.hours, failed);
-  console.log(`  ${faults.length} of ${failed.faults.length} faults suffice: ${result.violation?.message}`);
+  console.log(
+    `  ${faults.length} of ${failed.faults.length} faults suffice to cause the failure: ${result.violation?.message}`,
+  );
   for (const fault of faults)
     console.log(`  ${(fault.atMs / 1000).toFixed(6).padStart(14)}  ${describeFault(fault)}`);
   const schedule = formatSchedule(faults);
@@ -48,7 +50,7 @@ function describeResult(seed: number, result: SimulationResult, cpuSeconds: numb
   const rate = Math.round(virtualMs / 1000 / cpuSeconds);
   return [
     `seed ${seed}: ${violation === null ? "passed" : `FAILED ${violation.message}`}`,
-    `  ${(virtualMs / HOUR_MS).toFixed(3)} h virtual in ${cpuSeconds.toFixed(2)} s of CPU (${rate} times as fast)`,
+    `  ${(virtualMs / HOUR_MS).toFixed(3)} h virtual in ${cpuSeconds.toFixed(2)} s of CPU (${rate} times as fast as real time)`,
     ...(flow === null
       ? []
       : [`  after the first minute, messages flow ${(100 * flow).toFixed(2)} % of the time`]),

@@ -74,7 +74,7 @@ class ConfigurationReader {
     options.twoNode = this.#isSet("quorum.two_node");
     if (this.nodeList === null && this.expectedVotes === 0) {
       this.#refuse("quorum.expected_votes", "votequorum needs a nodelist or quorum.expected_votes");
-      host.log("crit", "The votes stay as they were");
+      host.log("crit", "The previous vote settings remain in effect");
       return;
     }
     this.#checkTwoNodeWithDevice();
@@ -100,10 +100,10 @@ class ConfigurationReader {
     if (!options.twoNode || this.device === null) return;
     this.#refuse("quorum.two_node", "two_node cannot be combined with quorum.device");
     if (us.has(NODE_FLAG.deviceRegistered)) {
-      host.log("crit", "two_node is ignored, because a device has registered");
+      host.log("crit", "two_node is ignored, because a quorum device has registered");
       options.twoNode = false;
     } else {
-      host.log("crit", "two_node applies, because no device has registered");
+      host.log("crit", "two_node applies, because no quorum device has registered");
       this.state.setDeviceCanOperate(false);
     }
   }
@@ -241,7 +241,7 @@ class ConfigurationReader {
     host.log(
       "warning",
       `This node expects ${tracked} votes, from the file ev_tracking in its state directory, but the configuration has only ` +
-        `${configured}. That raises the quorum of every ring that it joins. If the file is from another cluster, remove it while all daemons are stopped`,
+        `${configured}. This raises the number of votes needed for quorum in every ring that this node joins. If the file is from another cluster, remove it while all daemons are stopped`,
     );
   }
 

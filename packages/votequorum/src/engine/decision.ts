@@ -46,7 +46,8 @@ export class Decision {
     if (state.forming.waits) return;
     const quorate = this.isQuorate?.() ?? state.counted;
     const changed = quorate !== state.quorate;
-    if (changed) state.host.log("debug", quorate ? "The votes now reach the quorum" : "The quorum is lost");
+    if (changed)
+      state.host.log("debug", quorate ? "There are now enough votes for quorum" : "The quorum is lost");
     state.quorate = quorate;
     if (changed && !state.synchronizing) this.report();
   }
@@ -98,7 +99,7 @@ export class Decision {
     if (options.waitForAll && state.waitForAllStatus) {
       if (totalVotes !== us.expectedVotes) {
         const votes = `${totalVotes | 0} of ${us.expectedVotes | 0} votes are present`;
-        host.log("notice", `wait_for_all withholds the quorum: ${votes}`);
+        host.log("notice", `wait_for_all is withholding quorum: ${votes}`);
         return;
       }
       state.setWaitForAllStatus(false);

@@ -81,7 +81,11 @@ export class Deliveries {
         fields = layout.decodeSpan(message);
       } catch (error) {
         if (!(error instanceof CodecError)) throw error;
-        host.logRarely("warning", `message ${sender}`, `from node ${sender}: ${error.message}`);
+        host.logRarely(
+          "warning",
+          `message ${sender}`,
+          `Malformed message from node ${sender}: ${error.message}`,
+        );
         return;
       }
       handle(sender, fields);

@@ -44,7 +44,11 @@ export class QuorumDevice {
       return "CS_ERR_EXIST";
     }
     if (this.#registering !== null) {
-      host.logRarely("warning", "registering", "A quorum device is already registering");
+      host.logRarely(
+        "warning",
+        "registering",
+        "A quorum device cannot register yet, because another registration is in progress",
+      );
       return "CS_ERR_TRY_AGAIN";
     }
     this.#registering = { server, name };
@@ -58,7 +62,7 @@ export class QuorumDevice {
     const { state } = this;
     const registering = this.#registering;
     if (registering?.name !== name) {
-      const text = "No client is waiting for this registration of a quorum device";
+      const text = "Ignoring the registration of a quorum device, because no client is waiting for it";
       state.host.logRarely("warning", "origin", text);
       return;
     }

@@ -137,7 +137,7 @@ export class QuorumExpiry {
 
   #giveUpQuorum(reason: MembershipObservation): void {
     const { host } = this.state;
-    host.log("warning", `This node gives up its quorum: ${describeObservation(reason)}. ${ADVICE}`);
+    host.log("warning", `This node is giving up its quorum: ${describeObservation(reason)}. ${ADVICE}`);
     this.listener.onQuorumExpired?.(reason);
     host.quorum.suspend();
   }
@@ -157,4 +157,5 @@ export class QuorumExpiry {
   }
 }
 
-const ADVICE = "The next ring decides again. Check the network connections of these nodes.";
+const ADVICE =
+  "Quorum will be decided again when the next ring forms. Check the network connections of these nodes.";
