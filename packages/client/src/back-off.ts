@@ -1,8 +1,8 @@
-/** How long to wait between attempts to reach the executive again. */
+/** The delays between attempts to reconnect to the daemon. */
 export interface ReconnectOptions {
-  /** Delay before the second attempt, in ms. Each failed attempt doubles it. Default 100. */
+  /** The delay in milliseconds before the second attempt. Each failed attempt doubles the delay. Defaults to 100. */
   readonly initialMs?: number;
-  /** The longest delay, in ms. Default 5000. */
+  /** The maximum delay between two attempts, in milliseconds. Defaults to 5000. */
   readonly maxMs?: number;
 }
 

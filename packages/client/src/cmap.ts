@@ -1,12 +1,18 @@
 import { CmapClient } from "@corosync/cmap";
 import type { ServiceConnector } from "@corosync/service";
 
-/** The configuration map of the node, and its statistics. */
+/**
+ * The client for the local node's configuration map (cmap), which holds its settings and runtime state as typed keys.
+ * The property `statistics` gives access to the node's counters.
+ */
 export class Cmap extends CmapClient {
-  /** The map of statistics, which can only be read, tracked and cleared. */
+  /**
+   * The client for the node's statistics map, whose keys begin with `stats.`. Statistics can be read, tracked and
+   * cleared, but not set.
+   */
   readonly statistics: CmapClient;
 
-  /** Only `connect` creates instances. */
+  /** Called by `connect`. Programs use `cluster.cmap` instead. */
   constructor(connector: ServiceConnector) {
     super(connector);
     this.statistics = new CmapClient(connector, "stats");

@@ -38,74 +38,118 @@ import { Pload } from "./pload.ts";
 /** Services that every executive has: the first answer from one of them proves that it runs. */
 const SERVICES = ["cpg", "cmap", "cfg", "quorum"] as const;
 
-/** How to reach the engine. Leave everything out to connect to the daemon of this machine. */
+/** Options of `connect`. Without any options, `connect` connects to the daemon on this machine. */
 export interface ConnectOptions {
   /**
-   * Directory with the sockets of the services. Default: COROSYNC_SOCKET_DIR of the environment; without it,
-   * the names that Corosync usually listens on.
+   * The directory that contains the daemon's sockets. Defaults to the environment variable COROSYNC_SOCKET_DIR. If that
+   * is not set either, the standard socket names of Corosync are used.
    */
   readonly socketDirectory?: string;
-  /** Whether `connect` waits for an executive that has no ring yet or, with `reconnect`, does not run. Default true. */
+  /**
+   * Whether `connect` waits for a daemon that is running but has not formed a ring yet. With the option `reconnect`,
+   * `connect` then also waits for a daemon that is not running. Defaults to true.
+   */
   readonly waitUntilReady?: boolean;
   /**
-   * Whether to reconnect when the executive is lost. Groups are then rejoined and tracking resumes automatically. The
-   * default is false, in which case groups and subscriptions end with CS_ERR_LIBRARY. If no executive runs at
-   * the start, `connect` emits a process warning and waits for one, until `signal` aborts.
+   * Whether to reconnect when the connection to the daemon is lost. Pass an object to set the delays between attempts.
+   * Defaults to false.
+   *
+   * With reconnection, groups are rejoined and subscriptions resume automatically. If no daemon is running at the
+   * start, `connect` emits a process warning and waits for a daemon until `signal` aborts.
+   *
+   * Without reconnection, groups and subscriptions end with CS_ERR_LIBRARY when the daemon is lost.
    */
   readonly reconnect?: boolean | ReconnectOptions;
-  /** Opens the connections in another way, for example to an executive in the same process. */
+  /**
+   * A function that opens the connections instead of the default Unix sockets, for example to reach an executive in the
+   * same process.
+   */
   readonly open?: OpenConnection;
   /**
-   * Services to try when looking for the executive; one that answers is enough. Default: those of Corosync.
+   * The names of the services that `connect` tries in order to find out whether the daemon is running. An answer from
+   * one service is enough. Defaults to `cpg`, `cmap`, `cfg` and `quorum`.
    */
   readonly services?: readonly string[];
   readonly signal?: AbortSignal;
 }
 
-/** The cluster, as seen through the executive of this node. `connect` returns it. */
+/**
+ * A program's connection to the cluster through the local node, with a client for each service. `connect` returns it.
+ */
 export interface Cluster extends AsyncDisposable {
+  /** The client for process groups, whose members exchange messages in one total order. */
   readonly cpg: Cpg;
+  /** The client for the local node's configuration map and statistics. */
   readonly cmap: Cmap;
-  /** Shows the status of nodes and links; reloads the configuration, shuts down and kills nodes. */
+  /**
+   * The administration client. It reads the status of nodes and links, reloads the configuration, and shuts down or
+   * kills nodes.
+   */
   readonly cfg: CfgClient;
-  /** Whether the node is quorate, and who the members are. */
+  /** The quorum client, which reports whether this node is quorate and which nodes are members. */
   readonly quorum: Quorum;
-  /** Shows and changes votes and expected votes, and registers a quorum device. */
+  /** The votequorum client, which reads and changes votes and expected votes, and registers a quorum device. */
   readonly votequorum: Votequorum;
-  /** The load test of the ring. Use it only for tests, because it makes daemons exit. */
+  /**
+   * The client for the ring's load test. Use it only on test clusters, because daemons exit when the load test ends.
+   */
   readonly pload: Pload;
   /**
-   * Tracks quorum, votequorum and groups together. Their events come in one order, which is the same on every
-   * run.
-   * @throws CsError; the signal's reason when it aborts
+   * Subscribes to the events of quorum, votequorum and the given process groups as a single stream. The events are
+   * merged in a deterministic order, which does not depend on when each connection delivers them.
+   *
+   * @throws CsError if tracking cannot start, or the signal's reason if `options.signal` aborts
    */
   membership(options?: MembershipOptions): Promise<Membership>;
   /**
    * Returns the latest membership changes with their reasons, oldest first, including those of the daemon's earlier
    * runs. Returns null if the daemon keeps no history, as is the case with C Corosync.
-   * @throws CsError; the signal's reason when it aborts
+   *
+   * @throws CsError if the request fails, or the signal's reason if `signal` aborts
    */
   membershipHistory(signal?: AbortSignal): Promise<readonly MembershipRecord[] | null>;
   /**
-   * Answers a liveness or readiness probe, within `timeoutMs`. It sends messages through the ring, and asks each
-   * replicated state of this cluster object for a majority. Concurrent calls share one check.
+   * Checks the health of this program's node, for a liveness or readiness probe. Resolves within `timeoutMs`.
+   *
+   * The check sends messages through the ring, and verifies that each replicated state that was opened on this object
+   * can reach a majority. Concurrent calls share one check.
    */
   health(options?: HealthOptions): Promise<Health>;
-  /** Makes `health` depend on `check` too. Returns a function that removes the check. */
+  /**
+   * Adds a custom check that `health` runs in addition to its own checks. Returns a function that removes the check.
+   */
   addReadinessCheck(check: ReadinessCheck): () => void;
-  /** False after `close`, from the loss of a connection until it is restored, and while the executive refuses all. */
+  /**
+   * Whether this object is connected to the daemon. The value is false after `close`, from the loss of a connection
+   * until it is restored, and while the daemon refuses all of this object's connections.
+   */
   readonly connected: boolean;
-  /** Longest delay between two attempts to reach a lost executive, in ms; 0 without the option `reconnect`. */
+  /**
+   * The maximum delay in milliseconds between two attempts to reconnect to the daemon, or 0 without the option
+   * `reconnect`.
+   */
   readonly maxReconnectDelayMs: number;
-  /** The options with which another thread reaches the same daemon; null if the connections are opened in another way. */
+  /**
+   * The options that another thread can pass to `connect` to reach the same daemon. Null if the connections are opened
+   * by a custom `open` function.
+   */
   readonly connectOptions: Pick<ConnectOptions, "socketDirectory" | "reconnect"> | null;
-  /** The directory in which an embedded node keeps its files, and replicated states theirs. A daemon's cluster has none. */
+  /**
+   * The directory in which an embedded node and its replicated states keep their files. Undefined for a connection to a
+   * daemon.
+   */
   readonly stateDirectory?: string | undefined;
-  /** Returns the client of a service that another package provides. It closes with the cluster. */
+  /**
+   * Returns a client for a service that another package provides, such as the result of `defineService`. The client's
+   * connections are closed when this object is closed.
+   */
   service<Client>(service: ServiceClient<Client>): Client;
   /**
-   * Calls `listener` when the executive is lost (`disconnected`) and, with the option `reconnect`, when all connections
-   * are restored or permanently refused (`reconnected`). Returns a function that removes the listener.
+   * Adds a listener for a connection event, and returns a function that removes the listener.
+   *
+   * - `disconnected` is emitted when the connection to the daemon is lost.
+   * - `reconnected` is emitted, with the option `reconnect`, when every connection has been either restored or
+   *   permanently refused.
    */
   on<T extends EventType<ClusterEvent>>(
     type: T,
@@ -113,11 +157,15 @@ export interface Cluster extends AsyncDisposable {
     options?: ListenOptions,
   ): () => void;
   /**
-   * Has `close` wait for `hook` while the connections are still open, so that what was built on the cluster can end in
-   * good order. It runs once, and its errors are ignored. Returns a function that removes the hook.
+   * Registers a hook that `close` calls and awaits while the connections are still open, so that objects built on the
+   * cluster can shut down cleanly. The hook runs once, and its errors are ignored. Returns a function that removes the
+   * hook.
    */
   beforeClose(hook: () => Promise<void>): () => void;
-  /** Closes what was opened on the cluster, leaves all groups and closes all connections. Further calls wait for the first. */
+  /**
+   * Closes everything that was opened on this object, leaves all groups, and closes all connections. Further calls wait
+   * for the first call to finish.
+   */
   close(): Promise<void>;
 }
 
@@ -138,10 +186,31 @@ const SERVICE = expecting(
 );
 
 /**
- * Connects to the executive of this node, which is the daemon unless `options` name another one.
- * @throws CsError CS_ERR_LIBRARY when none runs and `reconnect` is off (CS_ERR_NOT_EXIST when its socket directory has
- *   no socket), CS_ERR_ACCESS when this user may not connect, CS_ERR_TRY_AGAIN when it is not ready and `waitUntilReady`
- *   is false; the signal's reason when it aborts
+ * Connects to the Corosync daemon on this machine, or to another executive (host of services) that `options` specify.
+ *
+ * @example
+ * ```ts
+ * import { connect } from "@corosync/client";
+ *
+ * const cluster = await connect();
+ * console.log("quorate:", await cluster.quorum.isQuorate());
+ *
+ * const group = await cluster.cpg.join("orders");
+ * await group.multicast(Buffer.from("order 42 is paid"));
+ * for await (const event of group) {
+ *   if (event.type !== "message") continue;
+ *   console.log(`node ${event.nodeId}: ${Buffer.from(event.data)}`);
+ *   break;
+ * }
+ * await cluster.close();
+ * ```
+ *
+ * @throws CsError with one of these codes:
+ * - CS_ERR_LIBRARY: no daemon is running, and `reconnect` is off.
+ * - CS_ERR_NOT_EXIST: the socket directory contains no socket, and `reconnect` is off.
+ * - CS_ERR_ACCESS: this user may not connect.
+ * - CS_ERR_TRY_AGAIN: the daemon is not ready yet, and `waitUntilReady` is false.
+ * @throws the signal's reason if `options.signal` aborts
  */
 export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
   checkOptions(options, OPTIONS);

@@ -19,10 +19,10 @@ import {
   type SessionEnvironment,
 } from "./reconnecting-session.ts";
 
-/** Opens a connection to a service of the executive. */
+/** A function that opens a connection to the service with the given name, such as `cpg`. */
 export type OpenConnection = (service: string, signal: AbortSignal | undefined) => Promise<ClientConnection>;
 
-/** Events about a program's connections as a whole. */
+/** An event that reports that the program has lost or regained its connections to the daemon. */
 export type ClusterEvent = Disconnected | Reconnected;
 
 export interface ConnectionsOptions {

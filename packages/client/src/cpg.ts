@@ -4,21 +4,24 @@ import type { ServiceConnector } from "@corosync/service";
 
 /** Options of `join`. */
 export interface CpgJoinOptions extends CpgGroupOptions {
-  /** Process id to join with. Default: that of this process. On one node a process id can join a group only once. */
+  /**
+   * The process id to join with. Defaults to `process.pid`. On each node, a pid can be a member of a given group only
+   * once.
+   */
   readonly pid?: number;
   readonly signal?: AbortSignal;
 }
 
 /** Options of `groups`. */
 export interface GroupListOptions {
-  /** Lists only the processes of this group. */
+  /** If set, only the members of this group are listed. */
   readonly group?: GroupName;
-  /** Lists each group once, with 0 as node id and pid. It has no effect together with `group`. */
+  /** If true, each group is listed once, with 0 as its node id and pid. Ignored if `group` is set. */
   readonly namesOnly?: boolean;
   readonly signal?: AbortSignal;
 }
 
-/** Process groups: join them, and see who is in them. */
+/** The client for closed process groups (CPG), available as `cluster.cpg`. It joins groups and lists their members. */
 export class Cpg {
   readonly #connector: ServiceConnector;
 
@@ -27,24 +30,26 @@ export class Cpg {
   }
 
   /**
-   * Joins a group, and resolves when this process is a member. The first event of the group is its own join.
-   * @throws CsError CS_ERR_EXIST when this process is a member already, CS_ERR_NAME_TOO_LONG
+   * Joins a group, and resolves when this process is a member. The group's first event is this process's own join.
+   *
+   * @throws CsError CS_ERR_EXIST if this process is already a member, or CS_ERR_NAME_TOO_LONG if the name exceeds 128
+   *   bytes
    */
   join(name: GroupName, options: CpgJoinOptions = {}): Promise<CpgGroup> {
     return CpgGroup.join(this.#connector, name, { ...options, pid: options.pid ?? process.pid });
   }
 
-  /** The members of any group, by node id and pid. */
+  /** Returns the members of a group, sorted by node id and pid. This process need not be a member of the group. */
   async membership(name: GroupName, signal?: AbortSignal): Promise<CpgMember[]> {
     return readMembership(await this.#connector.shared(signal), name, signal);
   }
 
-  /** All groups and their processes in the cluster. */
+  /** Iterates over all process groups in the cluster, and yields one entry for each member of each group. */
   async *groups(options: GroupListOptions = {}): AsyncGenerator<GroupEntry, void, undefined> {
     yield* iterateGroups(await this.#connector.shared(options.signal), options);
   }
 
-  /** The node id of the executive we are connected to. */
+  /** Returns the id of the node that this program is connected to. */
   async localNodeId(signal?: AbortSignal): Promise<number> {
     return readLocalNodeId(await this.#connector.shared(signal), signal);
   }

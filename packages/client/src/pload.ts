@@ -1,20 +1,26 @@
 import { type LoadOptions, startLoad } from "@corosync/pload/internal";
 import type { Cmap } from "./cmap.ts";
 
-/** The load test of the ring. It has no connection of its own: keys of the configuration map start it. */
+/**
+ * The client for the ring's load test (pload), available as `cluster.pload`. The load test has no connection of its
+ * own; the client starts it by writing keys of the configuration map.
+ */
 export class Pload {
   readonly #map: Cmap;
 
-  /** Only `connect` creates instances. */
+  /** Called by `connect`. Programs use `cluster.pload` instead. */
   constructor(map: Cmap) {
     this.#map = map;
   }
 
   /**
-   * Loads the ring with as many messages as it can carry, and resolves once the load has been requested. Use it only
-   * for tests: at the end, this node's engine and all C nodes of the ring exit with status 99. The other nodes log how
-   * long the messages took and keep running.
-   * @throws CsError; the signal's reason when it aborts
+   * Starts a load test, in which every node sends messages as fast as the ring can carry them. Resolves as soon as the
+   * test has been requested.
+   *
+   * Use this method only on test clusters. When the test ends, this node's daemon and all nodes that run C Corosync
+   * exit with status 99. The remaining nodes log how long the messages took, and keep running.
+   *
+   * @throws CsError if the request fails, or the signal's reason if the signal aborts
    */
   start(options?: LoadOptions): Promise<void> {
     return startLoad(this.#map, options);

@@ -3,7 +3,10 @@ import type { PeerCredentials } from "@corosync/ipc";
 const ROOT_UID = 0;
 const ROOT_GID = 0;
 
-/** Decides whether a client may connect. */
+/**
+ * A function that returns true if a client may connect. `credentials` is null if the transport cannot identify the
+ * client.
+ */
 export type AccessPolicy = (credentials: PeerCredentials | null) => boolean;
 
 /** A set of user ids or group ids. */

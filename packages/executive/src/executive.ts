@@ -30,73 +30,98 @@ const SYNC_GROUP = "sync";
 /** Options of `createExecutive`. */
 export interface ExecutiveOptions {
   readonly totem: ProcessGroups;
-  /** The services, in the order in which they are started. */
+  /** The engines of the services to run, in the order in which they are started. */
   readonly services: readonly ServiceEngine[];
   readonly log: ExecutiveLog;
   /** Returns 32 random bits. */
   readonly random: () => number;
-  /** A monotonic clock, in ms. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   readonly nowMs: () => number;
-  /** The timers of the same clock: `setTimeout`, or a simulator's. */
+  /** Starts a timer on the clock of `nowMs`. Base this function on `setTimeout`, or on a simulator's timers. */
   readonly setTimer: SetTimer;
-  /** The time of day, in ms since 1970. Default: `nowMs`. */
+  /** Returns the wall-clock time, in milliseconds since 1970. Defaults to `nowMs`. */
   readonly timeOfDayMs?: () => number;
-  /** Returns what a service keeps across restarts, by its name. Default: in memory, so nothing is kept. */
+  /**
+   * Returns the storage in which the service with this name keeps data across restarts. Defaults to storage in memory,
+   * which does not survive a restart.
+   */
   readonly storage?: (service: string) => ServiceStorage;
-  /** The node's configuration map. Default: an empty map. */
+  /** The node's configuration map, which holds the keys that the services read and write. Defaults to an empty map. */
   readonly map?: Icmap;
-  /** Decides which clients may connect. Default: all. */
+  /** Decides which clients may connect. By default, all clients may. */
   readonly access?: AccessPolicy;
-  /** Formats a node's addresses for `runtime.members.N.ip`, such as `r(0) ip(192.0.2.1) `. Default: empty. */
+  /**
+   * Returns a node's addresses as text for the key `runtime.members.N.ip`, such as `r(0) ip(192.0.2.1) `. By default,
+   * the text is empty.
+   */
   readonly interfaces?: (nodeId: number) => string;
-  /** Notified when clients connect and disconnect. */
+  /** An observer that is notified when clients connect and disconnect. */
   readonly clients?: ClientObserver;
 }
 
-/** Opens one transport for a service's listening name. */
+/**
+ * A function that starts a server for the clients of one service. `service` is the name that clients connect to, such
+ * as `cpg`, and `handler` handles their connections.
+ */
 export type Listen = (
   service: string,
   handler: ConnectionHandler,
 ) => TransportServer | Promise<TransportServer>;
 
-/** A running host of services. `createExecutive` returns it. */
+/**
+ * A running executive: the component that hosts services on a ring and serves their clients. `createExecutive` returns
+ * it.
+ */
 export interface Executive {
   readonly nodeId: number;
   /** The configuration map that all services share. */
   readonly map: Icmap;
-  /** Whether this node is quorate, as its provider says. */
+  /** The quorum state of this node, as reported by the quorum provider. */
   readonly quorum: QuorumState;
-  /** True from the start, and from each configuration change, to the end of the synchronization. */
+  /**
+   * True while the services are not synchronized with the other nodes. That is the case from the start until the first
+   * synchronization ends, and again from each membership change until the following synchronization ends.
+   */
   readonly synchronizing: boolean;
-  /** The queue to name in a multicast to any other group of the ring. It is `normal` after this node's last barrier. */
+  /**
+   * The send queue to specify when you multicast to a group of the same ring other than the executive's own groups. The
+   * value becomes `normal` once this node has sent its last barrier message of the synchronization.
+   */
   readonly serviceQueue: "current" | "normal";
-  /** Lets clients of all services connect through one more transport. */
+  /**
+   * Starts accepting clients through an additional transport. Calls `listen` once for each service that has clients.
+   */
   serve(listen: Listen): Promise<void>;
   /** Calls `listener` after each completed synchronization. Returns a function that removes the listener. */
   onSynchronized(listener: (ring: ConfigurationChange) => void): () => void;
   /**
-   * Reports that the ring is stalled, and that the other nodes may go on without this one. The node is inquorate until
-   * it is in a new ring. Clients may connect to find out why, even if it has never been in a ring.
+   * Tells the executive that the ring is stalled, and that the other nodes may continue without this node. The node is
+   * then inquorate until it is in a new ring. Clients may connect to find out why, even if the node has never been in a
+   * ring.
    */
   ringStalled(): void;
-  /** Resolves after the first synchronization. From then on clients may connect. */
+  /** Resolves when the services have synchronized for the first time. From then on, clients may connect. */
   readonly ready: Promise<void>;
   /**
-   * Lets the services save their states before a clean stop, until `signal` aborts. Resolves with null, or with an error
-   * that names those which have not saved them.
+   * Lets the services save their state before a clean stop. Stops waiting for the services when `signal` aborts.
+   * Resolves with null on success, or with an error that names the services whose state was not saved.
    */
   prepareClose(signal?: AbortSignal): Promise<Error | null>;
   /**
    * Unloads all services, which disconnects their clients. Resolves when the other nodes are certain to learn that
-   * these clients have left, or when `signal` aborts. Leave the ring after that.
+   * these clients have left, or when `signal` aborts. The caller should leave the ring only after that.
    */
   close(signal?: AbortSignal): Promise<void>;
 }
 
 /**
- * Runs services on a ring. It carries their messages, synchronizes them after each change of members, and
- * serves their clients.
- * @throws ServiceLoadError when one of them refuses to start
+ * Creates an executive, which runs services on a ring. The executive routes the services' messages, synchronizes the
+ * services after each membership change, and serves their clients.
+ *
+ * The caller supplies the clock, the timers and the client transports. `startExecutive` uses those of the system, and
+ * is simpler for most programs.
+ *
+ * @throws ServiceLoadError if a service refuses to start
  */
 export function createExecutive(options: ExecutiveOptions): Executive {
   return new RunningExecutive(options);

@@ -6,9 +6,12 @@ const FIRST_RING_SEQUENCE = 4;
 /** Options of `LocalRing`. */
 export interface LocalRingOptions {
   readonly nodeId: number;
-  /** Runs `turn` soon, but not within the call: `setImmediate`, or a simulator's clock. */
+  /**
+   * Schedules `turn` to run soon, but not synchronously. Pass `setImmediate`, or a function that uses a simulator's
+   * clock.
+   */
   readonly schedule: (turn: () => void) => void;
-  /** Bytes that may be queued. Default 4 MiB. */
+  /** The capacity of the send queue in bytes. Defaults to 4 MiB. */
   readonly queueBytes?: number;
 }
 

@@ -1,7 +1,9 @@
 import type { LogLevel } from "@corosync/service";
 import { LogLimiter } from "@corosync/support";
 
-/** Writes a log line. `subsystem` is the name that the C daemon's log shows in brackets, e.g. `MAIN`. */
+/**
+ * A function that writes a log line. `subsystem` is the name that C Corosync's log shows in brackets, such as `MAIN`.
+ */
 export type ExecutiveLog = (subsystem: string, level: LogLevel, text: string) => void;
 
 /** Limits log lines caused by bad input to one per second and subject, and reports how many were suppressed. */

@@ -13,9 +13,9 @@ import { answer, reserveResponse, STAMP_AT } from "@corosync/service/internal";
 
 /** Observes the clients of all services, for statistics. */
 export interface ClientObserver {
-  /** A client was accepted. */
+  /** Called when a client's connection to a service has been accepted. */
   opened(service: ServiceEngine, connection: ServerConnection): void;
-  /** A client has disconnected, and the service has been notified. */
+  /** Called when a client has disconnected, after the service has been notified. */
   closed(service: ServiceEngine, connection: ServerConnection): void;
 }
 

@@ -1,4 +1,7 @@
-/** Calls `expired` once after `ms`. Returns a function that cancels the timer. */
+/**
+ * A function that starts a timer, which calls `expired` once after `ms` milliseconds. The returned function cancels the
+ * timer.
+ */
 export type SetTimer = (ms: number, expired: () => void) => () => void;
 
 /**

@@ -1,10 +1,13 @@
-/** How a program is treated when its instance has failed (spec services 10.1). */
+/** The policy that decides what the supervisor does when the supervised process fails (spec services 10.1). */
 export interface RecoveryPolicy {
-  /** `quit`: the supervisor ends too. `restart`: the next instance follows. */
+  /** The reaction to a failure. With `quit`, the supervisor ends too. With `restart`, it starts the program again. */
   readonly recovery: "quit" | "restart";
-  /** An instance starts its health checks in a quorate partition only, and is stopped when quorum is lost. */
+  /**
+   * If true, the supervised process can start its health checks only while this node has quorum, and is stopped when
+   * quorum is lost.
+   */
   readonly quorum: boolean;
-  /** The state of the program is shown in cmap, under `resources.process.`. */
+  /** If true, the program's state is published in the daemon's configuration map, under `resources.process.`. */
   readonly cmap: boolean;
 }
 

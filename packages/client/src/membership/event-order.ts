@@ -3,10 +3,13 @@ import type { QuorumEvent } from "@corosync/quorum/internal";
 import type { Disconnected, Reconnected, SubscriptionEvent } from "@corosync/service";
 import type { VotequorumEvent } from "@corosync/votequorum/internal";
 
-/** The events of a service, without those about its connection. */
+/** The event type `E` without the connection events `disconnected` and `reconnected`. */
 export type ServiceEvent<E> = Exclude<E, Disconnected | Reconnected>;
 
-/** An event of one of a node's services, in the one order that `Cluster.membership` gives them. */
+/**
+ * An event of the merged stream that `Cluster.membership` returns. `type` names the service that reported the event, or
+ * is `disconnected` or `reconnected`.
+ */
 export type MembershipEvent =
   | { readonly type: "cpg"; readonly group: CpgGroup; readonly event: ServiceEvent<CpgEvent> }
   | { readonly type: "quorum"; readonly event: QuorumEvent }

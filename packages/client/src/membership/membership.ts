@@ -19,7 +19,8 @@ import { type MergeInput, mergeInOrder } from "./ordered-merge.ts";
 /** Options of `membership`. */
 export interface MembershipOptions {
   /**
-   * Groups whose events are merged into this stream. Do not iterate over them yourself, before or afterwards.
+   * The process groups whose events are merged into the stream. Do not iterate over these groups yourself, either
+   * before or after the call.
    */
   readonly groups?: readonly CpgGroup[];
   /** Cancels the call if tracking has not started yet. */
@@ -31,18 +32,18 @@ const GROUPS = expecting(
   (value) => Array.isArray(value) && value.every((group) => typeof group?.events === "function"),
 );
 
-/** Where the events of the services come from. */
+/** The clients whose events a `Membership` merges. */
 export interface MembershipServices {
   readonly quorum: Quorum;
   readonly votequorum: Votequorum;
 }
 
 /**
- * The events of quorum, votequorum and process groups in one order, which is the same in every client:
- * `docs/programmers/membership-order.md`.
+ * A stream that merges the events of quorum, votequorum and process groups. The order of the events is the same in
+ * every client, and is described in `docs/programmers/membership-order.md`. `Cluster.membership` returns this stream.
  */
 export class Membership implements Events<MembershipEvent>, AsyncDisposable {
-  /** Resolves when the tracking ends, with null after `close` and otherwise with the error. */
+  /** Resolves when the stream ends. The value is null after `close`, and otherwise the error that ended the stream. */
   readonly closed: Promise<Error | null>;
   readonly #stream = new EventStream<MembershipEvent>();
   readonly #subscriptions: readonly AsyncDisposable[];
@@ -73,7 +74,11 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
     void this.#pump(inputs);
   }
 
-  /** @throws CsError; the signal's reason when it aborts */
+  /**
+   * Subscribes to the services' events and returns the merged stream. Programs call `Cluster.membership` instead.
+   *
+   * @throws CsError if tracking cannot start, or the signal's reason if `options.signal` aborts
+   */
   static async open(services: MembershipServices, options: MembershipOptions): Promise<Membership> {
     checkOptions(options, { groups: GROUPS, signal: SIGNAL });
     const { groups = [], signal } = options;
@@ -101,7 +106,7 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
   /** Iterates over the events in order. */
   events: Events<MembershipEvent>["events"] = (options) => this.#stream.events(options);
 
-  /** Iterates over arrays of the events that have arrived. */
+  /** Iterates over the events in order. Each step yields an array of the events that have arrived. */
   batches: Events<MembershipEvent>["batches"] = (options) => this.#stream.batches(options);
 
   /** The same as `events()`. */
@@ -109,7 +114,10 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
     return this.#stream.events();
   }
 
-  /** Ends the tracking. The groups stay joined, but their events are no longer read. */
+  /**
+   * Ends the stream and its subscriptions. This process stays a member of the groups, but their events are no longer
+   * read.
+   */
   async close(): Promise<void> {
     await this.#end(null);
   }

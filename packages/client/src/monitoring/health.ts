@@ -12,39 +12,65 @@ import { readDefinedServices } from "./read-status.ts";
 /** The result of `health`. */
 export interface Health {
   /**
-   * False if a restart of the program would help: its node has stopped, or has not answered the checks of the last 10
-   * seconds, the storage of a replicated state has failed, or the cluster is closed. It does not depend on other nodes.
+   * The answer for a liveness probe. The value does not depend on other nodes. It is false if restarting the program
+   * would help, which is the case when:
+   *
+   * - the program's node has stopped, or has not answered any check in the last 10 seconds, unless the option
+   *   `reconnect` is set;
+   * - the storage of a replicated state has failed;
+   * - the cluster object has been closed.
    */
   readonly live: boolean;
   /**
-   * Whether writes can be made: the node has quorum, the ring delivers, every replicated state is writable, and no
-   * service is joining, waiting or stopped. The quorum and the ring are checked only if the node has the quorum service
-   * and the cpg service respectively, which one made with `startExecutive` may lack.
+   * The answer for a readiness probe: true if the program can make writes. That requires all of the following:
+   *
+   * - The node has quorum.
+   * - The ring is delivering messages.
+   * - Every replicated state is writable.
+   * - No service is joining, waiting or stopped.
+   *
+   * Quorum is checked only if the node has the quorum service, and the ring only if the node has the cpg service. A
+   * node that was started with `startExecutive` may lack either.
    */
   readonly ready: boolean;
-  /** Why the program is not ready. It is empty exactly when `ready` is true. */
+  /** The reasons why the program is not ready. The list is empty exactly when `ready` is true. */
   readonly reasons: string[];
-  /** What needs attention although it does not affect `ready`, such as a nearly full store or a quarantined peer. Absent if nothing does. */
+  /**
+   * Problems that need attention but do not affect `ready`, such as a nearly full store or a quarantined node. Absent
+   * if there are no such problems.
+   */
   readonly warnings?: string[];
-  /** This node's services that were made with `defineService`. Empty if the node does not answer. */
+  /**
+   * The status of each service on this node that was created with `defineService`. Empty if the node does not answer.
+   */
   readonly services: ServiceStatus[];
 }
 
 /** Options of `health`. */
 export interface HealthOptions {
-  /** After this time the answer is "not ready". Default 800, because Kubernetes waits 1 s for a probe by default. */
+  /**
+   * The time in milliseconds after which the check reports "not ready". Defaults to 800, because Kubernetes waits 1 s
+   * for a probe by default.
+   */
   readonly timeoutMs?: number;
 }
 
-/** Why a program is not ready. With `live: false` it stays so until it is restarted. A `warning` leaves it ready. */
+/**
+ * A problem that a readiness check reports:
+ *
+ * - A string is the reason why the program is not ready.
+ * - `{ live: false, reason }` means that the program will not become ready until it is restarted.
+ * - `{ warning }` needs attention, but leaves the program ready.
+ */
 export type Unready =
   | string
   | { readonly live: false; readonly reason: string }
   | { readonly warning: string };
 
 /**
- * Returns why the program is not ready, or null if it is. It must answer at once when `signal` aborts. If it throws,
- * the error's message is the reason.
+ * A custom check for `Cluster.health`. The function returns the problem that it found, or null if the program is ready.
+ * It must return immediately when `signal` aborts. If it throws, the program is not ready, and the error's message is
+ * the reason.
  */
 export type ReadinessCheck = (signal: AbortSignal) => Unready | null | Promise<Unready | null>;
 

@@ -2,7 +2,7 @@ import { type NodeStatus, SERVICE_STATES, type ServiceStatus } from "@corosync/c
 import { keptOutNodes, quarantinedUntil } from "@corosync/virtual-synchrony/internal";
 import { nameOrAddress } from "./read-status.ts";
 
-/** One value of a metric. */
+/** One value of a Prometheus metric, with the labels that identify its time series. */
 export interface MetricSample {
   readonly value: number;
   readonly labels: Readonly<Record<string, string | number>>;
@@ -13,7 +13,10 @@ export interface MetricDefinition {
   readonly type: "gauge" | "counter";
   readonly name: string;
   readonly help: string;
-  /** Computes the samples, of which there may be none. `status` is null when the node does not answer. */
+  /**
+   * Computes the metric's samples from the node's status. The result may be empty. `status` is null if the node does
+   * not answer.
+   */
   samples(status: NodeStatus | null): MetricSample[];
 }
 

@@ -9,18 +9,23 @@ const TIMEOUT_MS = 2000;
 
 /** The methods of prom-client's `Registry` that are used, so that this package need not depend on prom-client. */
 export interface MetricsRegistry {
-  /** Adds a metric. It throws if the name is taken. With `never`, a registry fits whatever type of metric it takes. */
+  /**
+   * Adds a metric to the registry, and throws if the name is already taken. The parameter has the type `never` so that
+   * any registry satisfies this interface, whatever type of metric it accepts.
+   */
   registerMetric(metric: never): void;
-  /** Removes a metric. */
+  /** Removes the metric with this name from the registry. */
   removeSingleMetric(name: string): void;
 }
 
 /**
- * Adds the metrics of `corosync-exporter` to a prom-client registry. They are read from the node at each scrape. If the
- * node does not answer within 2 s, or the cluster is closed, `corosync_up` is 0 and the others have no samples.
- * @param gauges more metrics, which do not come from the node
- * @returns a function that removes the metrics
- * @throws the registry's error if it has these metrics already
+ * Adds the metrics that `corosync-exporter` serves to a prom-client registry. The values are read from the node at each
+ * scrape. If the node does not answer within 2 s, or `cluster` is closed, `corosync_up` is 0 and the node's other
+ * metrics have no samples.
+ *
+ * @param gauges additional gauges, whose values do not come from the node
+ * @returns a function that removes the metrics from the registry
+ * @throws the registry's error if the registry already has these metrics
  */
 export function registerMetrics(
   cluster: Cluster,

@@ -2,20 +2,28 @@ import type { Disconnected, Reconnected, RingId } from "@corosync/service";
 import type { ProcessAddress } from "../protocol/address-entry.ts";
 import { REASON } from "../protocol/message-ids.ts";
 
-/** Why a process joined or left. `undefined` means that the daemon does not know. */
+/**
+ * Why a process joined or left a group:
+ *
+ * - `join`, `leave`: the process asked to join or leave.
+ * - `nodeUp`, `nodeDown`: the process's node joined or left the ring.
+ * - `procDown`: the process died, or closed its connection without leaving.
+ * - `"undefined"` (the string): the daemon gave no known reason.
+ */
 export type ChangeReason = keyof typeof REASON;
 
-/** A process in a group, by node and pid. */
+/** A member of a process group, identified by the id of its node and its process id. */
 export interface CpgMember {
   readonly nodeId: number;
   readonly pid: number;
 }
 
+/** A process that has joined or left a group, with the reason. */
 export interface CpgChange extends CpgMember {
   readonly reason: ChangeReason;
 }
 
-/** A message from a member. */
+/** A message that a member multicast to the group. `nodeId` and `pid` identify the sender. */
 export interface CpgMessage {
   readonly type: "message";
   readonly nodeId: number;
@@ -24,14 +32,21 @@ export interface CpgMessage {
 }
 
 /**
- * Other members receive a message from this sender here, but this process cannot: the message is about 1 MiB or longer,
- * and began before the two were in the group together. The group continues. Ask the others for their state again.
+ * An event that is delivered in place of a message that this process missed. `nodeId` and `pid` identify the sender.
+ *
+ * A message of about 1 MiB or more is sent in fragments. This process misses such a message if the first fragment was
+ * sent before the sender and this process were in the group together. Other members do receive the message.
+ *
+ * This process stays in the group. If the members keep shared state, ask the other members to send that state again.
  */
 export interface CpgMissed extends CpgMember {
   readonly type: "missed";
 }
 
-/** The members of the group changed. `members` is the new list, sorted by node id and pid. */
+/**
+ * An event that reports that processes joined or left the group. `members` is the complete new member list, sorted by
+ * node id and pid.
+ */
 export interface CpgMembership {
   readonly type: "membership";
   readonly members: readonly CpgMember[];
@@ -39,7 +54,10 @@ export interface CpgMembership {
   readonly joined: readonly CpgChange[];
 }
 
-/** The ring's nodes changed. `members` lists all of them, including those with no process in the group. */
+/**
+ * An event that reports a new ring, that is, a change of the set of nodes in the cluster. `members` lists the ids of
+ * all nodes in the ring, including nodes that have no process in the group.
+ */
 export interface CpgConfiguration {
   readonly type: "configuration";
   readonly ringId: RingId;
@@ -47,9 +65,11 @@ export interface CpgConfiguration {
 }
 
 /**
- * The events of a group. Messages, memberships and configurations arrive in the same order at every member. With the
- * option `reconnect`, `disconnected` and `reconnected` mark a period in which the local executive was unavailable.
- * During that period this process is not a member, and misses the group's events.
+ * An event of a process group. Every member receives the `message`, `membership` and `configuration` events in the same
+ * order.
+ *
+ * If the client was connected with the option `reconnect`, `disconnected` and `reconnected` mark a period in which the
+ * local daemon was unavailable. During that period this process is not a member, and misses the group's events.
  */
 export type CpgEvent = CpgMessage | CpgMissed | CpgMembership | CpgConfiguration | Disconnected | Reconnected;
 

@@ -63,16 +63,18 @@ export const JOIN_OPTIONS: OptionSchemas<JoinOptions> = {
 type State = "joining" | "joined" | "disconnected" | "closed";
 
 /**
- * Membership in a closed process group. Iterating it yields the group's events, starting with this process's own join.
- * Every member sees the same messages and changes in the same order. A `missed` event stands in for a long
- * message that this process could not receive.
+ * This process's membership in a closed process group (CPG), as returned by `joinGroup` or `cluster.cpg.join`.
+ *
+ * Iterate over the object to receive the group's events, starting with this process's own join. Every member sees the
+ * same messages and membership changes in the same order. If this process could not receive a long message, a `missed`
+ * event is delivered in its place.
  */
 export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   readonly name: Uint8Array;
   readonly pid: number;
   /**
-   * Resolves with null when the group has been left or closed, or with the error if the connection broke. Read the
-   * pending events before awaiting it, because the leave is the last of them.
+   * Resolves with null when this process has left or closed the group, or with the error if the connection broke. Read
+   * the pending events before you await this promise, because this process's own leave is the last of those events.
    */
   readonly closed: Promise<Error | null>;
   readonly #options: JoinOptions;
@@ -109,11 +111,12 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   /**
-   * Joins a group on a dedicated connection, which closes with the group. Resolves when this process's join has been
-   * delivered, which is the group's first event.
+   * Joins a group on a dedicated connection, which is closed together with the group. Resolves when this process's own
+   * join has been delivered. That join is the group's first event.
    *
-   * @throws CsError CS_ERR_EXIST when the pid is already in the group, CS_ERR_NAME_TOO_LONG, or any error of the
-   *   connector; the signal's reason when it aborts
+   * @throws CsError CS_ERR_EXIST if the pid is already in the group on this node, CS_ERR_NAME_TOO_LONG if the name
+   *   exceeds 128 bytes, or any error of the connector
+   * @throws the signal's reason if `options.signal` aborts
    */
   static async join(connector: ServiceConnector, name: GroupName, options: JoinOptions): Promise<CpgGroup> {
     checkOptions(options, JOIN_OPTIONS);
@@ -134,28 +137,40 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     return group;
   }
 
-  /** Node id of the executive. It changes only if the daemon restarts with another id. */
+  /**
+   * The id of the node that this process is connected to. The id changes only if the daemon restarts with another id.
+   */
   get nodeId(): number {
     return this.#nodeId;
   }
 
   /**
-   * True while multicasts have to wait, because a synchronization runs or the executive's queue is nearly full. It is
-   * also true while the executive is unavailable, in which case multicasts are refused.
+   * True while multicasts have to wait, because the services are synchronizing after a membership change or because the
+   * daemon's send queue is nearly full. Also true while the daemon is unavailable, in which case multicasts are
+   * refused.
    */
   get flowControlled(): boolean {
     return this.#connection === null || this.#connection.flowControl !== FlowControl.open;
   }
 
   /**
-   * Sends a message to every member of the group, including this one. Resolves when the message is on its way to the
-   * executive; do not change `bytes` before that. The message is lost only if the executive or this process dies before
-   * the executive has read it, or if `close` gives up waiting for that. Messages above 1 MiB - 1024 bytes are sent in
-   * fragments, and are restarted if the group changes in between.
-   * @throws CsError when the group is closed, CS_ERR_TOO_BIG above 256 MiB, CS_ERR_LIBRARY when the connection is lost
-   *   before the executive has read the message, CS_ERR_TRY_AGAIN while disconnected, CS_ERR_INTERRUPT when group
-   *   changes interrupted 16 attempts; the signal's reason when it aborts before the whole message is sent, in which
-   *   case no member receives it; TypeError if `bytes` is not a Uint8Array
+   * Sends a message to every member of the group, including this process. Resolves when the message is on its way to
+   * the local daemon, without waiting for delivery. Do not modify `bytes` until the promise resolves.
+   *
+   * The message is lost only if the daemon or this process dies before the daemon has read the message, or if `close`
+   * times out while waiting for the daemon to read it.
+   *
+   * A message longer than 1 MiB minus 1024 bytes is sent in fragments. If the group's membership changes between two
+   * fragments, the message is sent again from the beginning.
+   *
+   * @throws CsError if the group is closed, or with one of these codes:
+   * - CS_ERR_TOO_BIG: the message is longer than 256 MiB.
+   * - CS_ERR_LIBRARY: the connection was lost before the daemon had read the message.
+   * - CS_ERR_TRY_AGAIN: the client is disconnected from the daemon.
+   * - CS_ERR_INTERRUPT: membership changes interrupted 16 attempts to send a fragmented message.
+   * @throws the signal's reason if `options.signal` aborts before the whole message is sent. No member receives the
+   *   message in that case.
+   * @throws TypeError if `bytes` is not a Uint8Array
    */
   multicast(bytes: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<void> {
     if (this.#sender === null) return Promise.reject(this.#refusal);
@@ -163,8 +178,8 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   /**
-   * Sends many messages in their order, with one promise for all. If `signal` aborts, some may have been
-   * sent.
+   * Sends the messages of `list` in order, as `multicast` does, but with a single promise for all of them. If
+   * `options.signal` aborts, some of the messages may already have been sent.
    */
   multicastBatch(list: readonly Uint8Array[], options?: { readonly signal?: AbortSignal }): Promise<void> {
     if (this.#sender === null) return Promise.reject(this.#refusal);
@@ -172,9 +187,11 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   /**
-   * Sends a message only if that is possible without waiting.
-   * @returns false when it was not sent
-   * @throws CsError CS_ERR_TOO_BIG if the message needs fragments; also when the group is closed or disconnected
+   * Sends a message to the group if that is possible without waiting.
+   *
+   * @returns true if the message was sent, or false if the caller would have had to wait
+   * @throws CsError CS_ERR_TOO_BIG if the message is so long that it needs fragments. A CsError is also thrown if the
+   *   group is closed or disconnected.
    */
   tryMulticast(bytes: Uint8Array): boolean {
     if (this.#sender === null) throw this.#refusal;
@@ -182,8 +199,12 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   /**
-   * Adds a listener. Without a loop, an unhandled `error` is thrown, and an unhandled `missed` is a process warning.
-   * @throws CsError for a group whose events go to a receiver, unless the type is `error`
+   * Adds a listener for one type of event, and returns a function that removes the listener.
+   *
+   * Unless a `for await` loop is reading the group's events, an `error` without a listener is thrown, and a `missed`
+   * event without a listener emits a process warning.
+   *
+   * @throws CsError if the group was joined with the option `receiver` and `type` is not `error`
    */
   on<T extends EventType<CpgEvent> | "error">(
     type: T,
@@ -193,12 +214,20 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     return (type === "error" ? this.#stream : this.#eventQueue).on(type, listener, options);
   }
 
-  /** @throws CsError when the connection broke; for a group whose events go to a receiver */
+  /**
+   * Iterates over the group's events in order.
+   *
+   * @throws CsError if the connection broke, or if the group was joined with the option `receiver`
+   */
   async *events(options?: IterationOptions): AsyncGenerator<CpgEvent, void, undefined> {
     yield* this.#eventQueue.events(options);
   }
 
-  /** @throws CsError when the connection broke; for a group whose events go to a receiver */
+  /**
+   * Iterates over the group's events in order. Each step yields an array of the events that have arrived.
+   *
+   * @throws CsError if the connection broke, or if the group was joined with the option `receiver`
+   */
   async *batches(options?: IterationOptions): AsyncGenerator<CpgEvent[], void, undefined> {
     yield* this.#eventQueue.batches(options);
   }
@@ -208,14 +237,15 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     return this.events();
   }
 
-  /** How many events were dropped because they could not be read. */
+  /** The number of events from the daemon that were dropped because they could not be decoded. */
   get malformedEvents(): number {
     return this.#earlierMalformed + (this.#reader?.malformed ?? 0);
   }
 
   /**
-   * Leaves the group, and resolves when the executive has accepted the request. Events still arrive up to this
-   * process's own leave; then the iteration ends. Aborting `signal` only ends the wait: the process still leaves.
+   * Leaves the group, and resolves when the daemon has accepted the request. Events continue to arrive up to this
+   * process's own leave, and then the iteration ends. Aborting `options.signal` only ends the wait: the process still
+   * leaves the group.
    */
   async leave(options?: { readonly signal?: AbortSignal }): Promise<void> {
     options?.signal?.throwIfAborted();
@@ -231,15 +261,18 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   /**
-   * Leaves without waiting for events. The others see it as if this process had died. Messages that were multicast
-   * before are sent first. If the ring stalls, it gives up after 30 to 60 s, and the calls that still wait reject.
+   * Leaves the group without waiting for the remaining events. The other members see this as if the process had died,
+   * with the reason `procDown`.
+   *
+   * Messages that were multicast before this call are sent first. If the ring is stalled, `close` stops waiting for
+   * those messages after 30 to 60 s, and the `multicast` calls that are still pending reject.
    */
   close(): Promise<void> {
     void this.#drainAndFinalize();
     return this.#endSession();
   }
 
-  /** Leaves the group at the end of an `await using` block. */
+  /** Calls `close()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -3,44 +3,66 @@ import type { CsError } from "@corosync/service";
 import type { CpgConfiguration, CpgMembership, CpgMissed } from "./cpg-event.ts";
 
 /**
- * Receives events through method calls, which is the fastest way. `data` is valid only during the call. If a method
- * throws, the group fails. A failure goes to the listeners for `error`, or is thrown as an uncaught exception.
+ * An object that receives a group's events through method calls, which is faster than iteration or listeners. Pass it
+ * as the option `receiver` when you join the group.
+ *
+ * If a method throws, the group is closed with an error. Any error that ends the group is passed to the group's `error`
+ * listeners, or is thrown as an uncaught exception if there are none.
  */
 export interface CpgReceiver {
-  /** A message, from a process on a node. */
+  /**
+   * Called for each message that is delivered to the group. `nodeId` and `pid` identify the sender. `data` is valid
+   * only during the call, so copy any bytes that you need later.
+   */
   message(nodeId: number, pid: number, data: ByteSpan): void;
-  /** Processes joined or left the group. */
+  /** Called when processes have joined or left the group. */
   membership?(event: CpgMembership): void;
-  /** The ring has changed. */
+  /** Called when a new ring has formed, with the ids of the nodes in that ring. */
   configuration?(event: CpgConfiguration): void;
-  /** Other members receive a message here that this process cannot. Without this method, it is a process warning. */
+  /**
+   * Called in place of a message that this process missed, although other members received it. `CpgMissed` explains
+   * when that happens. The default is to emit a process warning.
+   */
   missed?(event: CpgMissed): void;
-  /** The connection to the executive was lost, so this process has left the group. The client is reconnecting. */
+  /**
+   * Called when the connection to the daemon has been lost and the client is trying to reconnect. This process is not a
+   * member of the group until `reconnected` is called.
+   */
   disconnected?(error: CsError): void;
-  /** The client has reconnected and rejoined the group. Its own join is the next event. */
+  /** Called when the client has reconnected and rejoined the group. The next event is this process's own join. */
   reconnected?(): void;
 }
 
-/** Options for receiving a group's events, and the limits of its buffers. */
+/** Options that control how a group's events are received, and how much memory the group's buffers may use. */
 export interface CpgGroupOptions {
-  /** Receives all events, in place of an iteration. Use it for high throughput. */
+  /**
+   * An object whose methods are called with all events of the group. The group then cannot be iterated. Use a receiver
+   * for high throughput.
+   */
   readonly receiver?: CpgReceiver;
-  /** Bytes of events that may wait to be iterated before the executive is asked to pause. Default 4 MiB. */
+  /**
+   * How many bytes of unread events may be queued in this process before the daemon is asked to pause delivery.
+   * Defaults to 4 MiB.
+   */
   readonly maxQueuedBytes?: number;
-  /** Bytes that may be on their way to the executive before `multicast` waits. Default 1 MiB. */
+  /** How many bytes of messages may be on their way to the daemon before `multicast` waits. Defaults to 1 MiB. */
   readonly maxPendingBytes?: number;
   /**
-   * The most bytes to hold for incomplete fragmented messages. Exceeding it closes the group. Default 1 GiB, which is
-   * enough for four messages of the maximum length.
+   * The maximum number of bytes that may be buffered for fragmented messages that have not arrived completely. If the
+   * limit is exceeded, the group is closed with CS_ERR_NO_MEMORY. Defaults to 1 GiB, which is enough for four messages
+   * of the maximum length.
    */
   readonly maxAssemblyBytes?: number;
-  /** Whether to deliver the ring's configuration once after this process's join. Default true. */
+  /**
+   * Whether a `configuration` event with the current ring is delivered once after this process's join. Defaults to
+   * true.
+   */
   readonly initialConfiguration?: boolean;
 }
 
 /** Options of `CpgGroup.join`. */
 export interface JoinOptions extends CpgGroupOptions {
-  /** The process id to join with. On each node, a pid can be in a group only once. */
+  /** The process id to join with. On each node, a pid can be a member of a given group only once. */
   readonly pid: number;
   readonly signal?: AbortSignal;
 }

@@ -7,12 +7,27 @@ import type { JoinOptions } from "./group-options.ts";
 import type { GroupName } from "./queries.ts";
 
 /**
- * Joins a group as this process, on a connection of its own to the local daemon. Unlike `connect()` of
- * `@corosync/client`, it does not reconnect.
+ * Joins a process group through a dedicated connection to the local daemon. Resolves when this process is a member.
  *
- * @param options `pid` defaults to that of this process. `socketDirectory` is the daemon's `system.ipc_socket_dir`;
- *   default: `COROSYNC_SOCKET_DIR`, if set
- * @throws CsError CS_ERR_LIBRARY when no daemon listens, or an error of `CpgGroup.join`
+ * The group does not reconnect if the daemon is lost. For that, use `connect()` of `@corosync/client`.
+ *
+ * @example
+ * ```ts
+ * import { joinGroup } from "@corosync/cpg";
+ *
+ * const group = await joinGroup("orders");
+ * await group.multicast(Buffer.from("order 42 is paid"));
+ * for await (const event of group) {
+ *   if (event.type !== "message") continue;
+ *   console.log(`node ${event.nodeId}: ${Buffer.from(event.data)}`);
+ *   break;
+ * }
+ * await group.close();
+ * ```
+ *
+ * @param options `pid` defaults to the id of this process. `socketDirectory` is the daemon's `system.ipc_socket_dir`,
+ *   and defaults to the environment variable `COROSYNC_SOCKET_DIR` if that is set.
+ * @throws CsError CS_ERR_LIBRARY if no daemon is listening, or any error of `CpgGroup.join`
  */
 export async function joinGroup(
   name: GroupName,

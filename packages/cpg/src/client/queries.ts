@@ -61,7 +61,10 @@ async function iterateMembers(
   return members.sort((a, b) => a.nodeId - b.nodeId || a.pid - b.pid);
 }
 
-/** One entry of a group iteration. With `namesOnly`, node id and pid are 0. */
+/**
+ * An entry in the list of the cluster's process groups: the name of a group, and one of its members. With the option
+ * `namesOnly`, `nodeId` and `pid` are 0.
+ */
 export interface GroupEntry extends CpgMember {
   readonly name: Uint8Array;
 }

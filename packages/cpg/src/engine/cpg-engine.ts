@@ -13,11 +13,13 @@ import { Synchronization } from "./synchronization.ts";
 
 /** Options of `createCpgEngine`. */
 export interface CpgEngineOptions {
-  /** Which choices to make where C has defects. Default: `CPG_BEHAVIOUR`, which avoids all of them. */
+  /**
+   * Selects which defects of C Corosync the engine reproduces. Defaults to `CPG_BEHAVIOUR`, which avoids all of them.
+   */
   readonly behaviour?: CpgBehaviour;
   /**
-   * Removes the file of a refused zero-copy buffer, which libcpg does not remove. The path comes from the client and must
-   * not be trusted.
+   * Called to delete the file that a C client created for a zero-copy buffer. The engine refuses zero-copy requests,
+   * and libcpg does not delete the file after a refusal. `path` comes from the client and must not be trusted.
    */
   readonly removeBuffer?: (path: string, client: PeerCredentials) => void;
 }
@@ -25,23 +27,31 @@ export interface CpgEngineOptions {
 /** The sizes of the engine's tables, for checking that no entries leak. */
 export interface CpgSizes {
   readonly connections: number;
-  /** The processes of all nodes, counted once for each group they are in. */
+  /** The number of group members on all nodes. A process is counted once for each group that it is in. */
   readonly processes: number;
   readonly groups: number;
-  /** Entries that wait for the end of a synchronization. */
+  /**
+   * The number of group members that nodes have announced in the current synchronization, and that are applied when the
+   * synchronization ends.
+   */
   readonly joinlist: number;
-  /** Leaves of processes that died, not delivered yet. */
+  /** The number of local processes that have died, and whose leave messages have not been delivered yet. */
   readonly departures: number;
 }
 
-/** The CPG engine, which also exposes its sizes so that simulations can check them. */
+/**
+ * The engine of the closed process group (CPG) service. `sizes` reports the sizes of the engine's tables, so that
+ * simulations can check for leaks.
+ */
 export interface CpgServiceEngine extends ServiceEngine {
   readonly sizes: CpgSizes;
 }
 
 /**
- * The closed process group service: groups of processes that see one order of messages and members.
- * docs/protocol/services-cpg-sam.md, sections 3 to 8, has its messages and rules.
+ * Creates the engine of the closed process group (CPG) service, to be passed to an executive in `services`. The service
+ * lets processes join named groups, whose members see messages and membership changes in the same order.
+ *
+ * The messages and rules are specified in docs/protocol/services-cpg-sam.md, sections 3 to 8.
  */
 export function createCpgEngine(options: CpgEngineOptions = {}): CpgServiceEngine {
   return new CpgEngine(options);

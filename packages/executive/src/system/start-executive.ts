@@ -29,35 +29,53 @@ import { SYSTEM_CLOCKS } from "./system-platform.ts";
 /** Options of `startExecutive`. */
 export interface StartExecutiveOptions extends Pick<ExecutiveOptions, "services"> {
   /**
-   * The node's configuration map, by whose nodelist services count votes. Default: one whose nodelist follows the ring's
-   * member list. The nodelist of your own map may have names and votes, so update it yourself after `setMemberList`.
-   * Its `totem.cluster_uuid`, or else its `totem.cluster_name`, becomes part of the names of the services' files.
+   * The node's configuration map. Services count votes according to the nodelist in this map. Defaults to a map whose
+   * nodelist follows the ring's member list automatically.
+   *
+   * If you pass your own map, its nodelist may contain names and votes, so you must update that nodelist yourself after
+   * `setMemberList`. The map's `totem.cluster_uuid`, or else its `totem.cluster_name`, becomes part of the names of the
+   * services' files.
    */
   readonly map?: Icmap;
-  /** What `createRing` returns with `forExecutive: true`. The executive starts it, and leaves it when it closes. */
+  /**
+   * The ring to run the services on, as returned by `createRing` with `forExecutive: true`. The executive starts the
+   * ring, and leaves the ring when the executive is closed.
+   */
   readonly ring: JoinedRing;
   /**
-   * The directory for the sockets of clients. If it is missing, it is created for this user alone. Default:
-   * `COROSYNC_SOCKET_DIR` if that is set, and otherwise the socket names of a Corosync daemon.
+   * The directory for the Unix sockets that clients connect to. A missing directory is created with access for this
+   * user only. Defaults to the environment variable `COROSYNC_SOCKET_DIR`. If that is not set either, the executive
+   * listens on the socket names of a Corosync daemon.
    */
   readonly socketDirectory?: string;
-  /** Decides which clients may connect. Default: those of root, of group 0, and of this process's user. */
+  /**
+   * Decides which clients may connect. By default, a client may connect if it runs as root, with group id 0, or as the
+   * same user as this process.
+   */
   readonly access?: AccessPolicy;
-  /** A pino logger, which gets a child for each subsystem. By default nothing is logged. */
+  /** A pino logger. The executive creates a child logger for each subsystem. By default, nothing is logged. */
   readonly logger?: Logger;
   /** Aborts the wait for the first synchronization. */
   readonly signal?: AbortSignal;
 }
 
-/** An executive that owns its ring and its sockets. */
+/**
+ * A running executive (the host of the services) that owns its ring and its client sockets. `startExecutive` returns
+ * it.
+ */
 export interface StartedExecutive
   extends Pick<Executive, "nodeId" | "map" | "quorum" | "onSynchronized">,
     AsyncDisposable {
-  /** Resolves when the ring has ended and the services are unloaded: with the ring's error, or else with null. */
+  /**
+   * Resolves when the ring has ended and the services are unloaded. The value is the error that ended the ring, or null
+   * if there was no error.
+   */
   readonly closed: Promise<RingError | null>;
   /**
-   * Lets the services save their states in the ring's `ringIdDirectory`, unloads them, and leaves the ring.
-   * @throws Error, after all that, if a state was not saved
+   * Stops the executive: lets the services save their state in the ring's `ringIdDirectory`, unloads the services, and
+   * leaves the ring.
+   *
+   * @throws Error if the state of a service was not saved. All steps are still completed first.
    */
   close(): Promise<void>;
 }
@@ -76,11 +94,29 @@ const OPTIONS: OptionSchemas<StartExecutiveOptions> = {
 };
 
 /**
- * Runs services on a ring, with the system's clock, timers and random numbers, and a Unix socket for the clients of
- * each. Resolves when they have synchronized for the first time, perhaps on this node alone.
+ * Starts an executive, which runs services on a ring, and opens a Unix socket for the clients of each service. The
+ * executive uses the system's clock, timers and random numbers. Resolves when the services have synchronized for the
+ * first time, at which point this node may still be the only member of the ring.
  *
- * @throws TypeError for an invalid option, such as a ring that was not opened for an executive or has one already. After
- *   any other error the ring is closed: ServiceLoadError, AddressInUseError, RingIdFileError, RingError, or the signal's reason
+ * @example
+ * ```ts
+ * import { createCpgEngine, joinGroup } from "@corosync/cpg";
+ * import { startExecutive } from "@corosync/executive";
+ * import { createRing, udpu } from "@corosync/totem";
+ *
+ * const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [`127.0.0.${nodeId}`] }));
+ * const ring = await createRing({ nodeId: 1, members, transport: udpu({ port: 5405 }), forExecutive: true });
+ * const executive = await startExecutive({ ring, services: [createCpgEngine()], socketDirectory: "sockets" });
+ *
+ * const group = await joinGroup("orders", { socketDirectory: "sockets" });
+ * await group.close();
+ * await executive.close();
+ * ```
+ *
+ * @throws TypeError for an invalid option, such as a ring that was created without `forExecutive` or already has an
+ *   executive
+ * @throws ServiceLoadError, AddressInUseError, RingIdFileError, RingError, or the signal's reason. After any of these
+ *   errors, the ring is closed.
  */
 export async function startExecutive(options: StartExecutiveOptions): Promise<StartedExecutive> {
   checkOptions(options, OPTIONS, ["services"]);

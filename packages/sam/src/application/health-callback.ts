@@ -1,4 +1,6 @@
-/** Returns whether the application is healthy. Throwing or rejecting counts as unhealthy. */
+/**
+ * A function that returns true if the application is healthy. An exception or a rejected promise counts as unhealthy.
+ */
 export type HealthCallback = () => boolean | Promise<boolean>;
 
 const BEATS_PER_CALLBACK = 4;

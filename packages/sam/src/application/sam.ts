@@ -25,7 +25,10 @@ const LOST_EXIT_CODE = 1;
 
 /** Options of `initialize`. */
 export interface SamOptions extends SupervisionOptions {
-  /** Called in an instance whose supervisor has gone. Default: the process exits with 1. */
+  /**
+   * Called in the supervised process when its supervisor process has gone away. By default, the supervised process
+   * exits with code 1.
+   */
   readonly onSupervisorLost?: () => void;
 }
 
@@ -49,8 +52,14 @@ interface Registration extends InstanceInfo {
 }
 
 /**
- * The Simple Availability Manager as an application sees it (spec services 10.2). A call at the wrong time
- * fails with CS_ERR_BAD_HANDLE. There is one for each process: `sam`.
+ * The application's interface to the Simple Availability Manager (SAM), which restarts or ends a program that crashes
+ * or hangs (spec services 10.2). Use the exported object `sam`; a process needs only one.
+ *
+ * SAM uses two processes. The original process becomes the supervisor, and runs the program again in a child process.
+ * Each such run is called an instance.
+ *
+ * Call `initialize`, `register` and `start` in this order. A method that is called at the wrong time fails with
+ * CS_ERR_BAD_HANDLE.
  */
 export class Sam {
   #status: Status = "new";
@@ -64,9 +73,12 @@ export class Sam {
   #queueTail: Promise<void> = Promise.resolve();
 
   /**
-   * Initializes SAM and must be called first. In an instance, the supervisor's interval and policy take precedence.
-   * @throws CsError CS_ERR_INVALID_PARAM; with `quorum`, any error from connecting to the daemon; CS_ERR_BAD_HANDLE if
-   *   it was called before. TypeError for an unknown option, or one of the wrong type
+   * Initializes SAM. This method must be called before any other. The supervised child process calls it too, but there
+   * the interval and the recovery policy of the supervisor take precedence over `options`.
+   *
+   * @throws CsError CS_ERR_INVALID_PARAM for an invalid value, or CS_ERR_BAD_HANDLE if SAM was initialized before. With
+   *   the option `quorum`, any error from connecting to the daemon is thrown too.
+   * @throws TypeError for an unknown option, or an option of the wrong type
    */
   async initialize(options: SamOptions): Promise<void> {
     this.#require("sam initialize", "new");
@@ -85,13 +97,17 @@ export class Sam {
   }
 
   /**
-   * Splits the program into supervisor and application. In an instance it resolves with the instance's number: 1, 2, 3
-   * and so on. In the original process it never resolves: that process becomes the supervisor, runs the program again
-   * as instance 1, and exits when the supervision ends. Code before this call runs in both, and so does every static
-   * import. Load the application afterwards, with `await import`.
+   * Splits the program into a supervisor process and a supervised child process, which is called an instance.
    *
-   * @throws CsError CS_ERR_LIBRARY if no process can be spawned or no supervisor answers; with `cmap`, any error from
-   *   connecting to the daemon
+   * In the original process, the promise never resolves. That process becomes the supervisor, runs the program again as
+   * instance 1, and exits when the supervision ends. In an instance, the promise resolves with the instance's number,
+   * which starts at 1 and increases with each restart.
+   *
+   * Code before this call runs in both processes, and so does every static import. Load the application afterwards,
+   * with `await import`.
+   *
+   * @throws CsError CS_ERR_LIBRARY if no process can be spawned or no supervisor answers. With the option `cmap`, any
+   *   error from connecting to the daemon is thrown too.
    */
   async register(): Promise<{ readonly instanceId: number }> {
     this.#require("sam register", "initialized");
@@ -108,7 +124,10 @@ export class Sam {
     }
   }
 
-  /** Starts the health checks. With `quorum` it resolves when this node's partition is quorate. */
+  /**
+   * Starts the health checks. From now on, the supervisor treats a missed check or an exit as a failure. With the
+   * option `quorum`, the promise resolves only when this node has quorum.
+   */
   async start(): Promise<void> {
     const operation = "sam start";
     const { policy, onDemand, heartbeat } = this.#registrationFor(operation, "registered");
@@ -123,8 +142,10 @@ export class Sam {
   }
 
   /**
-   * Stops the health checks. After that, hanging or exiting does not count as a failure. An instance that was warned has
-   * already failed: it gets no SIGKILL, but the recovery policy applies when it exits, unless it calls `start` again.
+   * Stops the health checks. Afterwards, the supervisor does not treat a hang or an exit of this process as a failure.
+   *
+   * A process that has received the warning signal has already failed. If it calls `stop`, it is not sent SIGKILL, but
+   * the recovery policy still applies when it exits, unless it calls `start` again.
    */
   async stop(): Promise<void> {
     const operation = "sam stop";
@@ -137,17 +158,20 @@ export class Sam {
     });
   }
 
-  /** Reports to the supervisor that this program is healthy. */
+  /** Sends a health check, which tells the supervisor that this program is healthy. */
   async hcSend(): Promise<void> {
     const { channel } = this.#registrationFor("sam hc send", "started");
     await channel.send("sam hc send", encodeCommand.heartbeat());
   }
 
   /**
-   * Sends health checks automatically, four per interval, as long as the callback reports that the application is
-   * healthy. The callback runs once per interval, or with `onDemand` when the supervisor requests a check.
-   * @param callback null if the application calls `hcSend` itself
-   * @throws CsError CS_ERR_INVALID_PARAM if the interval is 0, or for null if no callback is registered
+   * Registers a callback that reports the application's health. Call this method between `register` and `start`.
+   *
+   * SAM then sends four health checks per interval automatically, for as long as the callback returns true. The
+   * callback runs once per interval. With the option `onDemand`, it runs when the supervisor requests a check instead.
+   *
+   * @param callback the callback, or null to remove it if the application calls `hcSend` itself
+   * @throws CsError CS_ERR_INVALID_PARAM if `intervalMs` is 0, or if `callback` is null and no callback is registered
    */
   async hcCallbackRegister(callback: HealthCallback | null): Promise<void> {
     const { intervalMs, heartbeat } = this.#registrationFor("sam hc callback register", "registered");
@@ -158,9 +182,11 @@ export class Sam {
   }
 
   /**
-   * Stores bytes for the next instances of this program. Resolves when the supervisor has them.
-   * @param data null or an empty array deletes the stored data
-   * @throws CsError CS_ERR_TOO_BIG above `MAX_STORED_BYTES`
+   * Stores data in the supervisor, so that the program can read it with `dataRestore` after a restart. Resolves when
+   * the supervisor has received the data.
+   *
+   * @param data the bytes to store. Null or an empty array deletes the stored data.
+   * @throws CsError CS_ERR_TOO_BIG if `data` is longer than `MAX_STORED_BYTES`
    */
   async dataStore(data: Uint8Array | null): Promise<void> {
     this.#require("sam data store", ...IN_USE);
@@ -172,20 +198,25 @@ export class Sam {
     this.#data = copy;
   }
 
-  /** Returns how many bytes are stored. */
+  /** Returns the length in bytes of the data that was stored with `dataStore`. */
   async dataGetSize(): Promise<number> {
     this.#require("sam data getsize", ...IN_USE);
     return this.#data.length;
   }
 
-  /** Returns the data that this or an earlier instance has stored, or an empty array if there is none. */
+  /**
+   * Returns the data that this run or an earlier run of the program stored with `dataStore`, or an empty array if there
+   * is none.
+   */
   async dataRestore(): Promise<Uint8Array> {
     this.#require("sam data restore", ...IN_USE);
     return this.#data.slice();
   }
 
   /**
-   * Sets the warning signal that precedes SIGKILL, for this and later instances. The default is SIGTERM.
+   * Sets the warning signal, which the supervisor sends to a failed process before it sends SIGKILL. The setting also
+   * applies after restarts. The signal defaults to SIGTERM.
+   *
    * @throws CsError CS_ERR_INVALID_PARAM if the signal is not valid
    */
   async warnSignalSet(signal: NodeJS.Signals | number): Promise<void> {
@@ -198,9 +229,10 @@ export class Sam {
   }
 
   /**
-   * Marks this program as permanently failed. The instance is killed without a warning and is not restarted, and cmap
-   * shows `failed`.
-   * @throws CsError CS_ERR_INVALID_PARAM without the policy `cmap`
+   * Marks this program as permanently failed. The supervisor kills this process without a warning signal and does not
+   * restart it. The program's state in the daemon's configuration map (cmap) becomes `failed`.
+   *
+   * @throws CsError CS_ERR_INVALID_PARAM if SAM was initialized without the option `cmap`
    */
   async markFailed(): Promise<void> {
     const { policy, channel } = this.#registrationFor("sam mark failed", "registered", "started");
@@ -208,7 +240,10 @@ export class Sam {
     await channel.send("sam mark failed", encodeCommand.markFailed());
   }
 
-  /** Stops the health checks for good, as by `stop`. The program goes on. No other call may follow. */
+  /**
+   * Stops the health checks permanently, and ends the use of SAM. The program continues to run. No other method may be
+   * called afterwards.
+   */
   async finalize(): Promise<void> {
     this.#require("sam finalize", ...IN_USE);
     if (this.#status === "started") await this.stop();
@@ -325,5 +360,23 @@ async function closeInspector(): Promise<void> {
   if (inspector.url() !== undefined) inspector.close();
 }
 
-/** The Simple Availability Manager of this process. */
+/**
+ * The Simple Availability Manager (SAM) of this process, which restarts or ends the program when it crashes or hangs.
+ *
+ * @example
+ * ```ts
+ * import { sam } from "@corosync/sam";
+ *
+ * await sam.initialize({ intervalMs: 1000, recovery: "restart" });
+ * // The original process becomes the supervisor here. The rest runs in a child process.
+ * const { instanceId } = await sam.register();
+ * await sam.hcCallbackRegister(() => true); // a blocked event loop misses its health checks
+ * await sam.start();
+ *
+ * console.log(`run ${instanceId} is working`);
+ *
+ * await sam.stop(); // exiting is no longer a failure
+ * process.exit();
+ * ```
+ */
 export const sam: Sam = new Sam();

@@ -18,8 +18,9 @@ interface Write {
 }
 
 /**
- * The keys `resources.process.PID.*` of one supervised program (spec services 10.6). While the daemon is unavailable
- * they are remembered, and written when it is back.
+ * Maintains the keys `resources.process.PID.*`, which show the status of one supervised program in the daemon's
+ * configuration map (spec services 10.6). While the daemon is unavailable, the values are remembered, and they are
+ * written when the daemon returns.
  */
 export class ProcessKeys {
   readonly #prefix: string;
@@ -41,10 +42,11 @@ export class ProcessKeys {
   }
 
   /**
-   * Writes `recovery` and `poll_period`.
-   * @param pid of the supervisor
-   * @param nowNs the monotonic clock, for `last_updated`
-   * @throws CsError when there is no daemon, or it does not take the keys
+   * Connects to the configuration map, and writes the keys `recovery` and `poll_period`.
+   *
+   * @param pid the process id of the supervisor
+   * @param nowNs reads the monotonic clock in nanoseconds, for the key `last_updated`
+   * @throws CsError if no daemon is running, or if the daemon refuses the keys
    */
   static async register(
     cluster: SamCluster,
@@ -65,19 +67,27 @@ export class ProcessKeys {
     throw new CsError(error, "sam register");
   }
 
-  /** @returns the `cs_error_t` if the daemon refuses the write; `NO_ERROR` on success or while it is unavailable */
+  /**
+   * Writes the program's state to the key `state`.
+   *
+   * @returns the `cs_error_t` code if the daemon refuses the write, or `NO_ERROR` on success or while the daemon is
+   *   unavailable
+   */
   publish(state: ProcessState): Promise<number> {
     return this.#set("state", { type: "str", value: state });
   }
 
-  /** Writes `last_updated`. All calls made during a write are combined into one further write. */
+  /**
+   * Sets the key `last_updated` to the current time. All calls that are made during a write are combined into one
+   * further write.
+   */
   touch(): void {
     if (this.#isTouchDue) return;
     this.#isTouchDue = true;
     this.#startWriting();
   }
 
-  /** Deletes the keys, and closes the connection. */
+  /** Deletes the program's keys from the configuration map, and closes the connection to the daemon. */
   async remove(): Promise<void> {
     const keys = [...this.#wanted.keys()];
     this.#wanted.clear();
@@ -85,7 +95,10 @@ export class ProcessKeys {
     await this.#closeAfter(keys.map((key) => this.#enqueue(key, null)));
   }
 
-  /** Sets the state to `failed` and closes the connection. The keys stay in the map. */
+  /**
+   * Sets the program's key `state` to `failed`, and closes the connection to the daemon. The program's keys stay in the
+   * configuration map.
+   */
   async leaveFailed(): Promise<void> {
     await this.#closeAfter([this.publish("failed")]);
   }

@@ -1,6 +1,6 @@
 import type { SamCluster } from "./sam-cluster.ts";
 
-/** Keeps track of quorum. It can be opened before the supervisor exists. */
+/** Tracks whether this node has quorum. The watch can be opened before the supervisor exists. */
 export class QuorumWatch {
   #listener: ((quorate: boolean) => void) | null = null;
   #quorate = false;
@@ -9,7 +9,11 @@ export class QuorumWatch {
 
   private constructor() {}
 
-  /** @throws CsError if the daemon cannot be reached or has no quorum service */
+  /**
+   * Starts tracking quorum, and resolves when the current state is known.
+   *
+   * @throws CsError if the daemon cannot be reached or has no quorum service
+   */
   static async open(cluster: SamCluster): Promise<QuorumWatch> {
     const watch = new QuorumWatch();
     watch.#end = await cluster.watchQuorum((quorate) => watch.#set(quorate));
@@ -20,7 +24,10 @@ export class QuorumWatch {
     return this.#quorate;
   }
 
-  /** Sets the listener, replacing any earlier one. It hears only of later changes; `quorate` has the present state. */
+  /**
+   * Sets the listener that is called when quorum is gained or lost, replacing any earlier listener. The listener is not
+   * called with the current state; read `quorate` for that.
+   */
   onChange(listener: (quorate: boolean) => void): void {
     this.#listener = listener;
   }

@@ -1,17 +1,22 @@
-/** A value of a cmap key, of the two types that SAM writes. */
+/**
+ * The value of a key in the daemon's configuration map (cmap). SAM writes only strings and unsigned 64-bit integers.
+ */
 export type ProcessKeyValue =
   | { readonly type: "str"; readonly value: string }
   | { readonly type: "u64"; readonly value: bigint };
 
-/** The keys of a daemon's cmap. */
+/** Write access to the daemon's configuration map (cmap), in which SAM publishes the status of a program. */
 export interface ProcessMap {
-  /** @throws CsError */
+  /** Sets the value of a key. @throws CsError if the write fails */
   set(key: string, value: ProcessKeyValue): Promise<void>;
-  /** @throws CsError */
+  /** Deletes a key. @throws CsError if the deletion fails */
   delete(key: string): Promise<void>;
 }
 
-/** SAM's access to the cluster. It reconnects to a lost daemon until it succeeds or is refused permanently. */
+/**
+ * The interface through which SAM reaches the daemon. If the daemon is lost, an implementation tries to reconnect until
+ * it succeeds or is refused permanently.
+ */
 export interface SamCluster {
   /**
    * Watches whether this node's partition of the cluster has quorum. A lost daemon counts as lost quorum.
@@ -21,9 +26,12 @@ export interface SamCluster {
    */
   watchQuorum(changed: (quorate: boolean) => void): Promise<() => Promise<void>>;
   /**
-   * @param changed gets the map before this resolves, null when the daemon is lost, and a new map on reconnect
-   * @returns a function that closes the map; writes that are under way may then fail
-   * @throws CsError when the daemon cannot be reached or has no cmap service
+   * Opens the daemon's configuration map for writing.
+   *
+   * @param changed called with the map before the promise resolves, with null when the daemon is lost, and with a new
+   *   map after each reconnect
+   * @returns a function that closes the map. Writes that are in progress may then fail.
+   * @throws CsError if the daemon cannot be reached or has no cmap service
    */
   openMap(changed: (map: ProcessMap | null) => void): Promise<() => Promise<void>>;
 }

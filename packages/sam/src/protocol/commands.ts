@@ -1,8 +1,8 @@
 import { FIELDS_AT, type FrameLayout, FrameReader, I32_BYTES, U64_BYTES } from "./frame-reader.ts";
 
 /**
- * The maximum number of bytes that an instance can store with its supervisor: 64 MiB. libsam has no limit, so there one
- * instance can exhaust the supervisor's memory.
+ * The maximum number of bytes that a program can store in its supervisor with `dataStore`: 64 MiB. C Corosync's libsam
+ * has no limit, which lets a supervised process exhaust the supervisor's memory.
  */
 export const MAX_STORED_BYTES = 64 * 1024 * 1024;
 

@@ -3,27 +3,30 @@ import type { RecoveryPolicy } from "../recovery-policy.ts";
 /** The interval or start timeout with which a health check is never overdue. */
 export const NO_TIME_LIMIT = 0;
 
-/** The state of a program as cmap shows it (spec services 10.6). */
+/** The state of a supervised program, as published in the daemon's configuration map (spec services 10.6). */
 export type ProcessState = "stopped" | "running" | "waiting for quorum" | "failed";
 
-/** How an instance's process ended. Either `code` or `signal` is null. */
+/**
+ * The exit status of a supervised process. `code` is null if a signal ended the process, and otherwise `signal` is
+ * null.
+ */
 export interface InstanceExit {
   readonly code: number | null;
-  /** Number of the signal. */
+  /** The number of the signal that ended the process, or null if the process exited by itself. */
   readonly signal: number | null;
 }
 
-/** How the supervision ended. */
+/** The result of supervising a program, after its last run has ended. */
 export interface SupervisionEnd {
-  /** Whether the last instance failed and was not replaced. */
+  /** True if the last run of the program failed and was not restarted. */
   readonly failed: boolean;
-  /** How the last instance ended; null when there was none. */
+  /** The exit status of the last run of the program, or null if there was no run. */
   readonly exit: InstanceExit | null;
-  /** How often a failed instance was replaced. */
+  /** The number of times that the program was restarted after a failure. */
   readonly restarts: number;
 }
 
-/** Why an instance is warned or killed. */
+/** The reason why the supervisor sends the warning signal or SIGKILL to the supervised process. */
 export type FailureReason =
   | "missed health check"
   | "quorum lost"

@@ -18,9 +18,17 @@ const REPORTED: readonly SupervisionEvent["type"][] = [
 ];
 
 /**
- * The steps of a supervision, for a log. A failed instance leads to `restart` or `giving up`, with its number and a
- * reason for people to read. `check error` has what a health callback threw, or the last probe before a missed check.
- * `start overdue` names a restarted instance that has not called `start` after three intervals, and at least 5 s.
+ * An event that the supervisor passes to `onEvent`, for logging. An instance is one run of the supervised program.
+ *
+ * - `instance`: an instance has been started.
+ * - `spawn failed`: the process of an instance could not be spawned.
+ * - `start overdue`: a restarted instance has not called `start` after three intervals, and at least 5 s.
+ * - `check error`: a health callback threw `error`, or the last probe before a missed health check did.
+ * - `signal`: the supervisor is sending a signal to the instance.
+ * - `state`: the program has entered `state`.
+ * - `exit`: the process of the instance has ended.
+ * - `restart`: an instance has failed, and the next one starts after `delayMs`. `reason` is human-readable.
+ * - `giving up`: an instance has failed, and is not restarted. `reason` is human-readable.
  */
 export type SupervisionEvent =
   | { readonly type: "instance"; readonly instanceId: number; readonly pid: number | undefined }

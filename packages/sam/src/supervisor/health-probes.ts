@@ -1,6 +1,9 @@
 import { setDeadline } from "./deadline.ts";
 
-/** Checks whether a program is healthy, and gives up when the signal aborts. Rejecting counts as unhealthy. */
+/**
+ * A function that checks a program from outside, and resolves with true if the program is healthy. A rejected promise
+ * counts as unhealthy. The function must stop waiting when `signal` aborts.
+ */
 export type HealthProbe = (signal: AbortSignal) => Promise<boolean>;
 
 /** The error is wrapped, because a probe can throw any value, even null. */

@@ -24,29 +24,36 @@ import {
   type SupervisionOptions,
 } from "./supervisor-options.ts";
 
-/** How a command is supervised. */
+/** Options of `supervise`. */
 export interface SuperviseOptions extends SupervisionOptions {
   /**
-   * The kind of program that the command runs. With `sam`, the default, it uses this package or speaks its protocol,
-   * and starts its health checks itself. With `plain` it knows nothing of SAM: it counts as running from its first
-   * moment, and `probe` judges its health.
+   * The kind of program that the command runs. Defaults to `sam`.
+   *
+   * - `sam`: the program uses this package or implements its protocol, and starts its health checks itself.
+   * - `plain`: the program knows nothing of SAM. It counts as running as soon as it is spawned, and `probe` decides
+   *   whether it is healthy.
    */
   readonly program?: "sam" | "plain";
   /**
-   * Checks whether a plain program is healthy, four times per interval. With `lines` the program reports its own health
-   * by writing lines to the file descriptor in its variable COROSYNC_SAM_PIPE_FD. By default the program counts as
-   * healthy as long as it runs.
+   * How the health of a `plain` program is checked. A function is called four times per interval. With `"lines"`, the
+   * program reports its own health by writing lines to the file descriptor that its environment variable
+   * COROSYNC_SAM_PIPE_FD names. By default, the program counts as healthy for as long as it runs.
    */
   readonly probe?: HealthProbe | "lines";
-  /** How long the first health check of a plain program may take. The default is the interval. */
+  /**
+   * The time in milliseconds within which a `plain` program must pass its first health check. Defaults to `intervalMs`.
+   */
   readonly startTimeoutMs?: number;
-  /** The environment of the command. The default is that of this process. */
+  /** The environment variables of the command. Defaults to `process.env`. */
   readonly env?: Readonly<Record<string, string | undefined>>;
   /**
-   * Whether this process's signals are passed on to the instance while the supervision lasts. SIGTERM, SIGINT and
-   * SIGQUIT then end the supervision instead of this process. The default is true. With false not even Ctrl-C reaches
-   * the instance, so call `terminate` before you exit. If this process exits with 143 after it has passed on SIGTERM, it
-   * ends by that signal instead, which systemd counts as a clean stop.
+   * Whether signals that this process receives are forwarded to the supervised process. Defaults to true.
+   *
+   * If true, SIGTERM, SIGINT and SIGQUIT end the supervision instead of ending this process. If this process exits with
+   * code 143 after it has forwarded SIGTERM, it terminates by that signal instead, which systemd counts as a clean
+   * stop.
+   *
+   * If false, not even Ctrl-C reaches the supervised process, so call `terminate` before you exit.
    */
   readonly forwardSignals?: boolean;
 }
@@ -72,11 +79,26 @@ interface StartOptions
 }
 
 /**
- * Runs a command under supervision. The application runs in a child, so this process survives its failures. Resolves
- * when the first instance is about to start.
+ * Runs a command in a child process, and restarts or ends the command when it fails. The calling process is the
+ * supervisor, and survives failures of the command. Resolves when the command is about to start for the first time.
  *
- * @throws TypeError or CsError CS_ERR_INVALID_PARAM for an invalid option;
- *   with `quorum` or `cmap`, any error from connecting to the daemon
+ * @example
+ * ```ts
+ * import { supervise } from "@corosync/sam";
+ *
+ * const supervisor = await supervise("/usr/sbin/nginx", ["-g", "daemon off;"], {
+ *   program: "plain",
+ *   intervalMs: 5000,
+ *   recovery: "restart",
+ *   maxRestarts: 10,
+ *   probe: async (signal) => (await fetch("http://127.0.0.1/health", { signal })).ok,
+ * });
+ * const { exitCode, restarts } = await supervisor.outcome;
+ * console.log(`nginx ended with ${exitCode} after ${restarts} restarts`);
+ * ```
+ *
+ * @throws TypeError or CsError CS_ERR_INVALID_PARAM for an invalid option. With the option `quorum` or `cmap`, any
+ *   error from connecting to the daemon is thrown too.
  */
 export async function supervise(
   command: string,

@@ -5,43 +5,63 @@ import type { SamCluster } from "../cluster/sam-cluster.ts";
 import { NO_TIME_LIMIT } from "../supervision/supervision-environment.ts";
 import { reportFailures, type SupervisionEvent } from "./events.ts";
 
-/** How a program is supervised. Times are whole numbers of milliseconds below 2^31. */
+/**
+ * The options that `sam.initialize` and `supervise` have in common. All times are whole numbers of milliseconds below
+ * 2^31.
+ */
 export interface SupervisionOptions {
-  /** An instance fails if it sends no health check for this long. With 0, it fails only by exiting. */
+  /**
+   * The health check interval in milliseconds. The supervised process has failed if it sends no health check for this
+   * long. With 0, there is no time limit, and the process fails only by exiting.
+   */
   readonly intervalMs: number;
-  /** Whether the supervision ends when an instance fails, or starts the next one. */
+  /**
+   * What the supervisor does when the supervised process fails: `quit` ends the supervision, and `restart` starts the
+   * program again.
+   */
   readonly recovery: "quit" | "restart";
   /**
-   * Whether health checks start only in a quorate partition, and the instance is ended when quorum is lost. The
-   * default is false.
+   * If true, health checks start only when this node has quorum, and the supervised process is ended when quorum is
+   * lost. Defaults to false.
    */
   readonly quorum?: boolean;
-  /** Whether cmap shows the state of the program, under `resources.process.`. The default is false. */
+  /**
+   * If true, the program's state is published in the daemon's configuration map (cmap), under `resources.process.`.
+   * Defaults to false.
+   */
   readonly cmap?: boolean;
-  /** Whether the supervisor asks for health checks instead of waiting for them. The default is false. */
+  /**
+   * If true, the supervisor requests each health check, instead of waiting for the program to send one. Defaults to
+   * false.
+   */
   readonly onDemand?: boolean;
   /**
-   * How long SIGKILL follows after a warning or a request to end. The children that an instance leaves get the same
-   * time, from its exit. The default is the interval, or 5000 without one.
+   * The time in milliseconds between the warning signal, or a request to terminate, and SIGKILL. Child processes that
+   * the supervised process leaves behind get the same time, counted from its exit. Defaults to `intervalMs`, or to 5000
+   * if `intervalMs` is 0.
    */
   readonly killAfterMs?: number;
-  /** How long to wait before a failed instance is replaced. The default is 0. */
+  /** The delay in milliseconds before a failed program is restarted. Defaults to 0. */
   readonly restartDelayMs?: number;
   /**
-   * Makes the delay grow up to this limit: after each failure it doubles, to at least 100. It returns to `restartDelayMs`
-   * when an instance has run for as long as the limit. By default the delay grows only while restarted instances fail
-   * before `start`, up to 10000.
+   * The upper limit in milliseconds for an exponentially growing restart delay. After each failure the delay doubles,
+   * and becomes at least 100 ms. The delay returns to `restartDelayMs` once the program has run for
+   * `maxRestartDelayMs`.
+   *
+   * By default, the delay grows only while the restarted program keeps failing before it calls `start`, up to 10000 ms.
    */
   readonly maxRestartDelayMs?: number;
-  /** How many times a failed instance is replaced. By default there is no limit. */
+  /** The maximum number of times that a failed program is restarted. By default there is no limit. */
   readonly maxRestarts?: number;
   /**
-   * Called with everything that happens, for a log. It replaces the default, which writes the events `restart`,
-   * `giving up`, `check error` and `start overdue` to standard error. It runs in the supervisor, except for a health
-   * callback's error.
+   * Called with each event of the supervision, for logging. The default handler writes the events `restart`,
+   * `giving up`, `check error` and `start overdue` to standard error; setting this option replaces that handler.
+   *
+   * The function runs in the supervisor process. The exception is the `check error` of a health callback, which is
+   * reported in the supervised process.
    */
   readonly onEvent?: (event: SupervisionEvent) => void;
-  /** How to reach the cluster. The default is the daemon of this machine. */
+  /** The connection to the cluster that the options `quorum` and `cmap` use. Defaults to the daemon on this machine. */
   readonly cluster?: SamCluster;
 }
 
@@ -64,7 +84,7 @@ export const SUPERVISION_OPTIONS: OptionSchemas<SupervisionOptions> = {
 const DEFAULT_KILL_AFTER_MS = 5_000;
 const MAX_INT = 0x7fff_ffff;
 
-/** Options with their defaults. */
+/** The supervision options after the defaults have been filled in. */
 export type CompleteOptions = Required<Omit<SupervisionOptions, "cluster" | "maxRestartDelayMs">> & {
   readonly maxRestartDelayMs: number | null;
 };

@@ -34,11 +34,11 @@ const LINE_END = 0x0a;
 /** The spawn errors that mean a temporary lack of resources. */
 const OUT_OF_RESOURCES: ReadonlySet<unknown> = new Set(["EAGAIN", "ENOMEM", "EMFILE", "ENFILE"]);
 
-/** How a supervision has ended. */
+/** The result of supervising a program, with the exit code that the supervisor process should use. */
 export interface SupervisionOutcome extends SupervisionEnd {
   /**
-   * The supervisor's exit code: that of the last instance, or 128 plus the number of the signal that ended it. After a
-   * failure or a spawn error it is 1 instead of 0.
+   * The exit code for the supervisor process. This is the exit code of the program's last run, or 128 plus the number
+   * of the signal that ended that run. If that would be 0 after a failure or a spawn error, the code is 1 instead.
    */
   readonly exitCode: number;
   /** The error if the process could not be spawned, otherwise null. */
@@ -46,8 +46,9 @@ export interface SupervisionOutcome extends SupervisionEnd {
 }
 
 /**
- * How the supervisor learns that an instance is healthy: from its SAM commands, from the lines that it writes, or by
- * probing it. With the last two, the program is a plain one.
+ * How the supervisor learns that the supervised process is healthy: from the SAM commands that the process sends
+ * (`commands`), from lines that the process writes to a pipe (`lines`), or by calling a probe function. `lines` and a
+ * probe are used for plain programs, which know nothing of SAM.
  */
 export type HealthSource = "commands" | "lines" | HealthProbe;
 
@@ -59,18 +60,18 @@ export interface SupervisorStart extends Omit<CompleteOptions, keyof RecoveryPol
   readonly policy: RecoveryPolicy;
   readonly startTimeoutMs: number;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Null when the policy does not ask for it. */
+  /** Tracks whether this node has quorum. Null if `policy.quorum` is false. */
   readonly quorum: QuorumWatch | null;
-  /** Null when the policy does not ask for it. */
+  /** Publishes the program's state in the configuration map. Null if `policy.cmap` is false. */
   readonly keys: ProcessKeys | null;
-  /** Data that is stored before there is an instance. */
+  /** Data that was stored with `dataStore` before `register`, and that the first run of the program receives. */
   readonly data?: Uint8Array;
   readonly warnSignal?: number;
 }
 
-/** The supervising process's handle on a supervised program. */
+/** A handle with which the supervising process controls a supervised program. `supervise` returns it. */
 export class Supervisor {
-  /** Resolves when the last instance and its children have ended. */
+  /** Resolves when the supervision is over: the program's last run and its child processes have all ended. */
   readonly outcome: Promise<SupervisionOutcome>;
   readonly #start: SupervisorStart;
   readonly #supervision: Supervision;
@@ -105,19 +106,19 @@ export class Supervisor {
     this.#supervision.begin();
   }
 
-  /** The process id of the current instance, if there is one. */
+  /** The process id of the program's latest run, or undefined if that process could not be spawned. */
   get pid(): number | undefined {
     return this.#instance?.pid;
   }
 
-  /** The data that the instances have stored last. */
+  /** The data that the supervised program stored most recently with `dataStore`. */
   get storedData(): Uint8Array {
     return this.#supervision.data;
   }
 
   /**
-   * Asks the instance for a health check now. Resolves with true when it answers, with false when it ends
-   * before that, or has not started its health checks.
+   * Asks the supervised process for an immediate health check. Resolves with true when the process answers. Resolves
+   * with false if the process ends before it answers, has not started its health checks, or is a `plain` program.
    */
   requestCheck(): Promise<boolean> {
     if (!this.#supervision.running || this.#start.health !== "commands") return Promise.resolve(false);
@@ -126,15 +127,20 @@ export class Supervisor {
   }
 
   /**
-   * Ends the supervision. The instance gets the signal, and SIGKILL if it still runs after `killAfterMs`.
-   * @param signal a signal number, by default that of SIGTERM
+   * Ends the supervision. Sends `signal` to the supervised process, and then SIGKILL if the process is still running
+   * after `killAfterMs`. Returns the promise `outcome`.
+   *
+   * @param signal a signal number. Defaults to the number of SIGTERM.
    */
   terminate(signal: number = SIGTERM): Promise<SupervisionOutcome> {
     this.#supervision.terminate(signal);
     return this.outcome;
   }
 
-  /** Sends a signal, by its number, to the instance or to its whole process group. The supervision continues. */
+  /**
+   * Sends the signal with this number to the supervised process, or to its whole process group. The supervision
+   * continues.
+   */
   pass(signal: number, target: "process" | "group"): void {
     this.#instance?.signal(signal, target);
   }
