@@ -28,9 +28,12 @@ export const startMessage = struct("pload start", 24, {
 const DEFAULT_COUNT = 1_500_000;
 const DEFAULT_BYTES = 300;
 
-/** The parts of the daemon that the engine uses. */
+/** The operations that the load test service needs from the daemon. */
 export interface PloadEnvironment {
-  /** Exits with status 99. It is called when a load ends and `pload.start` in this node's map asks for that. */
+  /**
+   * Exits the daemon with status 99. Called when a load test ends, if the key `pload.start` in this node's
+   * configuration map is set to the value that starts a test.
+   */
   endHard(): void;
 }
 
@@ -46,8 +49,16 @@ interface Load {
 }
 
 /**
- * Creates Corosync's load test service. After a start message every node multicasts as fast as the ring allows and
- * counts the delivered messages (spec services-cpg-sam 9).
+ * Creates the engine of Corosync's load test service (pload). After a start message, every node multicasts as fast as
+ * the ring allows, and counts the delivered messages (spec services-cpg-sam 9).
+ *
+ * @example
+ * ```ts
+ * import { createPloadEngine } from "@corosync/pload";
+ *
+ * // Pass the engine to an executive in its option `services`.
+ * const engine = createPloadEngine({ endHard: () => process.exit(99) });
+ * ```
  */
 export function createPloadEngine(environment: PloadEnvironment): ServiceEngine {
   return new PloadEngine(environment);

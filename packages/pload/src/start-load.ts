@@ -13,13 +13,13 @@ export interface LoadMap {
   set(key: string, type: "str", value: string, signal?: AbortSignal): Promise<void>;
 }
 
-/** How much is sent. */
+/** Options that set the number and size of the messages in a load test. */
 export interface LoadOptions {
   /** The number of messages to count, from all nodes together. The default is 1,500,000. */
   readonly count?: number;
   /** The size of each message in bytes, up to 1 MiB. The default is 300. */
   readonly bytes?: number;
-  /** Aborts the wait for the engine. A load that has already been requested continues. */
+  /** Aborts the wait for the daemon's response. A load test that has already been requested continues. */
   readonly signal?: AbortSignal;
 }
 

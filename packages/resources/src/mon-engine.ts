@@ -1,7 +1,7 @@
 import type { ServiceEngine, ServiceHost } from "@corosync/service";
 import { type Measure, Resource } from "./resource.ts";
 
-/** The memory of a machine, swap included, in bytes. */
+/** The total and free memory of a machine in bytes, including swap. */
 export interface MemoryUse {
   readonly total: number;
   readonly free: number;
@@ -13,7 +13,10 @@ export interface MonEnvironment {
   memory(): MemoryUse | null;
   /** Returns the 15-minute load average, or null if it is not available. */
   load15(): number | null;
-  /** CLOCK_MONOTONIC in nanoseconds, which other programs read in the map. */
+  /**
+   * Returns the time of CLOCK_MONOTONIC in nanoseconds. The clock must be this one, because other programs read the
+   * timestamps in the configuration map.
+   */
   monotonicNs(): bigint;
 }
 
@@ -21,7 +24,23 @@ const RELOADING = "config.reload_in_progress";
 
 const MAX_I32 = 0x7fff_ffff;
 
-/** Watches memory and load of the node against limits in the map (spec services-quorum-cmap-cfg 7.1). */
+/**
+ * Creates the engine of the resource monitor service (mon), which compares the machine's memory use and load average
+ * with the limits in the configuration map (spec services-quorum-cmap-cfg 7.1).
+ *
+ * @example
+ * ```ts
+ * import { freemem, loadavg, totalmem } from "node:os";
+ * import { createMonEngine } from "@corosync/resources";
+ *
+ * // Pass the engine to an executive in its option `services`.
+ * const engine = createMonEngine({
+ *   memory: () => ({ total: totalmem(), free: freemem() }), // on a machine without swap
+ *   load15: () => loadavg()[2] ?? null,
+ *   monotonicNs: () => process.hrtime.bigint(),
+ * });
+ * ```
+ */
 export function createMonEngine(environment: MonEnvironment): ServiceEngine {
   return new MonEngine(environment);
 }

@@ -1,7 +1,7 @@
 import type { ServiceHost } from "@corosync/service";
 import { RESOURCE_DEFAULTS } from "@corosync/support/defaults";
 
-/** An open watchdog, which restarts the machine when nobody tickles it. */
+/** An open watchdog device, which resets the machine unless `tickle` is called before each timeout. */
 export interface Watchdog {
   /** Requests a timeout, in seconds. @returns the timeout now in effect, or null if the device does not report it */
   setTimeout(seconds: number): number | null;
@@ -11,13 +11,19 @@ export interface Watchdog {
   close(): void;
 }
 
-/** The operations that the engine needs from the machine. */
+/** The operations that the watchdog service needs from the machine. */
 export interface WdEnvironment {
-  /** Opens a device. Returns `missing` if it is absent or not writable, and `refused` if opening fails otherwise. */
+  /**
+   * Opens the watchdog device at `path`. Returns `missing` if the device is absent or not writable, and `refused` if
+   * opening it fails for another reason.
+   */
   openWatchdog(path: string): Watchdog | "missing" | "refused";
   /** Reboots or powers off the machine at once, without an orderly shutdown. @throws when the system refuses */
   endMachine(how: "reboot" | "shutdown"): void;
-  /** CLOCK_MONOTONIC in nanoseconds, which other programs write into the map. */
+  /**
+   * Returns the time of CLOCK_MONOTONIC in nanoseconds. The clock must be this one, because the result is compared with
+   * timestamps that other programs write into the configuration map.
+   */
   monotonicNs(): bigint;
 }
 

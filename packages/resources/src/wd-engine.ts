@@ -4,7 +4,10 @@ import { WatchedResource } from "./watched-resource.ts";
 
 const STATE_KEY = /^resources\.(system|process)\.([^.]+)\.state$/;
 
-/** Creates the watchdog service, which tickles a watchdog as long as all resources are reported healthy. */
+/**
+ * Creates the engine of the watchdog service (wd). The service keeps restarting the countdown of a watchdog device for
+ * as long as the resources in the configuration map are reported healthy.
+ */
 export function createWdEngine(environment: WdEnvironment): ServiceEngine {
   return new WdEngine(environment);
 }

@@ -28,8 +28,9 @@ const OPTIONS: OptionSchemas<ServiceSimulation<unknown, unknown>> = {
 };
 
 /**
- * Runs a service of `defineService` on simulated clusters, under partitions, crashes, pauses, packet loss and killed
- * callers, or under the given `faults`.
+ * Tests a service that was created with `defineService` on simulated clusters, in virtual time. By default, each run
+ * injects random partitions, crashes, pauses and packet loss, and kills callers. The option `faults` specifies the
+ * faults instead.
  *
  * @example
  * ```ts
@@ -56,11 +57,15 @@ const OPTIONS: OptionSchemas<ServiceSimulation<unknown, unknown>> = {
  * });
  * ```
  *
- * @throws Error that names an invalid option or fault, or a fault that begins before the service has started on all
- *   nodes, or while its node is down
- * @throws Error that names the seed, when `operate` or a check fails; nodes differ; a query changes the state; the
- *   service throws a TypeError or the like, returns a promise, or uses a clock, a timer or random numbers of its own; a
- *   call is never answered; or no call succeeds
+ * @throws Error that names the option or fault, if an option or fault is invalid. A fault is also invalid if it begins
+ *   before the service has started on all nodes, or while its node is down.
+ * @throws Error that names the seed, if a run fails. A run fails in any of these cases:
+ * - `operate` or a check fails.
+ * - The nodes' states differ, or a query changes the state.
+ * - The service throws a TypeError or a similar programming error, or returns a promise.
+ * - The service uses a clock, a timer or random numbers of its own.
+ * - A call is never answered.
+ * @throws Error if no call of `operate` succeeds in any run
  */
 export async function simulateService<State, Client, Told = undefined>(
   service: DefinedService<State, Client>,

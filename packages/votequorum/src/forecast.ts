@@ -10,52 +10,57 @@ import { VoteSettings } from "./engine/vote-settings.ts";
 import { signedId } from "./engine/voter-record.ts";
 import { VOTEQUORUM_BEHAVIOUR, type VotequorumBehaviour } from "./votequorum-behaviour.ts";
 
-/** The keys below `quorum.` and `nodelist.node.` of a configuration. */
+/**
+ * The part of a configuration that determines quorum: the keys under `quorum.` and `nodelist.node.`, with their values.
+ */
 export type VoteRules = ReadonlyMap<string, IcmapValue>;
 
-/** The votes of a cluster as they are, and the rules that they are counted by. */
+/** The current votes and quorum settings of a cluster, which are the input of a quorum forecast. */
 export interface VoteSituation {
-  /** The rules that the daemon runs with. */
+  /** The quorum and nodelist keys that the daemon is running with. */
   readonly configuration: VoteRules;
-  /** The local node's vote information about the members. */
+  /** The vote information of each member, as the local node reports it. */
   readonly members: readonly VoteInformation[];
-  /** `wait_for_all` has not seen all nodes yet. */
+  /** True if `wait_for_all` is still waiting for all nodes to be present together. */
   readonly waits: boolean;
 }
 
-/** The quorum of one ring. */
+/** The vote counts of one ring, and whether they make the ring quorate. */
 export interface QuorumFigures {
   /** Whether the ring is quorate. */
   readonly quorate: boolean;
-  /** The votes of its members, and of the quorum device if that casts them. */
+  /** The total votes of the ring's members, including those of the quorum device if the device is casting them. */
   readonly votes: number;
-  /** The expected votes. */
+  /** The expected votes, which is the total number of votes when every node is up. */
   readonly expected: number;
   /** The votes that are needed for quorum. */
   readonly needed: number;
 }
 
-/** The forecast for one ring. */
+/** The predicted quorum of one hypothetical ring. */
 export interface RingForecast {
-  /** The ids of its members. */
+  /** The node ids of the ring's members. */
   readonly members: readonly number[];
-  /** The members that would be quorate: all or none. */
+  /** The ids of the members that would be quorate. The list contains either all members of the ring, or none. */
   readonly quorate: readonly number[];
   /** The members that would be quorate if the quorum device voted for this ring. Equals `quorate` without a device. */
   readonly withDevice: readonly number[];
-  /** The votes of its members. */
+  /** The total votes of the ring's members, without those of a quorum device. */
   readonly votes: number;
   /** The votes that are needed for quorum. */
   readonly needed: number;
 }
 
-/** The quorum of the present ring around a change of the configuration. */
+/** The predicted quorum of the current ring before, during and after a configuration change. */
 export interface ChangeForecast {
-  /** At present. */
+  /** The quorum now, before the change. */
   readonly before: QuorumFigures;
-  /** When the members that the new configuration does not list have left, and the others have yet to load it. */
+  /**
+   * The quorum during the change: the members that the new configuration removes have left, but the remaining members
+   * have not loaded the new configuration yet.
+   */
   readonly between: QuorumFigures;
-  /** When they have loaded it. */
+  /** The quorum after the remaining members have loaded the new configuration. */
   readonly after: QuorumFigures;
 }
 
@@ -78,9 +83,13 @@ interface Past {
 }
 
 /**
- * Predicts the decisions if the members formed the given rings now. Members in no ring count as dead.
- * @param rings the ids of the members of each ring; no node may be in two. One that joins has its votes in the nodelist
- * @returns null if the rules do not explain the present decision, which can depend on unknown history
+ * Predicts which rings would be quorate if the cluster now split into the given rings. Members that are in none of the
+ * rings count as failed.
+ *
+ * @param rings the node ids of the members of each ring. No node may be in two rings. A node that is not currently a
+ *   member counts with the votes that the nodelist gives it.
+ * @returns a forecast for each ring, or null if the settings do not explain the current quorum state, which can depend
+ *   on history that is not known here
  */
 export function forecastRings(
   situation: VoteSituation,
@@ -101,10 +110,14 @@ export function forecastRings(
 }
 
 /**
- * Predicts the quorum of the members if they all reloaded. Nodes that are added are taken to be absent. A quorum device
- * counts if it votes on all members that stay, and is taken to go on doing so. With `wait_for_all`, a quorum that
- * is lost in between is taken to return only with all votes.
- * @returns null if the rules do not explain the present decision, or no member is left
+ * Predicts the quorum of the current members if they all reloaded the configuration `next`. The forecast makes these
+ * assumptions:
+ *
+ * - Nodes that `next` adds are absent.
+ * - A quorum device counts if it is voting on all remaining members, and it continues to vote.
+ * - With `wait_for_all`, a quorum that is lost during the change returns only when all votes are present.
+ *
+ * @returns the forecast, or null if the settings do not explain the current quorum state, or if no member remains
  */
 export function forecastChange(situation: VoteSituation, next: VoteRules): ChangeForecast | null {
   const listed = listedNodes(next);

@@ -26,8 +26,22 @@ import { REASON_MAX_BYTES } from "../protocol/text-fields.ts";
 import { type ShutdownKind, type ShutdownTest, shutdownTestKind } from "./shutdown-test.ts";
 
 /**
- * Administers the cluster: status of nodes and links, reload, shutdown and kill. Every call throws a CsError if the
- * engine refuses it or the connection is lost, and the signal's reason if the signal aborts.
+ * The client of the administration service (cfg), available as `cluster.cfg`. It reads the status of nodes and links,
+ * reloads the configuration, and shuts down or kills nodes.
+ *
+ * Every method throws a CsError if the daemon refuses the request or the connection is lost. If the method's `signal`
+ * aborts, the method throws the signal's reason.
+ *
+ * @example
+ * ```ts
+ * import { connect } from "@corosync/client";
+ *
+ * const cluster = await connect();
+ * const status = await cluster.cfg.nodeStatus(2);
+ * console.log("node 2 is reachable:", status.reachable);
+ * await cluster.cfg.reload(); // every node reads its corosync.conf again
+ * await cluster.close();
+ * ```
  */
 export class CfgClient {
   readonly #connector: ServiceConnector;
@@ -43,7 +57,7 @@ export class CfgClient {
     return decodeResponse(response, localGetResponse, "cfg local_get").nodeId;
   }
 
-  /** Returns the links of this node. */
+  /** Returns the address and status of each network link of this node. */
   async ringStatus(signal?: AbortSignal): Promise<RingStatusEntry[]> {
     const request = encodeBareRequest(REQUEST_ID.ringStatus);
     return decodeRingStatus(await this.#ask(request, "cfg ring_status_get", signal));
@@ -60,7 +74,8 @@ export class CfgClient {
   }
 
   /**
-   * Returns the configured addresses of a node, one for each link. Node 0 is this one.
+   * Returns the configured addresses of a node, one for each link. Pass 0 as `nodeId` for the local node.
+   *
    * @throws CsError CS_ERR_NOT_EXIST for an unknown node
    */
   async nodeAddresses(nodeId: number, signal?: AbortSignal): Promise<string[]> {
@@ -70,12 +85,16 @@ export class CfgClient {
   }
 
   /**
-   * Makes every node read its configuration file again, and resolves when this node has done so. This node lists the
-   * keys that wait for a restart under `config.reload_restart_keys`, and what failed under
-   * `config.reload_error_message`; other nodes write both to their logs.
+   * Makes every node read its configuration file again, and resolves when the local node has done so.
    *
-   * The call fails with CS_ERR_INVALID_PARAM if this node cannot use its file. With a new key, cipher or hash, it
-   * also waits until that is in use, or until after 10 s the error message names the members that have not loaded it.
+   * The local node reports details in its configuration map. `config.reload_restart_keys` lists the changed keys that
+   * take effect only after a restart, and `config.reload_error_message` says what failed. The other nodes write the
+   * same information to their logs.
+   *
+   * If the file has a new key, cipher or hash, the call also waits until the new settings are in use. It stops waiting
+   * after 10 s, and `config.reload_error_message` then names the members that have not loaded them.
+   *
+   * @throws CsError CS_ERR_INVALID_PARAM if the local node cannot use its file
    */
   async reload(signal?: AbortSignal): Promise<void> {
     await this.#askOnOwnConnection(encodeBareRequest(REQUEST_ID.reloadConfig), "cfg reload_config", signal);
@@ -87,9 +106,12 @@ export class CfgClient {
   }
 
   /**
-   * Ends the daemon of a member at once. The member may be this node.
+   * Makes the daemon on a member of the cluster exit immediately, without a clean shutdown. The member may be the local
+   * node.
+   *
+   * @param reason a text that the killed node writes to its log, at most 255 bytes long
    * @throws CsError CS_ERR_NOT_EXIST if the node is not a member
-   * @param reason a text for that node's log, at most 255 bytes
+   * @throws RangeError if `reason` is too long
    */
   async kill(nodeId: number, reason: string, signal?: AbortSignal): Promise<void> {
     const bytes = new TextEncoder().encode(reason);
@@ -100,8 +122,11 @@ export class CfgClient {
   }
 
   /**
-   * Shuts the daemon of this node down if the programs that track shutdowns agree. Resolves once they have agreed.
-   * @throws CsError CS_ERR_BUSY if a program refuses or does not answer in time, CS_ERR_EXIST while another shutdown
+   * Shuts down the local daemon, provided that the programs that have called `trackShutdown` agree. Resolves once those
+   * programs have agreed.
+   *
+   * @param kind whether the programs are asked, and whether they may refuse. Defaults to `request`.
+   * @throws CsError CS_ERR_BUSY if a program refuses or does not answer in time, or CS_ERR_EXIST if another shutdown
    *   request is pending
    */
   async tryShutdown(kind: ShutdownKind = "request", signal?: AbortSignal): Promise<void> {

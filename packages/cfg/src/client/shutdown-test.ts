@@ -4,8 +4,11 @@ import { EVENT_ID, SHUTDOWN_FLAGS } from "../protocol/message-ids.ts";
 import { testShutdownEvent } from "../protocol/requests.ts";
 
 /**
- * How to shut down: `request` asks other programs, which may refuse; `regardless` asks them, but does not
- * wait for their consent; `immediate` does not ask.
+ * How a shutdown treats the programs that track shutdowns:
+ *
+ * - `request` asks the programs, and any of them may refuse the shutdown.
+ * - `regardless` asks the programs and waits for their answers or the timeout, but shuts down even if they refuse.
+ * - `immediate` shuts down without asking.
  */
 export type ShutdownKind = keyof typeof SHUTDOWN_FLAGS;
 
@@ -14,8 +17,10 @@ export interface ShutdownTest {
   readonly type: "shutdownTest";
   readonly kind: ShutdownKind;
   /**
-   * Agrees or refuses. Not answering in time (`cfg.shutdown_timeout`, 5 s) counts as a refusal.
-   * @throws CsError CS_ERR_ACCESS if no shutdown request is pending any more
+   * Answers the request: true agrees to the shutdown, and false refuses it. If the program does not answer within
+   * `cfg.shutdown_timeout` (5 s by default), that counts as a refusal.
+   *
+   * @throws CsError CS_ERR_ACCESS if the shutdown request is no longer pending
    */
   reply(agree: boolean, signal?: AbortSignal): Promise<void>;
 }

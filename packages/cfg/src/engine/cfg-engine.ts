@@ -19,17 +19,20 @@ import { ShutdownVote } from "./shutdown-vote.ts";
 
 const PHASES: readonly number[] = Object.values(CRYPTO_PHASE);
 
-/** The configuration service, with what other parts of the node use of it. */
+/** The engine of the administration service (cfg), with the members that other parts of the node use. */
 export interface CfgServiceEngine extends ServiceEngine {
-  /** The clients that want to be asked before this node shuts down. */
+  /** The connections of the clients that have asked to be consulted before this node shuts down. */
   readonly shutdownTrackers: readonly ServerConnection[];
-  /** Reloads this node alone. A change of the key begins as after any other reload. */
+  /**
+   * Reloads the configuration on this node only, and calls `done` with the result. If the encryption key has changed,
+   * the cluster-wide key change begins as it does after any other reload.
+   */
   reloadLocally(done: (outcome: ReloadOutcome) => void): void;
 }
 
 /**
- * Creates the configuration service. It reports the status of nodes and links, reloads the configuration on all nodes,
- * shuts this node down and kills any node (spec services-quorum-cmap-cfg 6).
+ * Creates the engine of the administration service (cfg). The service reports the status of nodes and links, reloads
+ * the configuration on all nodes, shuts this node down, and kills any node (spec services-quorum-cmap-cfg 6).
  */
 export function createCfgEngine(environment: CfgEnvironment): CfgServiceEngine {
   return new CfgEngine(environment);

@@ -9,7 +9,7 @@ export const ADDRESS_FAMILY = { ipv4: 2, ipv6: 10 } as const;
 /** The addresses of a node, one for each link. */
 export interface NodeAddresses {
   readonly family: "ipv4" | "ipv6";
-  /** 4 or 16 bytes each. */
+  /** The addresses in binary form: 4 bytes each for IPv4, or 16 bytes each for IPv6. */
   readonly addresses: readonly Uint8Array[];
 }
 

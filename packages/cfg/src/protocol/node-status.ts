@@ -10,9 +10,12 @@ export interface NodeLinkStatus {
   readonly enabled: boolean;
   readonly connected: boolean;
   readonly dynamicallyConnected: boolean;
-  /** Bytes of data that a packet on the link carries. */
+  /** The maximum number of data bytes that one packet on this link can carry. */
   readonly mtuBytes: number;
-  /** The link's numeric addresses. With udp and udpu, `source` is the other node's and `destination` is empty. */
+  /**
+   * The numeric source address of the link. With the transports udp and udpu, `source` holds the other node's address
+   * instead, and `destination` is empty.
+   */
   readonly source: string;
   readonly destination: string;
 }
@@ -23,9 +26,9 @@ export interface CfgNodeStatus {
   readonly reachable: boolean;
   readonly remote: boolean;
   readonly external: boolean;
-  /** Versions of knet's wire format; 0 where there is none. */
+  /** The minimum, maximum and current version of knet's wire format. A value is 0 if there is no such version. */
   readonly onwire: { readonly minimum: number; readonly maximum: number; readonly current: number };
-  /** The links by link number, at most 8. */
+  /** The status of each link to the node, indexed by link number. There are at most 8 links. */
   readonly links: readonly NodeLinkStatus[];
 }
 

@@ -5,11 +5,14 @@ const MAX_ENTRIES = 16;
 const NAME_BYTES = 128;
 const STATUS_BYTES = 512;
 
-/** One of this node's own links. */
+/** The status of one of the local node's network links. */
 export interface RingStatusEntry {
-  /** Link number and address: `0 192.0.2.1`. */
+  /** The link number and this node's address on the link, such as `0 192.0.2.1`. */
   readonly name: string;
-  /** The status is `OK` with udp and udpu. With knet it has one character for each node. */
+  /**
+   * The status of the link as text. With the transports udp and udpu, the text is `OK`. With knet, it has one character
+   * for each node.
+   */
   readonly status: string;
 }
 

@@ -2,66 +2,90 @@ import type { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import type { EncryptedKeys, FileCheck, FileStamp } from "./messages.ts";
 import type { RolloutReason } from "./reasons.ts";
 
-/** A corosync.conf and its stamp. */
+/** The text of a corosync.conf, with the stamp (version, digest and ring sequence number) that identifies it. */
 export interface StampedFile {
   readonly text: string;
   readonly stamp: FileStamp;
 }
 
-/** A file that a node has agreed to install. */
+/** A new corosync.conf that a node has written to disk and agreed to install, but has not installed yet. */
 export interface StagedFile {
   readonly digest: string;
-  /** The digest of the only corosync.conf that it may replace. */
+  /**
+   * The digest of the corosync.conf that the staged file may replace. The staged file must not replace any other file.
+   */
   readonly replaces: string;
 }
 
 /**
- * The corosync.conf of a node. Operations take effect in the order of their calls. Each calls `done` once, in the same
- * or a later turn, with null or with the reason for its failure.
+ * The operations on a node's corosync.conf that a cluster-wide configuration change (a rollout) needs.
+ *
+ * Operations take effect in the order in which they are called. Each operation calls `done` once, either synchronously
+ * or later, with null on success or with the reason for the failure.
  */
 export interface ConfigurationStore {
-  /** The path of the file, for messages. */
+  /** The path of corosync.conf, for use in messages. */
   readonly path: string;
-  /** The file that the node last started with, reloaded or installed. A file that is only loaded does not count. */
+  /**
+   * The file that the node most recently started with, reloaded or installed. A text that was only tried with `load`
+   * does not count.
+   */
   readonly running: StampedFile;
-  /** The file that is staged and neither installed nor discarded, also from before a restart. */
+  /**
+   * The file that has been staged but neither installed nor discarded, even if it was staged before a restart. Null if
+   * there is no such file.
+   */
   readonly staged: StagedFile | null;
   /** Returns the SHA-256 of a text, in hexadecimal. */
   digest(text: string): string;
-  /** Checks that the node could reload a text and start with it, and with `hasKey` that it could replace its authkey. */
+  /**
+   * Checks that the node could both reload `text` as its corosync.conf and start with it. If `hasKey` is true, also
+   * checks that the node could replace its authkey file.
+   */
   check(text: string, done: (check: FileCheck) => void, hasKey?: boolean): void;
   /**
-   * Writes a text beside corosync.conf and syncs it.
-   * @param replaces see `StagedFile`
-   * @param keys a new authkey, which `load`, `install` and `discard` then treat as a part of this text
+   * Stages a new file: writes `text` next to corosync.conf, and flushes it to disk.
+   *
+   * @param replaces the digest of the only corosync.conf that the staged file may replace
+   * @param keys a new authkey, which `load`, `install` and `discard` then handle together with the staged file
    */
   stage(text: string, replaces: string, done: (error: string | null) => void, keys?: EncryptedKeys): void;
   /** Deletes the staged file, if there is one. */
   discard(): void;
-  /** Reloads the node from a text, without reading or writing corosync.conf. Later reloads use it too. */
+  /**
+   * Reloads the node's configuration from `text`, without reading or writing corosync.conf. Later reloads use this text
+   * too.
+   */
   load(text: string, done: (error: string | null) => void): void;
   /**
-   * Makes the staged file the node's corosync.conf, atomically, and keeps the old one. `running` changes at once.
-   * It fails if corosync.conf is no longer the file that the staged one may replace.
+   * Atomically replaces the node's corosync.conf with the staged file, and keeps a copy of the old file. `running`
+   * changes immediately. The operation fails if corosync.conf is no longer the file that the staged file may replace.
+   *
    * @param replaced the digest of the file that the change was planned for, or null if that is not known
    */
   install(file: StampedFile, replaced: string | null, done: (error: string | null) => void): void;
-  /** Records that the ring with this sequence has committed the file that the node runs with. */
+  /** Records that the node's running file was committed by the ring with this sequence number. */
   markCommitted(sequence: number): void;
 }
 
-/** What the rollout service uses of its node. */
+/** The parts of a node that the rollout service uses. That service changes corosync.conf on all members together. */
 export interface RolloutEnvironment {
   readonly store: ConfigurationStore;
-  /** How well the ring's packets are protected. During a change of the key, the weaker of both settings counts. */
+  /**
+   * Returns how the ring's packets are protected. During a key change, returns the weaker of the old and the new
+   * protection.
+   */
   protection(): "none" | "authenticated" | "encrypted";
-  /** Whether a change of key, cipher or hash waits for a member. */
+  /** Returns true if a change of key, cipher or hash is waiting for a member. */
   isKeyChanging(): boolean;
-  /** The other nodes of the nodelist. */
+  /** Returns the ids of the other nodes in the nodelist. */
   peers(): readonly number[];
-  /** The channel beside the ring. It is first asked for when the service starts. */
+  /**
+   * Returns the out-of-band channel, which carries messages directly between nodes, outside the ring. The first call is
+   * made when the service starts.
+   */
   channel(): OutOfBandChannel;
-  /** Leaves the ring and exits, because this node has been removed. */
+  /** Leaves the ring and exits. Called when this node has been removed from the cluster. */
   stop(): void;
 }
 

@@ -15,20 +15,24 @@ const HOLD_MAX_MS = 60_000;
 
 export const REQUEST_ID = { state: 0, propose: 1 } as const;
 
-/** Identifies a corosync.conf, and orders it among others. */
+/** Identifies the content of a corosync.conf, and determines which of two files is newer. */
 export interface FileStamp {
-  /** `totem.config_version` in decimal, because it has 64 bits; "0" if the file has none. */
+  /**
+   * The file's `totem.config_version` as a decimal string, because the number has 64 bits. "0" if the file sets no
+   * version.
+   */
   readonly version: string;
   /** The SHA-256 of the text, in hexadecimal. */
   readonly digest: string;
   /**
-   * The sequence of the ring that committed the file, but at least that of the file before it, since nodes can lose
-   * their ring ids. It is 0 if the file was written in another way.
+   * The sequence number of the ring that committed the file. The value is never lower than that of the preceding file,
+   * because ring sequence numbers can go back when nodes lose their stored ring ids. It is 0 if the file was not
+   * written by a rollout, for example if it was edited by hand.
    */
   readonly sequence: number;
 }
 
-/** What a node says of a file. */
+/** The result of one node's check of a proposed corosync.conf. */
 export interface FileCheck {
   /** Why the node cannot use the file, or null if it can. */
   readonly error: string | null;
@@ -37,76 +41,103 @@ export interface FileCheck {
   readonly restartKeys: readonly string[];
   /** The `config_version` of the file, in decimal. */
   readonly version: string;
-  /** The ids in the file's nodelist, or null if the file removes this node. */
+  /** The node ids in the file's nodelist, or null if the file removes this node from the cluster. */
   readonly nodeIds: readonly number[] | null;
-  /** The digest of the node's own corosync.conf, which may have been changed since the node loaded it. */
+  /** The digest of the corosync.conf on the node's disk. That file may have been changed since the node loaded it. */
   readonly diskDigest: string;
   /** The programs on this node that must be asked before it shuts down, such as Pacemaker. */
   readonly dependents: readonly string[];
-  /** The numbers of the links that are connected and not lossy, by the id of the other node. Only knet has them. */
+  /**
+   * For each other node, by node id, the numbers of the links to that node that are connected and not lossy. Present
+   * only with the knet transport.
+   */
   readonly connectedLinks?: Readonly<Record<string, readonly number[]>>;
-  /** The key for which a new authkey must be encrypted, if the node can take one. */
+  /**
+   * The public key with which a new authkey must be encrypted for this node. Absent if the node cannot accept a new
+   * authkey.
+   */
   readonly publicKey?: string;
 }
 
-/** A new authkey, encrypted once for each node, by the node's `publicKey`. */
+/**
+ * A new authkey, encrypted separately for each node. The record maps each node's `publicKey` to the copy for that node.
+ */
 export type EncryptedKeys = Readonly<Record<string, string>>;
 
 /** A node's vote on a proposed file. */
 export interface NodeVote extends FileCheck {
   readonly nodeId: number;
-  /** The file that the node runs with. */
+  /** The stamp of the corosync.conf that the node is currently running with. */
   readonly running: FileStamp;
 }
 
 /** A request to change corosync.conf on all members. */
 export interface Proposal {
   readonly text: string;
-  /** The file and the ring sequence that the change was planned for, as `RolloutState` gave them. */
+  /**
+   * The stamp of the file that the change was planned for. `ring` is the sequence number of the ring at that time. Take
+   * both values from `RolloutState`.
+   */
   readonly base: FileStamp;
   readonly ring: number;
-  /** The digests of the files that may be replaced: each `diskDigest` of the dry run. A dry run ignores them. */
+  /**
+   * The digests of the files that the new file may replace, which are the `diskDigest` values that the dry run
+   * returned. A dry run ignores this list.
+   */
   readonly replaces: readonly string[];
-  /** Whether the nodes only vote. */
+  /** If true, the nodes only check the file and vote on it, and do not install it. */
   readonly isDryRun: boolean;
-  /** How long the ring must hold with the new file before it is committed, in ms. */
+  /** How long the ring must stay intact with the new file loaded before the file is committed, in milliseconds. */
   readonly holdMs: number;
   /** Whether the nodes roll back if the ring is not quorate with the new file. */
   readonly needsQuorum: boolean;
   /**
-   * A new authkey, which is staged, tried and installed together with the file. Nodes that are away never get it.
-   * In a dry run it is empty, and asks whether the nodes could take one.
+   * A new authkey, which is staged, tried and installed together with the file. Nodes that are absent during the change
+   * never receive the key. In a dry run the record is empty, and asks whether the nodes could accept a new key.
    */
   readonly keys?: EncryptedKeys;
 }
 
 const RESULTS = ["checked", "committed", "refused", "busy", "rolled-back", "unknown"] as const;
 
-/** How a proposal ended. */
+/** The outcome of a proposal to change corosync.conf on all members. */
 export interface RolloutOutcome {
   /**
-   * - `checked`: all nodes voted for a dry run
-   * - `committed`: the file is the cluster's; nodes that are away get it when they return
-   * - `refused`, `busy`, `rolled-back`: no node has the file or will get it. After `busy`, plan the change again
-   * - `unknown`: the ring broke at the last step. If any node has committed, all get the file when they meet it
+   * The result of the proposal:
+   *
+   * - `checked`: the proposal was a dry run, and all nodes voted for the file.
+   * - `committed`: the file is now the cluster's configuration. Absent nodes receive the file when they return.
+   * - `refused`, `busy`, `rolled-back`: no node has installed the file or will receive it. After `busy`, plan the
+   *   change again.
+   * - `unknown`: the ring broke during the last step. If any node has committed the file, the other nodes receive the
+   *   file when they can reach that node.
    */
   readonly result: "checked" | "committed" | "refused" | "busy" | "rolled-back" | "unknown";
-  /** Why it ended so. After `committed` there are none, unless a node failed to write or load the file. */
+  /**
+   * The reasons for `result`. If the result is `committed`, the list is empty unless a node failed to write or load the
+   * file.
+   */
   readonly reasons: readonly RolloutReason[];
   readonly votes: readonly NodeVote[];
 }
 
-/** What a change is planned from. */
+/** The current state of a node and its ring, from which a client plans a change of corosync.conf. */
 export interface RolloutState {
   /** The path of corosync.conf on this node. */
   readonly path: string;
-  /** The text that this node runs with, and its stamp. */
+  /** The text of the corosync.conf that this node is running with. `stamp` identifies this text. */
   readonly text: string;
   readonly stamp: FileStamp;
-  /** The sequence of the ring, or 0 while the members change or another file is being tried. */
+  /**
+   * The sequence number of the current ring. The value is 0 during a membership change, and while the nodes are trying
+   * out another file.
+   */
   readonly ring: number;
   readonly members: readonly number[];
-  /** The members that run this service. The others, such as C nodes, need the file to be copied by hand. */
+  /**
+   * The ids of the members that run the rollout service. The file must be copied by hand to all other members, such as
+   * nodes that run C Corosync.
+   */
   readonly participants: readonly number[];
   /** The highest `config_version` among the members, in decimal. */
   readonly highestVersion: string;

@@ -7,48 +7,54 @@ type Done = (error: string | null) => void;
 
 const digestOf = (text: string) => createHash("sha256").update(text).digest("hex");
 
-/** The files of a `MemoryStore`, which survive a crash. */
+/** The simulated disk of a `MemoryStore`, whose contents survive a simulated crash. */
 export class MemoryDisk {
-  /** The staged text, and the digest of the file that it may replace. */
+  /** The text of the staged file, and the digest of the file that it may replace. Null if no file is staged. */
   staged: { readonly text: string; readonly replaces: string } | null = null;
-  /** The file that was last committed. */
+  /** The digest of the file that was committed last, and the sequence number of the ring that committed it. */
   record: { readonly digest: string; readonly sequence: number } | null;
-  /** Every text that corosync.conf has had. */
+  /** Every text that corosync.conf has contained, oldest first. */
   readonly history: string[];
 
-  /** @param sequence that of the ring that has committed the text, or 0 if it was written by hand */
+  /**
+   * @param text the initial content of corosync.conf
+   * @param sequence the sequence number of the ring that committed `text`, or 0 (the default) if it was written by hand
+   */
   constructor(text: string, sequence = 0) {
     this.history = [text];
     this.record = { digest: digestOf(text), sequence };
   }
 
-  /** The present corosync.conf. */
+  /** The current content of corosync.conf. */
   get text(): string {
     return this.history.at(-1)!;
   }
 }
 
-/** A corosync.conf in memory, whose operations take effect in steps that a test takes. */
+/**
+ * An in-memory `ConfigurationStore` for tests. Each operation queues a step in `work`, and completes only when the test
+ * runs that step.
+ */
 export class MemoryStore implements ConfigurationStore {
   readonly path = "corosync.conf";
-  /** The steps that wait, the oldest first. */
+  /** The queued steps of unfinished operations, oldest first. The test removes and calls them. */
   readonly work: (() => void)[] = [];
-  /** The errors of the operations that fail. */
+  /** The operations that are made to fail, each with the error message to report. */
   faults: Partial<Record<"check" | "stage" | "load" | "install", string>> = {};
   running: StampedFile;
   staged: StagedFile | null;
-  /** The text that the ring runs with. */
+  /** The configuration text that the node has currently loaded, which may not be installed on disk yet. */
   loaded: string;
   digest = digestOf;
   readonly #inspect: (text: string) => Pick<FileCheck, "version" | "nodeIds">;
   readonly #reload;
 
   /**
-   * @param inspect says what the node finds in a text
-   * @param reload makes the node run with `loaded`
+   * @param inspect returns the `config_version` and the node ids that the node finds in a configuration text
+   * @param reload makes the node run with the text in `loaded`
    */
   constructor(
-    /** The files. */
+    /** The simulated disk that holds the store's files. */
     readonly disk: MemoryDisk,
     inspect: (text: string) => Pick<FileCheck, "version" | "nodeIds">,
     reload = (done: Done) => done(null),

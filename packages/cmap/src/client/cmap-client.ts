@@ -22,15 +22,28 @@ export interface CmapListOptions {
 }
 
 /**
- * The configuration map of the node that this program is connected to. Keys have 3 to 255 ASCII characters. A call that
- * fails throws a `CsError` with Corosync's error code.
+ * The client for the configuration map (cmap) of the node that this program is connected to, available as
+ * `cluster.cmap`. The map holds the node's settings and runtime state as typed keys.
+ *
+ * Key names have 3 to 255 ASCII characters. A call that fails throws a `CsError` with Corosync's error code.
+ *
+ * @example
+ * ```ts
+ * import { connect } from "@corosync/client";
+ *
+ * const cluster = await connect();
+ * await cluster.cmap.set("example.limit", "u32", 10);
+ * await cluster.cmap.increment("example.limit");
+ * console.log((await cluster.cmap.get("example.limit")).value); // 11
+ * await cluster.close();
+ * ```
  */
 export class CmapClient {
   readonly #connector: ServiceConnector;
   readonly #map: CmapMapName;
   readonly #access: MapAccess;
 
-  /** @param map the map to use, by default icmap */
+  /** @param map the map to use: `icmap` (the default) for the configuration map, or `stats` for the statistics */
   constructor(connector: ServiceConnector, map: CmapMapName = "icmap") {
     this.#connector = connector;
     this.#map = map;
@@ -38,8 +51,9 @@ export class CmapClient {
   }
 
   /**
-   * Returns the value of a key.
-   * @throws CsError CS_ERR_NOT_EXIST
+   * Returns the value of a key, with its type.
+   *
+   * @throws CsError CS_ERR_NOT_EXIST if the key does not exist
    */
   async get(key: string, signal?: AbortSignal): Promise<CmapValue> {
     const connection = await this.#access.connection(signal);
@@ -55,7 +69,7 @@ export class CmapClient {
     }
   }
 
-  /** Like `get`, but returns undefined when the key does not exist. */
+  /** Returns the value of a key with its type, or undefined if the key does not exist. */
   async find(key: string, signal?: AbortSignal): Promise<CmapValue | undefined> {
     try {
       return await this.get(key, signal);
@@ -66,9 +80,11 @@ export class CmapClient {
   }
 
   /**
-   * Stores a value, even if the key holds one of another type. Text is stored as UTF-8.
-   * @throws RangeError if the value does not fit the type; CsError CS_ERR_ACCESS for a key that only the daemon may
-   *   change, CS_ERR_NAME_TOO_LONG for a name that is not allowed
+   * Creates a key or replaces its value, even if the old value has another type. Text is stored as UTF-8.
+   *
+   * @throws RangeError if `value` does not fit `type`
+   * @throws CsError CS_ERR_ACCESS for a key that only the daemon may change, or CS_ERR_NAME_TOO_LONG for a key name
+   *   that is not allowed
    */
   async set<T extends CmapType>(
     key: string,
@@ -80,38 +96,45 @@ export class CmapClient {
     await ask(await this.#access.connection(signal), request, "cmap set", signal);
   }
 
-  /** Removes a key. @throws CsError CS_ERR_NOT_EXIST, CS_ERR_ACCESS */
+  /**
+   * Deletes a key.
+   *
+   * @throws CsError CS_ERR_NOT_EXIST if the key does not exist, or CS_ERR_ACCESS if only the daemon may change the key
+   */
   async delete(key: string, signal?: AbortSignal): Promise<void> {
     const request = encodeKey(REQUEST_ID.delete, deleteRequest, { key }, "cmap delete");
     await ask(await this.#access.connection(signal), request, "cmap delete", signal);
   }
 
   /**
-   * Adds `step` to an integer atomically, so that concurrent changes are not lost. The integer wraps around.
-   * @throws CsError CS_ERR_NOT_EXIST, CS_ERR_INVALID_PARAM if the value is not an integer, CS_ERR_ACCESS
+   * Atomically adds `step` to the integer value of a key, so that concurrent changes are not lost. The value wraps
+   * around on overflow.
+   *
+   * @throws CsError CS_ERR_NOT_EXIST if the key does not exist, CS_ERR_INVALID_PARAM if its value is not an integer, or
+   *   CS_ERR_ACCESS if only the daemon may change the key
    */
   async adjust(key: string, step: number, signal?: AbortSignal): Promise<void> {
     const request = encodeKey(REQUEST_ID.adjust, adjustRequest, { key, step }, "cmap adjust");
     await ask(await this.#access.connection(signal), request, "cmap adjust", signal);
   }
 
-  /** Adds 1 to an integer. */
+  /** Atomically adds 1 to the integer value of a key. Throws the same errors as `adjust`. */
   increment(key: string, signal?: AbortSignal): Promise<void> {
     return this.adjust(key, 1, signal);
   }
 
-  /** Subtracts 1 from an integer. */
+  /** Atomically subtracts 1 from the integer value of a key. Throws the same errors as `adjust`. */
   decrement(key: string, signal?: AbortSignal): Promise<void> {
     return this.adjust(key, -1, signal);
   }
 
-  /** Yields all keys that begin with `prefix`, in the order of their bytes. */
+  /** Yields all keys that begin with `prefix`, sorted bytewise by name. By default, all keys of the map are yielded. */
   async *keys(prefix = "", options: CmapListOptions = {}): AsyncGenerator<CmapKey, void, undefined> {
     const connection = await this.#access.connection(options.signal);
     for await (const batch of iterateKeys(connection, prefix, options.signal)) yield* batch;
   }
 
-  /** Yields all keys that begin with `prefix` with their values, in the order of the keys' bytes. */
+  /** Yields a `[key, value]` pair for each key that begins with `prefix`, sorted bytewise by name. */
   async *entries(
     prefix = "",
     options: CmapListOptions = {},
@@ -126,8 +149,10 @@ export class CmapClient {
   }
 
   /**
-   * Reports changes of the given keys or, with the option `prefix`, of all keys that begin with them. Resolves when
-   * tracking has begun. Tracking resumes after a reconnect, but changes made in between are not reported.
+   * Subscribes to changes of the given keys. With the option `prefix`, subscribes to changes of all keys that begin
+   * with one of the given strings. Resolves when tracking has begun.
+   *
+   * Tracking resumes after a reconnect, but changes that were made while the client was disconnected are not reported.
    */
   track(keys: string | readonly string[], options: CmapTrackOptions = {}): Promise<CmapTracking> {
     return trackKeys(this.#connector, this.#map, typeof keys === "string" ? [keys] : keys, options);

@@ -3,10 +3,16 @@ import type { IcmapBigType, IcmapNumberType } from "@corosync/icmap/internal";
 import { bigOf, bigValue, numberOf, numberValue, sizeOfType, textOf } from "@corosync/icmap/internal";
 import { CsError } from "@corosync/service";
 
-/** Types that a value can have, as `corosync-cmapctl` names them. */
+/**
+ * The type of a value in the configuration map, named as in `corosync-cmapctl`: for example `u32`, `dbl`, `str` or
+ * `bin`.
+ */
 export type CmapType = IcmapType;
 
-/** A value with its type. `bytes` holds it as stored: numbers are little-endian, and strings end with a NUL. */
+/**
+ * A value of the configuration map, with its type. `value` is the decoded value. `bytes` is the value as stored:
+ * numbers are little-endian, and strings end with a NUL byte.
+ */
 export type CmapValue = { readonly bytes: Uint8Array } & (
   | { readonly type: IcmapNumberType; readonly value: number }
   | { readonly type: IcmapBigType; readonly value: bigint }
@@ -15,7 +21,7 @@ export type CmapValue = { readonly bytes: Uint8Array } & (
   | { readonly type: "bin"; readonly value: Uint8Array }
 );
 
-/** The JavaScript types that are accepted for a value of a type. */
+/** The JavaScript type that `set` accepts for a value of the map type `T`. */
 export type CmapInput<T extends CmapType> = T extends IcmapNumberType
   ? number
   : T extends IcmapBigType

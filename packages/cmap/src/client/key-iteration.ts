@@ -11,11 +11,11 @@ import { keyText } from "./map-access.ts";
 const FIRST_BATCH = 16;
 const LARGEST_BATCH = 64;
 
-/** A key as an iteration returns it. */
+/** The name of a key with the type and length of its value, as `CmapClient.keys` yields them. */
 export interface CmapKey {
   readonly key: string;
   readonly type: CmapType;
-  /** Length of the value in bytes; 0 for a string of the map of statistics. */
+  /** The length of the value in bytes. For a string in the statistics map, the length is always reported as 0. */
   readonly length: number;
 }
 

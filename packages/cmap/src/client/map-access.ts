@@ -5,7 +5,7 @@ import { KEY_MAX_BYTES } from "../protocol/mar-name.ts";
 import { MAP_NUMBER, REQUEST_ID } from "../protocol/message-ids.ts";
 import { setCurrentMapRequest } from "../protocol/requests.ts";
 
-/** A map that a client can select. */
+/** The name of a map that a client can select: `icmap` for the configuration map, or `stats` for the statistics. */
 export type CmapMapName = keyof typeof MAP_NUMBER;
 
 /** Selects the map that a new connection uses. Every connection starts with icmap. */

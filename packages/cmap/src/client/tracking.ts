@@ -20,7 +20,7 @@ interface ChangeOf<T extends string> {
   readonly key: string;
   /** The new value; null when the key is deleted. */
   readonly value: CmapValue | null;
-  /** The previous value. It is null for a new key and for the daemon's own counters. */
+  /** The previous value, or null if the key is new or is one of the daemon's own counters. */
   readonly previous: CmapValue | null;
 }
 
@@ -29,14 +29,20 @@ export type CmapChange = ChangeOf<"add"> | ChangeOf<"modify"> | ChangeOf<"delete
 
 /** Options of `track`. */
 export interface CmapTrackOptions {
-  /** Whether to track all keys that begin with `key`; "" is every key. Default false. */
+  /**
+   * If true, all keys that begin with one of the given strings are tracked, and "" matches every key. Defaults to
+   * false.
+   */
   readonly prefix?: boolean;
-  /** Which changes to report. Default: all three. */
+  /** The kinds of change to report. Defaults to `add`, `modify` and `delete`. */
   readonly events?: readonly CmapChange["type"][];
   readonly signal?: AbortSignal;
 }
 
-/** Changes in the order in which they happen, and the loss and return of the connection. */
+/**
+ * A subscription that yields the changes of tracked keys in the order in which they happen. It also reports when the
+ * connection to the daemon is lost and restored.
+ */
 export type CmapTracking = Subscription<SubscriptionEvent<CmapChange>>;
 
 const EVENT_NAMES = new Map<number, CmapChange["type"]>([

@@ -1,24 +1,31 @@
 import type { IcmapChange, IcmapType, IcmapValue } from "@corosync/icmap";
 import type { CsErrorName } from "@corosync/service";
 
-/** Type and length of a key's value, as an iteration shows them. */
+/** The type and length of a key's value, as they are reported to a client that lists keys. */
 export interface KeyShape {
   readonly type: IcmapType;
   /** Length of the value, in bytes. */
   readonly length: number;
 }
 
-/** A map as clients use it. Methods that return an error return null on success. */
+/** The operations that clients can perform on a map. A method that returns an error code returns null on success. */
 export interface ClientMap {
   get(key: string): IcmapValue | undefined;
-  /** Type and length for an iteration. */
+  /** Returns the type and length of a key's value, or undefined if the key does not exist. */
   shape(key: string): KeyShape | undefined;
-  /** The bytes of the value are valid only during the call. */
+  /**
+   * Sets the value of a key. The bytes of `value` are valid only during the call, so an implementation must copy them.
+   */
   set(key: string, value: IcmapValue): CsErrorName | null;
   delete(key: string): CsErrorName | null;
   adjust(key: string, step: number): CsErrorName | null;
   nextKey(prefix: string, after: string | null): string | undefined;
-  /** @param type bits of `TRACK`; @returns a function that removes the tracker, or an error */
+  /**
+   * Adds a tracker, which calls `listener` when the key changes.
+   *
+   * @param type the changes to report, as a combination of the `TRACK` bits
+   * @returns a function that removes the tracker, or an error code
+   */
   track(
     key: string | null,
     type: number,

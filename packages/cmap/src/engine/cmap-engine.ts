@@ -8,30 +8,37 @@ import { ConfigVersion } from "./config-version.ts";
 import { ConfigurationMap, markReadOnlyKeys } from "./configuration-map.ts";
 import { MapConnection } from "./map-connection.ts";
 
-/** The parts of the node that the service uses. */
+/** Options of `createCmapEngine`, which connect the service to other parts of the node. */
 export interface CmapEngineOptions {
   /** The statistics that clients see as the map `stats`. The default is an empty map. */
   readonly statistics?: StatisticsMap;
-  /** Called once if this node must leave because its configuration is older than that of other nodes. */
+  /**
+   * Called once if this node must leave the cluster, because its `config_version` is lower than that of other nodes.
+   */
   readonly outdated?: (reason: string) => void;
   /**
-   * Called instead when the node may yet get the newer configuration. It must call `exitIfOutdated` later, which
-   * compares the versions again. By default they are compared only once.
+   * Called instead of `outdated`, for a node that may still receive the newer configuration from another node. The
+   * function must call `exitIfOutdated` later, which compares the versions again. Without this option, the versions are
+   * compared only once.
    */
   readonly deferExit?: (exitIfOutdated: () => void) => void;
-  /** The membership history, if one is kept. */
+  /** The history in which each new ring is recorded. By default, no history is kept. */
   readonly history?: {
     /** Records a newly formed ring. */
     add(change: ConfigurationChange): void;
   };
   /**
-   * Called after a client has set a key. It returns the result of the action that the key triggers, or null if there is
-   * none. The response waits for it, and is CS_ERR_FAILED_OPERATION if it is false. It must not reject.
+   * Called after a client has set a key. Returns a promise for the success of the action that the key triggers, or null
+   * if the key triggers no action. The response to the client waits for the promise, and is CS_ERR_FAILED_OPERATION if
+   * the promise resolves with false. The promise must not reject.
    */
   readonly pendingAction?: (key: string) => Promise<boolean> | null;
 }
 
-/** The configuration map service (spec quorum 4). */
+/**
+ * Creates the engine of the configuration map service (cmap), through which clients read, write and track the node's
+ * keys and statistics (spec quorum 4).
+ */
 export function createCmapEngine(options: CmapEngineOptions = {}): ServiceEngine {
   const { statistics = new StatisticsMap(), outdated = () => undefined, deferExit, history } = options;
   return new CmapEngine(statistics, history, outdated, deferExit, options.pendingAction);

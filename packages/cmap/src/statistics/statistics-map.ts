@@ -11,10 +11,10 @@ const CLEAR_PREFIX = "stats.clear.";
 const LONG_BRANCHES = ["stats.membership", "stats.survey"];
 const SUBJECTS = ["knet", "ipc", "totem", "schedmiss"] as const;
 
-/** Groups of counters that a client can clear. */
+/** A group of statistics counters that a client can reset by setting a key under `stats.clear.`. */
 export type ClearSubject = (typeof SUBJECTS)[number];
 
-/** A key whose value is computed when it is read. */
+/** An entry of the statistics map. Its value is computed each time that it is read. */
 export interface Statistic {
   readonly type: IcmapType;
   /** Returns the current value. */
@@ -32,8 +32,8 @@ interface Tracker {
 type SetTimer = (ms: number, expired: () => void) => () => void;
 
 /**
- * The map `stats` (spec quorum 4.5, 5.2). A key exists as long as the object that it describes. Clients cannot change
- * the map, except to reset counters.
+ * The statistics map, which clients select as `stats` (spec quorum 4.5, 5.2). A key exists for as long as the object
+ * that it describes, such as a link or a client connection. Clients cannot change the map, except to reset counters.
  */
 export class StatisticsMap implements ClientMap {
   readonly #statistics = new SortedMap<Statistic>();
@@ -43,18 +43,24 @@ export class StatisticsMap implements ClientMap {
   #setTimer: SetTimer = () => () => undefined;
   #pollScheduled = false;
 
-  /** Supplies the timer for polling tracked values. It is called when the service starts. */
+  /** Supplies the timer with which the values of tracked keys are polled. Called when the cmap service starts. */
   start(setTimer: SetTimer): void {
     this.#setTimer = setTimer;
   }
 
-  /** Adds a key. @param silent if true, trackers are not notified, as with the schedmiss keys in C */
+  /**
+   * Adds a key to the map.
+   *
+   * @param silent if true, clients that track the key are not notified. C Corosync adds its `schedmiss` keys that way.
+   */
   add(key: string, statistic: Statistic, silent = false): void {
     this.#statistics.set(key, statistic);
     if (!silent) this.#notify("add", key, statistic);
   }
 
-  /** Removes a key. Its value is read one last time for the trackers. */
+  /**
+   * Removes a key. Unless `silent` is true, the key's value is read one last time, to notify the clients that track it.
+   */
   remove(key: string, silent = false): void {
     const statistic = this.#statistics.get(key);
     if (statistic === undefined) return;
@@ -62,7 +68,7 @@ export class StatisticsMap implements ClientMap {
     this.#statistics.delete(key);
   }
 
-  /** Registers `work` as a function that resets the counters of a subject. */
+  /** Registers `work` to be called when a client resets the counters of the group `subject`. */
   onClear(subject: ClearSubject, work: () => void): void {
     this.#clears.push([subject, work]);
   }
@@ -72,7 +78,10 @@ export class StatisticsMap implements ClientMap {
     return this.#statistics.get(key)?.read();
   }
 
-  /** Returns the type and length of a value. As in C, the length of a string is given as 0. */
+  /**
+   * Returns the type and length of a key's value, or undefined if the key does not exist. As in C Corosync, the length
+   * of a string is reported as 0.
+   */
   shape(key: string): KeyShape | undefined {
     const statistic = this.#statistics.get(key);
     if (statistic === undefined) return undefined;
@@ -80,7 +89,10 @@ export class StatisticsMap implements ClientMap {
     return { type, length: type === "str" ? 0 : statistic.read().bytes.length };
   }
 
-  /** Clears the counters that the key names. The value is ignored. */
+  /**
+   * Handles a client's attempt to set a key. A key under `stats.clear.`, such as `stats.clear.knet`, resets that group
+   * of counters, whatever the value. For any other key, an error code is returned.
+   */
   set(key: string): CsErrorName | null {
     if (!key.startsWith(CLEAR_PREFIX)) return "CS_ERR_ACCESS";
     const word = key.slice(CLEAR_PREFIX.length);
@@ -103,7 +115,10 @@ export class StatisticsMap implements ClientMap {
     return this.delete(key);
   }
 
-  /** Returns the keys that `nextKey` finds with this prefix. */
+  /**
+   * Returns the keys that begin with `prefix`, in order. As with `nextKey`, the keys under `stats.membership` and
+   * `stats.survey` are included only if `prefix` names that branch.
+   */
   keys(prefix: string): string[] {
     const keys: string[] = [];
     for (let key = this.nextKey(prefix, null); key !== undefined; key = this.nextKey(prefix, key))
@@ -111,7 +126,10 @@ export class StatisticsMap implements ClientMap {
     return keys;
   }
 
-  /** Returns the first key with this prefix that follows `after`. It skips a branch of `LONG_BRANCHES` that is not named. */
+  /**
+   * Returns the first key after `after` that begins with `prefix`, or undefined if there is none. The long branches
+   * `stats.membership` and `stats.survey` are skipped unless `prefix` names the branch.
+   */
   nextKey(prefix: string, after: string | null): string | undefined {
     const key = this.#statistics.next(prefix, after);
     const skipped = LONG_BRANCHES.find(
@@ -121,7 +139,10 @@ export class StatisticsMap implements ClientMap {
     return skipped === undefined ? key : this.nextKey(prefix, `${skipped}/`);
   }
 
-  /** Tracks added and deleted keys, or the value of one key. Returns a function that ends this, or an error. */
+  /**
+   * Calls `listener` when keys are added or deleted, or when the value of a single key changes. Returns a function that
+   * ends the tracking, or an error code.
+   */
   track(
     key: string | null,
     type: number,

@@ -192,8 +192,9 @@ const schema = v.object({
 });
 
 /**
- * What a node knows about itself and its cluster: plain data, from which health, metrics, the page and the doctor are
- * computed. Times are ages in ms, so that the nodes' clocks need not agree.
+ * A node's report about itself and its cluster, as plain data. Health checks, metrics, the status page and the doctor's
+ * findings are all computed from this report. Points in time are given as ages in milliseconds, so that the nodes'
+ * clocks need not agree.
  */
 export type NodeStatus = v.InferOutput<typeof schema>;
 

@@ -8,26 +8,35 @@ import type {
 import * as v from "valibot";
 import { anyKind, IDS, MEMBERSHIP_REASON } from "../protocol/membership-reason.ts";
 
-/** A ring that the daemon's node was in, and why it was formed. */
+/**
+ * An entry of the membership history: a ring that the daemon's node was a member of, and the reason why that ring
+ * formed.
+ */
 export interface MembershipRecord {
-  /** When it was formed, by the clock of the daemon's machine. */
+  /** The time at which the ring formed, by the clock of the daemon's machine. */
   readonly time: Date;
   readonly ringId: RingId;
   readonly members: readonly number[];
   readonly reason: MembershipReason;
   /**
-   * The hosts that the node ids stood for, in this record and the following ones, up to the next record that has this
-   * field. Embedded nodes do not record them.
+   * The nodelist, which says which host each node id stood for. It applies to this record and to the following records,
+   * up to the next record that has this field. Embedded nodes do not record a nodelist.
    */
   readonly nodelist?: RecordedNodelist;
-  /** The latest quarantines that began or ended before the next ring, the oldest first. Absent if there were none. */
+  /**
+   * The latest quarantines of unstable nodes that began or ended before the next ring formed, oldest first. Absent if
+   * there were none.
+   */
   readonly quarantines?: readonly (QuarantineEvent & {
-    /** When it happened. */
+    /** The time at which the quarantine began or ended. */
     readonly time: Date;
   })[];
-  /** What the node saw of its host and its links, mostly when it lost members. Absent if there was nothing. */
+  /**
+   * The conditions that the node observed on its host and its links, such as a pause or packet loss. Most are recorded
+   * when the ring loses members. Absent if the node observed nothing.
+   */
   readonly observations?: readonly (MembershipObservation & {
-    /** When the node noted it. */
+    /** The time at which the node recorded the observation. */
     readonly time: Date;
   })[];
 }

@@ -24,26 +24,34 @@ import {
   trackStartRequest,
 } from "../protocol/messages.ts";
 
-/** Reports whether this node is quorate. It is sent after each change of membership or quorum. */
+/** An event that reports whether this node is quorate. The event is sent after each change of membership or quorum. */
 export interface QuorumChange {
   readonly type: "quorum";
   readonly quorate: boolean;
   readonly ringId: RingId;
-  /** Members of that ring, ascending; empty without a provider. */
+  /**
+   * The node ids of the members of the ring `ringId`, in ascending order. Empty if no quorum provider is configured.
+   */
   readonly view: readonly number[];
 }
 
-/** The members after a synchronization, before the provider has decided. */
+/**
+ * An event that reports the members of a new ring. The event is sent after a synchronization, before the quorum
+ * provider has decided whether the ring is quorate.
+ */
 export interface MembersChange {
   readonly type: "members";
   readonly ringId: RingId;
   readonly members: readonly number[];
-  /** The nodes that joined. A node that left and came back in the meantime is in `left` as well. */
+  /**
+   * The ids of the nodes that joined. A node that left and rejoined since the previous event is listed in `left` as
+   * well.
+   */
   readonly joined: readonly number[];
   readonly left: readonly number[];
   /**
-   * Why the membership changed, as far as this node knows. It is null if the event only reports the current state, and
-   * always with a C daemon, which gives no reasons.
+   * Why the membership changed, as far as this node knows. Null if the event only reports the current state. Always
+   * null with a C Corosync daemon, which gives no reasons.
    */
   readonly reason: MembershipReason | null;
 }
@@ -51,7 +59,20 @@ export interface MembersChange {
 /** An event of the quorum service. */
 export type QuorumEvent = QuorumChange | MembersChange;
 
-/** Reports whether this node is quorate, and who the members are. */
+/**
+ * The client of the quorum service, available as `cluster.quorum`. It reports whether this node is quorate, and which
+ * nodes are members.
+ *
+ * @example
+ * ```ts
+ * import { connect } from "@corosync/client";
+ *
+ * const cluster = await connect();
+ * for await (const event of await cluster.quorum.track()) {
+ *   if (event.type === "quorum") console.log("quorate:", event.quorate);
+ * }
+ * ```
+ */
 export class Quorum {
   readonly #connector: ServiceConnector;
 
@@ -60,8 +81,9 @@ export class Quorum {
   }
 
   /**
-   * Returns whether this node is quorate. Without a quorum provider every node is.
-   * @throws CsError
+   * Returns true if this node is quorate. If no quorum provider is configured, every node is quorate.
+   *
+   * @throws CsError if the request fails
    */
   async isQuorate(signal?: AbortSignal): Promise<boolean> {
     const operation = "quorum getquorate";
@@ -71,8 +93,9 @@ export class Quorum {
   }
 
   /**
-   * Returns whether a quorum provider is configured.
-   * @throws CsError
+   * Returns true if a quorum provider, such as votequorum, is configured.
+   *
+   * @throws CsError if the request fails
    */
   async hasProvider(signal?: AbortSignal): Promise<boolean> {
     const operation = "quorum gettype";
@@ -82,9 +105,10 @@ export class Quorum {
   }
 
   /**
-   * Reports the present state at once, and then each change. After a reconnect it reports the present state
-   * again.
-   * @throws CsError; the signal's reason when it aborts before the tracking has begun
+   * Subscribes to changes of quorum and membership. The subscription reports the current state immediately, and then
+   * each change. After a reconnect, it reports the current state again.
+   *
+   * @throws CsError if the request fails, or the signal's reason if the signal aborts before tracking has begun
    */
   track(
     options: { readonly signal?: AbortSignal } = {},

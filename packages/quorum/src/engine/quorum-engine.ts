@@ -8,24 +8,35 @@ import { QuorumClients } from "./quorum-clients.ts";
 import { SyncView } from "./sync-view.ts";
 
 /**
- * Creates the service that provides quorum, which is then loaded. A provider that is not a service starts on the host
- * of the quorum service and returns null.
- * @throws if the provider cannot start; the message gives the reason
+ * A function that starts a quorum provider, which is the component that decides whether this node is quorate.
+ *
+ * If the provider is a service of its own, the function returns the provider's engine, and the quorum service loads it.
+ * Otherwise the function starts the provider on `host`, the host of the quorum service, and returns null.
+ *
+ * @throws if the provider cannot start. The error's message gives the reason.
  */
 export type QuorumProvider = (host: ServiceHost) => ServiceEngine | null;
 
-/** Options of the engine. */
+/** Options of `createQuorumEngine`. */
 export interface QuorumEngineOptions {
-  /** The available providers, by their name in `quorum.provider`. */
+  /**
+   * The available quorum providers, by the name with which the key `quorum.provider` selects them. Defaults to none.
+   */
   readonly providers?: Readonly<Record<string, QuorumProvider>>;
 }
 
-/** The quorum service engine, with a count of its trackers so that a simulation can check for leaks. */
+/**
+ * The engine of the quorum service. `trackerCount` is the number of clients that are tracking quorum, which lets a
+ * simulation check for leaks.
+ */
 export interface QuorumServiceEngine extends ServiceEngine {
   readonly trackerCount: number;
 }
 
-/** The quorum service: reports to clients whether this node is quorate, and who the members are. */
+/**
+ * Creates the engine of the quorum service, which tells clients whether this node is quorate, and which nodes are
+ * members.
+ */
 export function createQuorumEngine(options: QuorumEngineOptions = {}): QuorumServiceEngine {
   return new QuorumEngine(options.providers ?? {});
 }

@@ -1,16 +1,23 @@
 import type { LinkConditions, NetworkConditions, Rejection } from "../network/network-conditions.ts";
 import type { CutFilter } from "../network/separation.ts";
 
-/** One fault of a run, known before it begins, so that a run can be repeated without some of them. */
+/**
+ * A fault that is injected into a simulated cluster. The fault begins at the virtual time `atMs` and lasts for `forMs`,
+ * both in milliseconds. All faults of a run are known before the run begins, so that it can be repeated without some of
+ * them.
+ */
 export type Fault = { readonly atMs: number } & (
   | {
-      /** Only nodes on the same side hear each other. Nodes that are not listed form one more side. */
+      /**
+       * A network partition: only nodes on the same side can reach each other. Nodes that are not listed form one more
+       * side.
+       */
       readonly kind: "partition";
       readonly sides: readonly (readonly number[])[];
       readonly forMs: number;
     }
   | ({
-      /** Packets in this direction are lost. */
+      /** A one-way cut: packets from the nodes in `from` to the nodes in `to` are lost. */
       readonly kind: "cut";
       readonly from: readonly number[];
       readonly to: readonly number[];
@@ -25,19 +32,19 @@ export type Fault = { readonly atMs: number } & (
       readonly nodes: readonly number[];
       readonly forMs: number;
     } & LinkConditions)
-  /** A firewall answers the packets in this direction with "port unreachable". */
+  /** A firewall rejects packets from the nodes in `from` to the nodes in `to` with "port unreachable". */
   | ({ readonly kind: "reject"; readonly forMs: number } & Rejection)
   /** The daemon is killed and restarts later. Meanwhile its host answers "port unreachable". */
   | { readonly kind: "kill"; readonly node: number; readonly forMs: number }
   /** The node is suspended, and then handles all waiting timers and packets at once. */
   | { readonly kind: "pause"; readonly node: number; readonly forMs: number }
-  /** Each packet keeps the node busy. */
+  /** The node needs `packetMs` milliseconds to process each packet. */
   | { readonly kind: "slow"; readonly node: number; readonly packetMs: number; readonly forMs: number }
   /** Each write of the ring id takes `writeMs`, but no longer than the fault lasts. */
   | { readonly kind: "disk"; readonly node: number; readonly writeMs: number; readonly forMs: number }
-  /** The node's clock runs at this rate. */
+  /** The node's clock runs at `rate` times its normal speed. */
   | { readonly kind: "clock"; readonly node: number; readonly rate: number; readonly forMs: number }
-  /** The node's sends fail, or wait until the fault ends. */
+  /** The node's send buffer is full. Sends fail if `refuses` is true, and otherwise wait until the fault ends. */
   | { readonly kind: "full"; readonly node: number; readonly refuses: boolean; readonly forMs: number }
   /** The node dies with its host, and restarts later. With `forgets` it loses its ring-id file. */
   | { readonly kind: "crash"; readonly node: number; readonly forgets: boolean; readonly forMs: number }

@@ -1,8 +1,9 @@
 /**
- * Delta debugging: looks for a shorter list that still fails. It removes ever smaller runs of its items, as long as
- * `stillFails` agrees. The result fails, but need not be the shortest.
+ * Shrinks a list that causes a failure, by delta debugging. The function removes ever smaller slices of the list, and
+ * keeps each removal after which `stillFails` returns true. The returned list still fails, but need not be the shortest
+ * such list.
  *
- * @param mayTry whether `stillFails` may be called again
+ * @param mayTry returns false when `stillFails` must not be called again, which ends the search
  */
 export async function minimize<Item>(
   items: readonly Item[],

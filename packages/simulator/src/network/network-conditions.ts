@@ -1,27 +1,39 @@
-/** The conditions for every packet between two nodes. */
+/** The delay and error rates that the simulated network applies to every packet between two nodes. */
 export interface NetworkConditions {
   readonly delayMs: number;
-  /** Up to this much is added to the delay. */
+  /** The maximum random delay that is added to `delayMs`, in milliseconds. */
   readonly jitterMs: number;
-  /** Probabilities, each for one receiver of one packet. */
+  /**
+   * The probability that a packet is lost, from 0 to 1. Like `duplication`, `reordering` and `corruption`, it applies
+   * separately to each receiver of each packet.
+   */
   readonly loss: number;
   readonly duplication: number;
   readonly reordering: number;
   readonly corruption: number;
 }
 
-/** The conditions for packets between some nodes on one link of knet; those left out are as on the other links. */
+/**
+ * The network conditions for packets between some nodes on one knet link. A condition that is omitted is the same as on
+ * the other links.
+ */
 export interface LinkConditions extends Partial<NetworkConditions> {
-  /** The longest datagram that gets through, not counting the IP and UDP headers. */
+  /** The size in bytes of the longest datagram that gets through, not counting the IP and UDP headers. */
   readonly passesBytes?: number;
 }
 
-/** A firewall that answers "port unreachable" on behalf of the receiver. */
+/**
+ * A simulated firewall that rejects packets from the nodes in `from` to the nodes in `to`, and answers "port
+ * unreachable" on behalf of the receiver.
+ */
 export interface Rejection {
   readonly from: readonly number[];
   readonly to: readonly number[];
-  /** The link of knet, or null for all. */
+  /** The number of the knet link on which packets are rejected, or null for all links. */
   readonly link: number | null;
-  /** Whether it also drops the receiver's own packets. A cut would drop the firewall's answers too. */
+  /**
+   * If true, the firewall also drops the packets that the receiver sends. A separate `cut` fault cannot do this,
+   * because it would drop the firewall's "port unreachable" answers too.
+   */
   readonly dropsOutput?: boolean;
 }

@@ -1,12 +1,12 @@
 import type { SeededRandom } from "../runtime/seeded-random.ts";
 
-/** Which packets a cut loses. By default it loses all. */
+/** Selects the packets that are lost in a `cut` fault. By default, all packets are lost. */
 export interface CutFilter {
-  /** The probability of a loss. Default 1. */
+  /** The probability that a packet is lost, from 0 to 1. Defaults to 1. */
   readonly loss?: number;
-  /** The only link of knet that is affected. */
+  /** The number of the only knet link that is affected. By default, all links are affected. */
   readonly link?: number;
-  /** The longest datagram that is not affected, not counting the IP and UDP headers. */
+  /** If set, datagrams of up to this many bytes are not affected. The size does not include the IP and UDP headers. */
   readonly passesBytes?: number;
 }
 

@@ -1,4 +1,7 @@
-/** A small seeded generator (mulberry32): the same seed gives the same run. */
+/**
+ * A small pseudorandom number generator (mulberry32). The same seed always produces the same numbers, which makes a
+ * simulation repeatable.
+ */
 export class SeededRandom {
   #state: number;
 
@@ -16,7 +19,7 @@ export class SeededRandom {
     return ((t ^ (t >>> 14)) >>> 0) / 0x1_0000_0000;
   }
 
-  /** A whole number in 0..limit-1. */
+  /** Returns a random integer from 0 to `limit - 1`. */
   below(limit: number): number {
     return Math.floor(this.next() * limit);
   }
@@ -31,7 +34,7 @@ export class SeededRandom {
     return -Math.log(1 - this.next()) * mean;
   }
 
-  /** Returns one of the items. */
+  /** Returns a randomly chosen item of `list`. */
   pick<T>(list: readonly T[]): T {
     return list[this.below(list.length)]!;
   }

@@ -30,11 +30,17 @@ import type { Workload } from "./workload.ts";
 /** The options of `simulateService`. */
 export interface ServiceSimulation<State, Client, Told = undefined> {
   /**
-   * Calls the service, about 20 times in each virtual second, each time as one of two callers on a random node. Take all
-   * choices from `random`, and wait for nothing but the client and `sleep`. `ServiceError` and the errors of a failing
-   * cluster are expected; any other rejection, such as a failed assertion about an answer, fails the run.
-   * @param sleep waits for that many virtual milliseconds, as a slow or paused program does. After its faults, a run
-   *   waits up to ten virtual minutes for the calls that sleep.
+   * Performs one operation on the service through `client`. The simulator calls this function about 20 times per
+   * virtual second, each time as one of two callers on a random node.
+   *
+   * To keep runs repeatable, take all random choices from `random`, and await nothing except the client and `sleep`.
+   *
+   * A rejection with `ServiceError`, or with an error that a failing cluster causes, is expected. Any other rejection
+   * fails the run, for example a failed assertion about an answer.
+   *
+   * @param told the record that the option `told` created
+   * @param sleep waits for the given number of virtual milliseconds, to imitate a slow or paused program. After its
+   *   faults have ended, a run waits up to ten virtual minutes for calls that are sleeping.
    */
   operate(
     client: Client,
@@ -43,32 +49,44 @@ export interface ServiceSimulation<State, Client, Told = undefined> {
     sleep: (ms: number) => Promise<void>,
   ): Promise<unknown>;
   /**
-   * Returns an empty record of what callers were told, in which `operate` notes answers and compares them with earlier
-   * ones. A new one is made for each run, and whenever the service reports that its state is lost.
+   * Creates an empty record of the answers that callers have received. `operate` gets the record as its third argument,
+   * and can use it to compare each answer with earlier answers. A new record is created for each run, and whenever the
+   * service reports that its state was lost.
    */
   told?(): Told;
   /**
-   * Throws if a state is invalid. It is called after each change of the state or of its members.
-   * @param members the ids of the nodes that share this state, ascending
+   * Checks an invariant of the service's state, and throws if the state is invalid. Called after each change of the
+   * state or of the nodes that share it.
+   *
+   * @param members the ids of the nodes that share this state, in ascending order
    */
   check?(state: State, members: readonly number[]): void;
-  /** Throws if the state is invalid at the end of a run, when the faults are over and all callers have gone. */
+  /**
+   * Checks the state at the end of a run, and throws if it is invalid. Called when the faults have ended and all
+   * callers have disconnected.
+   */
   checkAtEnd?(state: State): void;
-  /** An earlier version, with which the nodes start. They are upgraded one by one during each run. */
+  /**
+   * An earlier version of the service, for testing a rolling upgrade. The nodes start with this version, and are
+   * upgraded one by one during each run.
+   */
   readonly upgradeFrom?: DefinedService<unknown, unknown>;
-  /** One run is made for each seed. Default: 1 to 10. */
+  /** The random seeds. The simulation runs once for each seed. Defaults to the seeds 1 to 10. */
   readonly seeds?: readonly number[];
-  /** Default: 5. */
+  /** The number of nodes in the simulated cluster. Defaults to 5. */
   readonly nodeCount?: number;
-  /** The virtual time with faults in each run. Default: 20 s. */
+  /** How long faults are injected in each run, in virtual milliseconds. Defaults to 20000. */
   readonly durationMs?: number;
   /**
-   * The faults of each run, instead of random ones. Nodes are numbered from 1. Each fault must begin after the service
-   * has started on all nodes, for which 2000 ms are enough, and end within `durationMs`. A partition replaces an earlier
-   * one. Slight packet loss, clock drift and killed callers remain.
+   * The faults to inject in each run, instead of random faults. Nodes are numbered from 1.
+   *
+   * Each fault must begin after the service has started on all nodes, for which an `atMs` of 2000 is enough. Each fault
+   * must also end within `durationMs`. A partition replaces any earlier partition.
+   *
+   * Slight packet loss, clock drift and killed callers still occur when this option is set.
    */
   readonly faults?: readonly Fault[];
-  /** The keys of the service's section in corosync.conf. */
+  /** The service's settings, as they would appear in its section of corosync.conf. */
   readonly settings?: Readonly<Record<string, string>>;
 }
 

@@ -22,13 +22,21 @@ import {
 import { deviceNameToWire } from "./device-name-text.ts";
 import { decodeEvent, startTracking, type VotequorumEvent } from "./votequorum-event.ts";
 
-/** The events of a quorum device. The device must poll again after each `members` event. */
+/**
+ * A subscription to the votequorum events that a quorum device receives. The device must call `poll` again after each
+ * `members` event.
+ */
 export type DeviceEvents = Subscription<SubscriptionEvent<VotequorumEvent>>;
 
 /**
- * Makes this process the quorum device of its node. It must poll within `quorum.device.timeout`, and immediately after
- * each membership change, because the whole ring's synchronization waits for that poll for up to
- * `quorum.device.sync_timeout`. After a reconnect the device is registered again, but casts no vote until it polls.
+ * This process's registration as the quorum device of its node. A quorum device casts additional votes for the node.
+ * `Votequorum.registerDevice` returns this object.
+ *
+ * The process must call `poll` at least once per `quorum.device.timeout`. It must also call `poll` immediately after
+ * each membership change, because the synchronization of the whole ring waits for that call for up to
+ * `quorum.device.sync_timeout`.
+ *
+ * After a reconnect the device is registered again, but it casts no vote until the next `poll`.
  */
 export class QuorumDevice implements AsyncDisposable {
   #name: string;
@@ -44,10 +52,13 @@ export class QuorumDevice implements AsyncDisposable {
   }
 
   /**
-   * Registers a device. The devices of all nodes must have the same name.
-   * @throws CsError CS_ERR_EXIST when a device with a different name exists, CS_ERR_ACCESS when the configuration does
-   *   not allow a device, CS_ERR_TRY_AGAIN while another one is registering, CS_ERR_INVALID_PARAM for a name that is
-   *   not 1 to 254 bytes long
+   * Registers this process as the quorum device of its node. The devices of all nodes must have the same name.
+   *
+   * @throws CsError with one of these codes:
+   * - CS_ERR_EXIST: a device with a different name exists.
+   * - CS_ERR_ACCESS: the configuration does not allow a quorum device.
+   * - CS_ERR_TRY_AGAIN: another registration is in progress.
+   * - CS_ERR_INVALID_PARAM: the name is not 1 to 254 bytes long.
    */
   static async register(
     connector: ServiceConnector,
@@ -67,22 +78,26 @@ export class QuorumDevice implements AsyncDisposable {
     return device;
   }
 
-  /** The events of votequorum, on the device's connection. */
+  /** The votequorum events that arrive on the device's connection. */
   get events(): DeviceEvents {
     return this.#events;
   }
 
-  /** The ring of the latest `members` event, even if that event has not been read yet. */
+  /**
+   * The ring id of the latest `members` event, even if the program has not read that event yet. Null until the first
+   * such event arrives on the current connection.
+   */
   get ringId(): RingId | null {
     return this.#ringId;
   }
 
   /**
-   * Reports that the device is alive, and whether it casts its votes for this node.
-   * @param ringId the ring that the decision applies to. Defaults to the latest ring; on a new connection the call
-   *   waits until that is known
-   * @throws CsError CS_ERR_MESSAGE_ERROR when the ring has changed, CS_ERR_NOT_EXIST when the device is no longer
-   *   registered, CS_ERR_ACCESS when the configuration no longer allows it
+   * Tells the daemon that the device is alive, and whether the device casts its votes for this node.
+   *
+   * @param ringId the ring that the decision applies to. Defaults to the latest ring. On a new connection, the call
+   *   waits until the latest ring is known.
+   * @throws CsError CS_ERR_MESSAGE_ERROR if the ring has changed, CS_ERR_NOT_EXIST if the device is no longer
+   *   registered, or CS_ERR_ACCESS if the configuration no longer allows a device
    */
   async poll(castsVote: boolean, ringId: RingId | null = this.#ringId, signal?: AbortSignal): Promise<void> {
     const operation = "votequorum qdevice_poll";
@@ -97,8 +112,10 @@ export class QuorumDevice implements AsyncDisposable {
   }
 
   /**
-   * Sets whether the partition with this device is quorate, whatever its votes are.
-   * @throws CsError
+   * Turns the mode `master_wins` on or off. In this mode, the partition that the device votes for is quorate even if it
+   * has too few votes.
+   *
+   * @throws CsError if the request fails
    */
   async allowMasterWins(allow: boolean, signal?: AbortSignal): Promise<void> {
     const fields = { name: this.#name, allow: allow ? 1 : 0 };
@@ -106,7 +123,7 @@ export class QuorumDevice implements AsyncDisposable {
     await this.#ask(request, "votequorum qdevice_master_wins", signal);
   }
 
-  /** Renames the device on all nodes. @throws CsError */
+  /** Renames the device on all nodes. @throws CsError if the request fails */
   async rename(name: string, signal?: AbortSignal): Promise<void> {
     const operation = "votequorum qdevice_update";
     const newName = deviceNameToWire(name, operation);
@@ -116,8 +133,9 @@ export class QuorumDevice implements AsyncDisposable {
   }
 
   /**
-   * Unregisters the device, and closes the connection.
-   * @throws CsError; the connection is closed even then
+   * Unregisters the device, and closes its connection.
+   *
+   * @throws CsError if the request fails. The connection is closed in that case too.
    */
   async unregister(signal?: AbortSignal): Promise<void> {
     try {
@@ -128,7 +146,10 @@ export class QuorumDevice implements AsyncDisposable {
     }
   }
 
-  /** Closes the connection. The device stays registered, but its votes stop counting when nobody polls. */
+  /**
+   * Closes the device's connection. The device stays registered, but its votes stop counting when no process polls for
+   * it.
+   */
   close(): Promise<void> {
     return this.#events.close();
   }

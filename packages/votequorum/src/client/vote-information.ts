@@ -3,19 +3,25 @@ import type { GetInfoResponse } from "../protocol/requests.ts";
 import { deviceNameFromWire } from "./device-name-text.ts";
 import { stateName, type VoterState } from "./votequorum-event.ts";
 
-/** The answering node's view of a node, and of the cluster. */
+/** The votes of one node and the quorum figures of the cluster, as seen by the node that answers the request. */
 export interface VoteInformation {
   readonly nodeId: number;
   readonly state: VoterState;
   readonly votes: number;
   readonly expectedVotes: number;
-  /** Highest expected votes of a member. */
+  /** The highest number of expected votes that any member reports. */
   readonly highestExpected: number;
-  /** The votes of the members, plus those of the queried node's device if it casts them. */
+  /**
+   * The total votes of the members. The votes of the queried node's quorum device are included if the device is casting
+   * them.
+   */
   readonly totalVotes: number;
   /** The number of votes needed for quorum. */
   readonly quorum: number;
-  /** Whether the answering node is quorate. The options below are also those of the answering node. */
+  /**
+   * Whether the node that answered the request is quorate. The option flags, such as `twoNode`, also describe that node
+   * rather than the queried node.
+   */
   readonly quorate: boolean;
   readonly twoNode: boolean;
   readonly waitForAll: boolean;
@@ -27,7 +33,7 @@ export interface VoteInformation {
 
 /** The quorum device of the queried node. */
 export interface DeviceInformation {
-  /** The name that all nodes' devices have; empty when there is none. */
+  /** The name of the quorum device, which is the same on all nodes. Empty if there is no device. */
   readonly name: string;
   readonly votes: number;
   readonly registered: boolean;

@@ -5,30 +5,39 @@ import { decodeExpectedVotesEvent, decodeNodeListEvent, decodeQuorumEvent } from
 import { EVENT_ID, NODE_STATE, REQUEST_ID, TRACK } from "../protocol/message-ids.ts";
 import { trackStartRequest } from "../protocol/requests.ts";
 
-/** A node's state. The quorum device has `none`; a node that shuts down with allow_downscale is briefly `leaving`. */
+/**
+ * The state of a node in votequorum, such as `member` or `dead`. A node that shuts down with `allow_downscale` is
+ * briefly `leaving`. The quorum device has the state `none`.
+ */
 export type VoterState = keyof typeof NODE_STATE;
 
-/** Whether this node is quorate, and the state of every node it knows. Node id 0 is its quorum device. */
+/**
+ * An event that reports whether this node is quorate, and the state of every node that this node knows. Node id 0
+ * stands for this node's quorum device.
+ */
 export interface VoteQuorumChange {
   readonly type: "quorum";
   readonly quorate: boolean;
   readonly nodes: readonly { readonly nodeId: number; readonly state: VoterState }[];
 }
 
-/** Expected votes have changed. */
+/** An event that reports a new number of expected votes. */
 export interface ExpectedVotesChange {
   readonly type: "expectedVotes";
   readonly expectedVotes: number;
 }
 
-/** The members of a ring whose synchronization has begun. A quorum device polls with this ring's id. */
+/**
+ * An event that reports the members of a new ring when the ring's synchronization begins. A quorum device must poll
+ * with this `ringId`.
+ */
 export interface VoteMembersChange {
   readonly type: "members";
   readonly ringId: RingId;
   readonly members: readonly number[];
 }
 
-/** The events of votequorum. */
+/** An event of the votequorum service. */
 export type VotequorumEvent = VoteQuorumChange | ExpectedVotesChange | VoteMembersChange;
 
 const STATE_NAMES = new Map<number, VoterState>(

@@ -21,7 +21,20 @@ import { QuorumDevice } from "./device-session.ts";
 import { type VoteInformation, voteInformation } from "./vote-information.ts";
 import { decodeEvent, startTracking, type VotequorumEvent } from "./votequorum-event.ts";
 
-/** Shows and changes votes. The service exists when `quorum.provider` is `corosync_votequorum`. */
+/**
+ * The client of the votequorum service, available as `cluster.votequorum`. It reads and changes votes, and registers a
+ * quorum device. The service exists only if `quorum.provider` is `corosync_votequorum`.
+ *
+ * @example
+ * ```ts
+ * import { connect } from "@corosync/client";
+ *
+ * const cluster = await connect();
+ * const { totalVotes, expectedVotes, quorum } = await cluster.votequorum.information();
+ * console.log(`${totalVotes} of ${expectedVotes} votes are present, and ${quorum} are needed`);
+ * await cluster.close();
+ * ```
+ */
 export class Votequorum {
   readonly #connector: ServiceConnector;
 
@@ -30,9 +43,10 @@ export class Votequorum {
   }
 
   /**
-   * Returns the votes of a node, and what the cluster needs for quorum.
-   * @param nodeId 0 for the local node
-   * @throws CsError CS_ERR_NOT_EXIST for a node that was never seen
+   * Returns the votes of a node, together with the cluster's total votes and the number of votes needed for quorum.
+   *
+   * @param nodeId the node to query. Defaults to 0, which means the local node.
+   * @throws CsError CS_ERR_NOT_EXIST for a node that the local node has never seen
    */
   async information(nodeId = 0, signal?: AbortSignal): Promise<VoteInformation> {
     const operation = "votequorum getinfo";
@@ -43,7 +57,9 @@ export class Votequorum {
 
   /**
    * Sets the number of expected votes for the whole cluster.
-   * @throws CsError CS_ERR_INVALID_PARAM when there are more votes than that already, or quorum would be lost
+   *
+   * @throws CsError CS_ERR_INVALID_PARAM if more votes than `expectedVotes` are already present, or if the change would
+   *   lose quorum
    */
   setExpectedVotes(expectedVotes: number, signal?: AbortSignal): Promise<void> {
     const fields = { expectedVotes };
@@ -51,9 +67,10 @@ export class Votequorum {
   }
 
   /**
-   * Sets the votes of one node, for the whole cluster.
-   * @throws CsError CS_ERR_NAME_NOT_FOUND for a node that was never seen, CS_ERR_INVALID_PARAM when quorum
-   *   would be out of reach
+   * Sets the votes of one node. The change takes effect on all nodes.
+   *
+   * @throws CsError CS_ERR_NAME_NOT_FOUND for a node that the local node has never seen, or CS_ERR_INVALID_PARAM if the
+   *   change would put quorum out of reach
    */
   setVotes(nodeId: number, votes: number, signal?: AbortSignal): Promise<void> {
     const fields = { nodeId, votes };
@@ -61,9 +78,10 @@ export class Votequorum {
   }
 
   /**
-   * Reports the present state at once, and then each change. After a reconnect it reports the present state
-   * again.
-   * @throws CsError; the signal's reason when it aborts before the tracking has begun
+   * Subscribes to votequorum's events. The subscription reports the current state immediately, and then each change.
+   * After a reconnect, it reports the current state again.
+   *
+   * @throws CsError if the request fails, or the signal's reason if the signal aborts before tracking has begun
    */
   track(
     options: { readonly signal?: AbortSignal } = {},
@@ -75,14 +93,19 @@ export class Votequorum {
     });
   }
 
-  /** Makes this process the quorum device of its node. @throws the errors of `QuorumDevice.register` */
+  /**
+   * Registers this process as the quorum device of its node. The process must then call `poll` on the result regularly.
+   *
+   * @throws the errors of `QuorumDevice.register`
+   */
   registerDevice(name: string, signal?: AbortSignal): Promise<QuorumDevice> {
     return QuorumDevice.register(this.#connector, name, signal);
   }
 
   /**
    * Unregisters a quorum device that another process has registered.
-   * @throws CsError CS_ERR_NOT_EXIST when there is none, CS_ERR_INVALID_PARAM when it has another name
+   *
+   * @throws CsError CS_ERR_NOT_EXIST if no device is registered, or CS_ERR_INVALID_PARAM if the device has another name
    */
   async unregisterDevice(name: string, signal?: AbortSignal): Promise<void> {
     const operation = "votequorum qdevice_unregister";

@@ -17,16 +17,16 @@ import type { VoteSettings } from "./vote-settings.ts";
 /** The value that C uses for device votes that are not configured. */
 const UNSET = 0xffff_ffff;
 
-/** A configuration that votequorum refuses to start with; the message is C's reason. */
+/** The error that is thrown when votequorum refuses to start with a configuration. The message gives the reason. */
 export class QuorumConfigurationError extends Error {
   override readonly name = "QuorumConfigurationError";
 }
 
-/** Something that is wrong with the vote settings. */
+/** A problem that votequorum has found in the quorum settings. */
 export interface QuorumConfigurationFault {
-  /** The key of the map to change, such as `quorum.two_node`. */
+  /** The configuration key that must be changed, such as `quorum.two_node`. */
   readonly key: string;
-  /** The message of the log or of the error, on one line. */
+  /** A one-line description of the problem, as it appears in the log or in the error. */
   readonly text: string;
 }
 

@@ -31,14 +31,18 @@ import type { VoteState } from "./vote-state.ts";
  */
 type Awaited = "quorateRing" | "deviceVote" | "installation";
 
-/** The callbacks of the engine's owner. */
+/** The callbacks through which votequorum tells its owner that this node has failed to form a quorate ring in time. */
 export interface ExpiryListener {
-  /** Called with the reason when this node gives up its quorum without a new ring. The reason is also logged. */
+  /**
+   * Called when this node gives up its quorum before a new ring has formed, because no quorate ring formed in time. The
+   * reason is also logged.
+   */
   readonly onQuorumExpired?: (reason: MembershipObservation) => void;
   /**
-   * Called at most once for each timer that fires before a ring is quorate. The owner should then make this node form
-   * a ring by itself, unless the present ring works. The call can come from within `ringProposed`. An engine with the
-   * option `isQuorate` never makes this call.
+   * Called when this node has failed to form a quorate ring in time, at most once for each expired timer. The owner
+   * should then make this node form a single-node ring, unless the current ring works.
+   *
+   * The call can be made from within `ringProposed`. An engine with the option `isQuorate` never makes this call.
    */
   readonly onOwnRingNeeded?: () => void;
 }

@@ -3,9 +3,13 @@ import { NODE_FLAG, NODE_STATE } from "../protocol/message-ids.ts";
 import { VoteOptions } from "./vote-options.ts";
 import { VoterRecord } from "./voter-record.ts";
 
-/** Keeps the expected votes across restarts (spec services-quorum-cmap-cfg 3.12). */
+/** The storage that keeps the number of expected votes across restarts (spec services-quorum-cmap-cfg 3.12). */
 export interface ExpectedVotesStore {
-  /** Returns the expected votes of the last run, or 0. @throws when the store can be neither read nor created */
+  /**
+   * Returns the expected votes that the previous run stored, or 0 if there are none.
+   *
+   * @throws if the store can be neither read nor created
+   */
   load(): number;
   /** Stores the expected votes. The store must report any failure itself. */
   save(expectedVotes: number): void;

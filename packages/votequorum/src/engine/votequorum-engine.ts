@@ -18,30 +18,38 @@ import { VoteState } from "./vote-state.ts";
 
 const NO_STORE: ExpectedVotesStore = { load: () => 0, save: () => undefined };
 
-/** Options of the engine. */
+/** Options of `createVotequorumEngine`. */
 export interface VotequorumEngineOptions extends ExpiryListener {
-  /** The store for tracked expected votes. Without one, they are lost when the engine stops. */
+  /**
+   * The store that keeps the expected votes across restarts when `expected_votes_tracking` is in effect. Without a
+   * store, the tracked value is lost when the engine stops.
+   */
   readonly expectedVotesStore?: ExpectedVotesStore;
-  /** Which of C's defects to avoid; by default all of them. */
+  /** Selects which defects of C Corosync the engine avoids. By default, it avoids all of them. */
   readonly behaviour?: VotequorumBehaviour;
-  /** Called for each fault in the settings at the start. If the engine refuses to start, the last one is the reason. */
+  /**
+   * Called for each problem that the engine finds in the quorum settings at startup. If the engine refuses to start,
+   * the last problem reported is the reason.
+   */
   readonly onConfigurationFault?: (fault: QuorumConfigurationFault) => void;
   /**
-   * Says whether the ring is quorate, in place of the count of votes. The answer must be the same on all members, and
-   * stay so from votequorum's round of the synchronization until the ring changes. With this option, the node list is
-   * read again only by `readNodeList`.
+   * A function that decides whether the ring is quorate, instead of the vote count. The function must return the same
+   * answer on all members. The answer must not change between votequorum's round of the synchronization and the next
+   * ring change.
+   *
+   * With this option, the engine rereads the nodelist only when `readNodeList` is called.
    */
   readonly isQuorate?: (() => boolean) | undefined;
 }
 
-/** The decisions of this node, for checkers. */
+/** A snapshot of votequorum's state on this node, for the simulator's checks. */
 export interface VotequorumView {
   readonly quorate: boolean;
   readonly quorum: number;
   readonly expectedVotes: number;
   readonly waitForAllStatus: boolean;
   readonly members: readonly number[];
-  /** The number of nodes that were ever seen. */
+  /** The number of nodes that this node has ever seen. */
   readonly knownNodes: number;
   readonly trackers: number;
 }
@@ -50,14 +58,21 @@ export interface VotequorumView {
 export interface VotequorumServiceEngine extends ServiceEngine {
   /** The current state, or null before the engine has started. */
   readonly view: VotequorumView | null;
-  /** Whether a quorum device is configured, but has not voted for this node in the present ring. */
+  /** True if a quorum device is configured, but has not voted for this node in the current ring. */
   readonly lacksDeviceVote: boolean;
-  /** Reads the votes from the node list in the map, after an owner with the option `isQuorate` has changed it. */
+  /**
+   * Rereads the votes from the nodelist in the configuration map. If the engine was created with the option
+   * `isQuorate`, call this method after changing the nodelist.
+   */
   readNodeList(): void;
   /**
-   * Whether these nodes have enough votes for the present quorum, or undefined if the engine does not run. The quorum
-   * device counts while it votes for this node, and for other nodes unless all are known to have lacked its vote. A node
-   * that has never been a member has the votes that the node list gives it, or else one.
+   * Returns true if the given nodes together have the votes that are currently needed for quorum. Returns undefined if
+   * the engine is not running.
+   *
+   * The votes of the quorum device count while the device is voting for this node. If `nodeIds` does not include this
+   * node, the device's votes also count unless every given node is known to have lacked the device's vote.
+   *
+   * A node that has never been a member counts with the votes that the nodelist gives it, or else with one vote.
    */
   wouldBeQuorate(nodeIds: readonly number[]): boolean | undefined;
 }
