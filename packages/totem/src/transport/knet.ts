@@ -89,7 +89,7 @@ const SETTINGS: OptionSchemas<KnetSettings> = {
  *   { nodeId: 2, addresses: ["10.0.0.2", "10.0.1.2"] },
  * ];
  * const transport = knet({ links: [{ port: 5405 }, { port: 5406 }] });
- * const ring = await createRing({ nodeId: 1, members, transport, secret: process.env.RING_SECRET });
+ * const ring = await createRing({ nodeId: 1, members, transport, secret: process.env["RING_SECRET"] });
  * await ring.waitForMembers(2);
  * ```
  * @returns a function that opens the transport. Its promise rejects with the errors of `openKnet` of `@corosync/knet`.
