@@ -120,8 +120,8 @@ export class SessionStore extends session.Store implements Store {
   }
 
   /**
-   * Closes this session store. The sessions are not deleted: they remain on the other instances, and on disk if the
-   * cluster has a state directory.
+   * Closes this session store. The sessions are not deleted: they remain on the other instances, and in this instance's
+   * storage directory if it has one.
    */
   close(): Promise<void> {
     return this.#map.close();

@@ -126,8 +126,8 @@ export class KeyvStore extends EventEmitter implements Store {
   }
 
   /**
-   * Closes this Keyv store. The entries are not deleted: they remain on the other instances, and on disk if the cluster
-   * has a state directory.
+   * Closes this Keyv store. The entries are not deleted: they remain on the other instances, and in this instance's
+   * storage directory if it has one.
    */
   close(): Promise<void> {
     return this.#map.close();

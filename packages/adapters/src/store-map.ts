@@ -49,8 +49,8 @@ export interface Store {
    */
   ready(): Promise<void>;
   /**
-   * Closes this store. The data is not deleted: it remains on the other instances, and on disk if the cluster has a
-   * state directory. Closing the cluster also closes this store.
+   * Closes this store. The data is not deleted: it remains on the other instances, and in this instance's storage
+   * directory if it has one. Closing the cluster also closes this store.
    */
   close(): Promise<void>;
 }

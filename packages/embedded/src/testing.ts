@@ -27,8 +27,9 @@ export interface TestClusterOptions {
   readonly services?: readonly ServiceOption[];
   /**
    * A directory in which each node gets a subdirectory as its `stateDirectory`. Replicated maps are then kept on disk,
-   * and survive when a majority of the nodes is killed. Remove the directory after the test. By default, a node's data
-   * is lost when the node stops.
+   * and survive when a majority of the nodes is killed. Remove the directory after the test. By default, a node's copy
+   * of the maps is lost when the node stops. The state of `services` is kept in memory in either case, and survives
+   * `restart`.
    */
   readonly stateDirectory?: string;
 }
@@ -114,7 +115,7 @@ class MemoryCluster implements TestCluster {
       partition: MAIN_PARTITION,
       incarnation: null,
     }));
-    // The ring ignores the address. Replicas use it to transfer states of more than 1 MB.
+    // The ring ignores the address. Replicas use it to transfer states of more than 1 MiB.
     this.#members = this.#hosts.map(({ nodeId }) => ({ nodeId, addresses: ["127.0.0.1"] }));
   }
 

@@ -16,8 +16,8 @@ import { onLimit, WAIT_OPTIONS, type WaitOptions } from "./wait-limit.ts";
 export interface WriteOptions extends WaitOptions {
   /**
    * A lock or leadership from `@corosync/lock` with which to fence the write. The write is refused with a
-   * `LockLostError` if the lock is no longer held, or if a later holder of the same lock has already written to the
-   * store with this option.
+   * `LockLostError` if the lock is no longer held, if a later holder of the same lock has already written to the store
+   * with this option, or if the write has waited for ten minutes.
    */
   readonly lock?: {
     readonly name: string;

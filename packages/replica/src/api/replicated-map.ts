@@ -364,8 +364,8 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   /**
-   * Atomically sets and deletes several keys, up to 10,000 in one update. If any condition in `expect` or
-   * `expectRevision` does not hold, nothing changes.
+   * Atomically sets and deletes several keys. If any condition in `expect` or `expectRevision` does not hold, nothing
+   * changes. One update may name up to 10,000 different keys, including the keys in its conditions.
    * @returns true if the update was applied
    */
   async update(update: MapUpdate<Value>, options?: WriteOptions): Promise<boolean> {

@@ -18,8 +18,8 @@ export class StoreFullError extends CsError {
 brandError(StoreFullError, "StoreFullError");
 
 /**
- * Thrown when a write with the option `lock` is refused, because the lock is no longer held or a later holder of the
- * lock has already written. The write was not applied.
+ * Thrown when a write with the option `lock` is refused, because the lock is no longer held, a later holder of the lock
+ * has already written with that option, or the write has waited for ten minutes. The write was not applied.
  */
 export class LockLostError extends CsError {
   override readonly name = "LockLostError";

@@ -547,7 +547,7 @@ export class Replica {
     // counted. Another election is needed.
     else if (this.#hardState.promised >= entry.term) this.#awaitView();
     // Another election is also needed if this member's status was not counted, and the member has writes from a
-    // different epoch.
+    // different epoch. The election must take such writes into account when it chooses a log.
     else if (this.#group.self.status === null && this.#copy.hasWrites && this.epoch !== entry.epoch)
       this.#awaitView();
     else this.#hardState.promised = entry.term;
