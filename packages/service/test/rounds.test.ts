@@ -204,7 +204,7 @@ describe("a state transfer", () => {
     ring.forge(1, { type: "piece", text: "damaged\n" });
     ring.resume(1);
     expect(ring.states).toEqual(["serving", "serving", "stopped"]);
-    expect(ring.status(3, "reason")).toContain("This node cannot load the state that it received");
+    expect(ring.status(3, "reason")).toContain("This node cannot load the service's state");
   });
 
   it("gives merge the members of each part", async () => {

@@ -215,7 +215,7 @@ export class StateExchange {
           send({ type: "failure", reason: `The partitions' states cannot be merged: ${result.failure}.` });
         else if (this.#ownSavedPart)
           this.#continueWithoutSavedCopy(`The saved copy is invalid: ${result.failure}.`);
-        else this.listener.failed(`This node cannot load the state that it received: ${result.failure}.`);
+        else this.listener.failed(`This node cannot load the service's state: ${result.failure}.`);
       },
     );
   }
