@@ -414,7 +414,7 @@ describe("a diagnosis", () => {
     ["how long messages take", { daemon: { messages: null } }],
     ["whether this node is quorate", { daemon: { quorate: null } }],
     [
-      "when the 3 lost tokens happened",
+      "(3 lost tokens) happened",
       { reports: { 1: { rings: null, statistics: { "srp.operational_token_lost": 3 } } } },
     ],
   ])("is not healthy without knowing %s", (text, difference) => {
@@ -506,7 +506,7 @@ describe("a diagnosis", () => {
     const seen = (third: typeof voting) => diagnose(evidence({ nodes: { 1: voting, 2: voting, 3: third } }));
     expect(seen(voting).verdict).toBe("healthy");
     expect(seen({ votes: { ...VOTES, device: { ...device, ...fault } } })).toMatchObject({
-      symptoms: [{ text: "The quorum device does not vote on node 3 (n3)." }],
+      symptoms: [{ text: "The quorum device is not casting its vote on node 3 (n3)." }],
       causes: [{ name: cause }],
     });
   });
@@ -528,7 +528,7 @@ describe("a diagnosis", () => {
     };
     const seen = { ...evidence({ ...silent({ isPortClosed: true }), reports: paused }), file: null };
     const text = reportText(diagnose(seen), seen, { all: true });
-    expect(text).toContain("This node did not run");
+    expect(text).toContain("The process of this node was paused");
     expect(text).toContain("on node 3: corosync-doctor");
     expect(text).not.toMatch(/daemon|pidof|corosync\.conf/);
   });
@@ -604,20 +604,20 @@ describe("evidence recorded in real clusters, with --json", () => {
   );
 
   it.each<[string, readonly CauseName[], string]>([
-    ["partial-partition", ["path-broken"], "and node 1 (n1), although both run"],
-    ["rejecting-firewall-of-peer", ["peer-daemon-absent"], "or a firewall rejects it"],
-    ["wrong-neighbor-entry-of-peer", ["duplicate-address", "two-node-missing"], "is wrong there"],
+    ["partial-partition", ["path-broken"], "and node 1 (n1), although these nodes are running"],
+    ["rejecting-firewall-of-peer", ["peer-daemon-absent"], "or a firewall rejects the packets"],
+    ["wrong-neighbor-entry-of-peer", ["duplicate-address", "two-node-missing"], "is wrong, or two machines"],
     ["other-node-ids", ["duplicate-node-id", "one-way-link"], "get no reply"],
     ["lost-address", ["address-missing"], "on link 0"],
     ["small-path-mtu", ["large-packets"], "1500 bytes"],
     ["swapped-cables", ["interface-mismatch"], "probably on this node's side"],
     ["swapped-cables-of-peer", ["interface-mismatch"], "node 3 (n3)"],
-    ["multicast-lost", ["unknown", "too-few-votes", "file-setting"], "Nothing that can be seen"],
+    ["multicast-lost", ["unknown", "too-few-votes", "file-setting"], "The doctor found no"],
     ["multicast-lost-stalled-ring", ["unknown", "file-setting"], "Unknown"],
-    ["names-resolve-to-ipv6", ["address-mismatch"], "One uses IPv4 and the other IPv6"],
-    ["cpu-quota", ["daemon-silent"], "does not respond"],
+    ["names-resolve-to-ipv6", ["address-mismatch"], "One address is IPv4 and the other is IPv6"],
+    ["cpu-quota", ["daemon-silent"], "is not responding"],
     ["cpu-quota-of-peer", ["unknown"], "Unknown"],
-    ["file-refused-by-c", ["daemon-absent"], "refused its configuration: crypto_cipher"],
+    ["file-refused-by-c", ["daemon-absent"], "rejected its configuration: crypto_cipher"],
   ])("%s shows %j and nothing else", (fault, names, text) => {
     const { causes } = diagnose(recorded[fault]!);
     expect(causes.map(({ name }) => name)).toEqual(names);

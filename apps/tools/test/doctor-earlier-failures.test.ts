@@ -34,7 +34,7 @@ const report = (histories: Histories, all = false) =>
   fullReport(histories, all).replace(/: +(\S+:\d\d {2})?/g, ": ");
 
 const UNPLUGGED = [whole(4), ring(8, [3], { silent: [1, 2], seen: NO_CARRIER }), start(12, 3), whole(20)];
-const RETURNED = "gamma left, and returned after a restart at 05:00:20";
+const RETURNED = "gamma left the cluster, and returned after a restart at 05:00:20";
 
 it("lists a failure with its cause first and then what both sides saw, and still calls the cluster healthy", () => {
   const text = fullReport({ 1: SURVIVOR, 2: SURVIVOR, 3: UNPLUGGED });
@@ -42,10 +42,10 @@ it("lists a failure with its cause first and then what both sides saw, and still
 Earlier failures (times in ${Intl.DateTimeFormat().resolvedOptions().timeZone}):
   DATE 05:00:08  Likely cause: eth0 on gamma had no carrier.
       ${RETURNED}.
-      alpha and beta: 05:00:08  lost gamma (not heard for 8.1 s)
+      alpha and beta: 05:00:08  lost contact with gamma (not heard for 8.1 s)
       gamma:          05:00:08  eth0 had no carrier (link 0)
-      gamma:          05:00:08  lost alpha and beta (not heard for 8.1 s)
-      gamma:          05:00:12  started; the previous daemon was killed, or its host went down
+      gamma:          05:00:08  lost contact with alpha and beta (not heard for 8.1 s)
+      gamma:          05:00:12  the daemon started; the previous daemon was killed, or its host went down
 `);
 });
 
@@ -57,12 +57,12 @@ it("puts the evidence in the order of time, but a start with a wrong clock still
     ...shifted([start(12, 3)], -99 * DAY_MS),
   ];
   const [failure] = earlierFailures(evidenceOf({ 1: SURVIVOR, 3: own }), Date.now()).failures;
-  expect(failure?.seen.map(({ names, text }) => `${names}: ${text.slice(0, 7)}`)).toEqual([
-    "gamma: eth0 lo",
-    "alpha: lost ga",
-    "gamma: lost al",
-    "gamma: started",
-    "beta: could n",
+  expect(failure?.seen.map(({ names, text }) => `${names}: ${text.slice(0, 20)}`)).toEqual([
+    "gamma: eth0 lost its carrie",
+    "alpha: lost contact with ga",
+    "gamma: lost contact with al",
+    "gamma: the daemon started; ",
+    "beta: the doctor could not",
   ]);
 });
 
@@ -74,7 +74,11 @@ it("lists a failure whose time lies in the future, until a later one is a week o
 });
 
 it.each([
-  { agoMs: 30_000, missing: [], cause: "The fault is over. The likely cause of the latest failure: eth0 on" },
+  {
+    agoMs: 30_000,
+    missing: [],
+    cause: "The fault is no longer present. The likely cause of the latest failure: eth0 on",
+  },
   { agoMs: 3_600_000, missing: [], cause: "Unknown." },
   { agoMs: 30_000, missing: [2], cause: "Unknown." },
 ])(
@@ -118,8 +122,8 @@ it.each<[string, Histories]>([
 });
 
 it.each([
-  { code: 0, text: "the daemon on gamma was shut down, but no other node has recorded its leave message" },
-  { code: 255, text: "the daemon on gamma exited with status 255; its log" },
+  { code: 0, text: "the daemon on gamma was shut down, but no other node recorded its leave message" },
+  { code: 255, text: "the daemon on gamma exited with status 255; see the daemon's log" },
 ])("lists an exit with status $code of which no node was told", ({ code, text }) => {
   expect(report({ 1: SURVIVOR, 3: [whole(4), start(12, 3, code)] })).toContain(text);
 });
@@ -134,7 +138,7 @@ it("lists no simultaneous shutdown, and names only the node that did not complet
 
 it("does not take a later start for the return of a node whose history has a gap", () => {
   const text = report({ 1: SURVIVOR, 3: [start(1, 3), start(24, 3, 0)] });
-  expect(text).toContain("gamma left, and returned at");
+  expect(text).toContain("gamma left the cluster, and returned at");
   expect(text).toMatch(/gamma: .* does not cover/);
 });
 
@@ -172,11 +176,11 @@ it("lists a power cut of all hosts once", () => {
 
 it("tells a node without a record from one without a history, and from one that was not asked", () => {
   expect(report({ 1: SURVIVOR, 3: [whole(4), ring(12, [3], { joined: [3] })] })).toContain(
-    "gamma: left no record",
+    "gamma: the node left no record",
   );
   expect(report({ 1: SURVIVOR, 3: [start(12, 3)] })).toMatch(/gamma: .* does not cover/);
-  expect(report({ 1: SURVIVOR })).toContain("beta and gamma: could not be asked");
-  expect(report({ 1: [whole(4)] })).toContain("None found. Could not ask beta and gamma");
+  expect(report({ 1: SURVIVOR })).toContain("beta and gamma: the doctor could not get");
+  expect(report({ 1: [whole(4)] })).toContain("No failures were found. Could not ask beta and gamma");
 });
 
 it("shows more than ten entries only with --all", () => {
@@ -195,9 +199,9 @@ it("counts the repeated failures of a node in one entry, so that they hide no ot
   ]);
   const records = [whole(4), ring(8, [1, 3], { silent: [2] }), whole(20), ...flaps.flat()];
   expect(report({ 1: records }).match(/\w+ left.*/g)).toEqual([
-    "beta left, and returned at 05:00:20.",
+    "beta left the cluster, and returned at 05:00:20.",
     expect.stringMatching(
-      /^gamma left, and returned at 06:05:40. This is the last of 490 since \S+ 05:00:24.$/,
+      /^gamma left the cluster, and returned at 06:05:40. This is the latest of 490 similar failures since \S+ 05:00:24.$/,
     ),
   ]);
   expect(report({ 1: records }, true).match(/gamma left/g)).toHaveLength(490);
@@ -264,18 +268,18 @@ describe("hosts that have moved", () => {
       1: under(TODAY, [whole(4), ring(8, [1, 2], { shutDown: [3] }), whole(20)]),
       3: [...under(STAGING, ALPHA_LOST), ...under(TODAY, [start(12, 3, 0), whole(20)])],
     });
-    expect(text).toContain("  alpha (then at 203.0.113.1) left.\n");
+    expect(text).toContain("  alpha (then at 203.0.113.1) left the cluster.\n");
     expect(text).toContain(
-      "alpha (then at 203.0.113.1): no history was received; node id 1 has another name",
+      "alpha (then at 203.0.113.1): no membership history was received; node id 1 has another name",
     );
-    expect(text).toContain("gamma: lost alpha (then at 203.0.113.1)");
+    expect(text).toContain("gamma: lost contact with alpha (then at 203.0.113.1)");
   });
 
   it("keeps clusters apart that differ only in their names, and says which is meant", () => {
     const staging = under({ ...TODAY, clusterName: "staging" }, ALPHA_LOST, -60_000);
     expect(headlines({ 1: under(TODAY, SURVIVOR), 3: staging }).sort()).toEqual([
-      "alpha left, in a cluster named staging",
-      "gamma left, and returned at 05:00:20",
+      "alpha left the cluster, in a cluster named staging",
+      "gamma left the cluster, and returned at 05:00:20",
     ]);
   });
 
@@ -285,8 +289,8 @@ describe("hosts that have moved", () => {
       1: [...under(former, SURVIVOR.slice(0, 2)), ...under(TODAY, [whole(20)])],
       3: under(TODAY, [start(1, 3, 0), whole(20)]),
     });
-    expect(text).toContain("  delta (then at 203.0.113.3) left.\n");
-    expect(text).toContain("delta (then at 203.0.113.3): no history was received");
+    expect(text).toContain("  delta (then at 203.0.113.3) left the cluster.\n");
+    expect(text).toContain("delta (then at 203.0.113.3): no membership history was received");
   });
 
   it("does not take the start of a clone for a restart of its original", () => {
@@ -301,7 +305,7 @@ describe("hosts that have moved", () => {
   it("names the right host after two have swapped their ids", () => {
     const [alpha, beta, gamma] = TODAY.nodes;
     const swapped = { ...TODAY, nodes: [{ ...beta!, nodeId: 1 }, { ...alpha!, nodeId: 2 }, gamma!] };
-    expect(headlines({ 3: under(swapped, ALPHA_LOST) })).toEqual(["beta left"]);
+    expect(headlines({ 3: under(swapped, ALPHA_LOST) })).toEqual(["beta left the cluster"]);
   });
 
   it.each<[string, readonly MembershipRecord[]]>([
@@ -315,7 +319,7 @@ describe("hosts that have moved", () => {
     const former = except({ 3: { name: "delta" } });
     const lost = SURVIVOR.slice(0, 2);
     expect(headlines({ 1: lost, 2: under(former, lost) })).toEqual([
-      expect.stringMatching(/^delta .* left$/),
+      expect.stringMatching(/^delta .* left the cluster$/),
     ]);
     expect(report({ 1: [start(1, 1, 0)], 3: under(STAGING, ALPHA_LOST) })).not.toContain("left no record");
   });
@@ -327,7 +331,7 @@ describe("hosts that have moved", () => {
       { ...seen, daemon: absent, file: { ...seen.file!, nodelist: TODAY } },
       Date.now(),
     );
-    expect(failures).toMatchObject([{ text: "gamma left" }]);
+    expect(failures).toMatchObject([{ text: "gamma left the cluster" }]);
   });
 
   it("shows the former hosts in corosync-quorumtool --history, up to the next nodelist", () => {

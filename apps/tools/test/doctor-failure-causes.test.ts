@@ -234,10 +234,10 @@ it("names the node that had a daemon killed", () => {
   const started = ring(1012, [3], { joined: [3], seen: { kind: "previousExit", code: 255, killedBy: 2 } });
   const histories = { 1: alpha({ seen: PORT_CLOSED }), 3: [FIRST, started] };
   expect(causes(histories)).toEqual([
-    "kill-request: a program on beta had the daemon on gamma killed, as corosync-cfgtool -k does",
+    "kill-request: the daemon on gamma was killed at the request of a program on beta, such as corosync-cfgtool -k",
   ]);
   expect(evidence(histories)).toContain(
-    "gamma: started; the previous daemon was killed at the request of beta",
+    "gamma: the daemon started; the previous daemon was killed at the request of beta",
   );
 });
 
@@ -430,14 +430,14 @@ describe("a fault of paths", () => {
     { 1: [FIRST, ring(1000, [1, 2], { oneWayLink: [3] })], 3: gamma({ silent: [1], partialPartition: [2] }) },
   ])("does not blame a host for a one-way path if another of its paths worked (%#)", (histories) => {
     expect(causes(histories)).toEqual([
-      "partial-partition: only some of the paths between gamma and the other nodes worked",
+      "partial-partition: only some of the network paths between gamma and the other nodes worked",
     ]);
   });
 
   it("names both nodes of a pair, which has no other paths", () => {
     const pair = ring(4, [1, 2], { joined: [2] });
     expect(causes({ 1: [pair, ring(1000, [1], { oneWayLink: [2] })] })).toEqual([
-      "unheard: some paths between alpha and beta worked in only one direction; a switch may be the cause",
+      "unheard: some network paths between alpha and beta worked in only one direction; a switch may be the cause",
     ]);
   });
 

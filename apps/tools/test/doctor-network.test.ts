@@ -64,7 +64,7 @@ describe("a route", () => {
     const { names, text } = diagnosed({ ...BROKEN, host: tunnel });
     expect(names).toEqual(["wrong-route"]);
     expect(text).toContain(
-      "packets to node 3 (n3) leave by vpn0, but this node's address 192.0.2.1 is on eth0.",
+      "packets to node 3 (n3) are routed through vpn0, but this node's address 192.0.2.1 is on eth0.",
     );
     expect(text).not.toMatch(/on node 3:|rp_filter/);
   });
@@ -130,7 +130,9 @@ describe("this machine's network card", () => {
       host: { interfaces: [device({ carrierLosses: 4 })] },
       daemon: { rings: [ring(30)] },
     });
-    expect(text).toMatch(/Check eth0 of this machine first.*: 4\..*link show eth0.*on the other nodes/s);
+    expect(text).toMatch(
+      /Check interface eth0 of this machine first.*: 4\..*link show eth0.*on the other nodes/s,
+    );
   });
 });
 
@@ -247,7 +249,7 @@ describe("a fault of all paths of this node", () => {
 
   it("is put down to this node if the path between the other nodes is sound", () => {
     const { text } = diagnosed({ links: lossy });
-    expect(text).toContain("Cause: The network connection of this node (link 0) loses packets");
+    expect(text).toContain("Cause: The network connection of this node (link 0) is losing packets");
     expect(text).not.toContain("switch");
   });
 
@@ -349,7 +351,7 @@ describe("a link that a daemon calls slow", () => {
   it("is reported with its delay, and the pings in its queue are not called lost", () => {
     const { names, text } = diagnosed({ links: { "1-3": slow } });
     expect(names).toEqual(["link-delay"]);
-    expect(text).toContain("were delayed by 600 ms, so messages take another link");
+    expect(text).toContain("were delayed by 600 ms, so messages are sent over another link");
   });
 
   it("may lose packets too", () => {
@@ -367,7 +369,7 @@ describe("a file that differs from what a C daemon runs with", () => {
     ["totem.transport", "knet", "healthy", /^$/],
     ["totem.token", "5000", "problem", /^corosync-cfgtool -R/],
     ["system.sched_rr", "no", "healthy", /^systemctl restart/],
-    ["totem.netmtu", "1400", "healthy", /^editor .* the same on all nodes.* stop all before/],
+    ["totem.netmtu", "1400", "healthy", /^editor .* the same on all nodes.* stop all nodes before/],
     ["totem.ip_dscp", "40", "healthy", /one node at a time/],
     ["totem.cluster_uuid", "0f", "healthy", /one node at a time/],
     ["nodelist.node.0.nodeid", "2", "problem", /^$/],
@@ -385,7 +387,7 @@ it("a file that has a node's new address is not blamed for the old one", () => {
     { link: 0, port: 5405, localAddress: null, members: [{ nodeId: 3, address: "192.0.2.33" }] },
   ];
   const peers = { "192.0.2.3": null, "192.0.2.33": traffic(3) };
-  expect(diagnosed({ missing: [3], peers, file: { links } }).text).toContain("remove that node and reload");
+  expect(diagnosed({ missing: [3], peers, file: { links } }).text).toContain("remove node 3 and reload");
 });
 
 it("a clone is told about its host name, and not that it lacks the original's address", () => {

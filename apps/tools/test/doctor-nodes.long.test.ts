@@ -64,7 +64,7 @@ describe.concurrent("corosync-doctor with running nodes", { timeout: 120_000 }, 
     await two.logged("resources.watchdog_device");
     const { causes } = await doctor(one.socketDirectory);
     expect(causes.find(({ name }) => name === "not-loaded")?.evidence).toEqual([
-      "These keys differ: totem.interface.0.mcastport, totem.netmtu, resources.watchdog_device.",
+      "These configuration keys differ: totem.interface.0.mcastport, totem.netmtu, resources.watchdog_device.",
       expect.stringContaining("stop all nodes before you start any"),
     ]);
   });
@@ -85,7 +85,7 @@ describe.concurrent("corosync-doctor with running nodes", { timeout: 120_000 }, 
     ]);
     expect(found.map(({ causes }) => causes[0]?.name)).toEqual(["clean-shutdown", "outdated-file"]);
     expect(found[0].causes[0]?.evidence).toContain(
-      "It last ran with config_version 1, and the cluster has 2.",
+      "Node 2 last ran with config_version 1, and the cluster has 2.",
     );
   });
 });

@@ -66,7 +66,7 @@ describe.concurrent("root's doctor", () => {
     const { path, doctor } = await startDaemon(context, NOBODY, sockets);
     const [asking, told] = await Promise.all([doctor(), doctor(["-c", path])]);
     expect(asking.evidence.file).toBeNull();
-    expect(asking.unknown).toContainEqual(expect.stringContaining("name its file with -c"));
+    expect(asking.unknown).toContainEqual(expect.stringContaining("specify the configuration file with -c"));
     expect(told.evidence.file.path).toBe(path);
   });
 
@@ -134,7 +134,7 @@ logging {\nto_syslog: no\nto_logfile: yes\nlogfile: state/log\n}\n`,
     await daemon.errors.waitForText("ready to provide service");
     const { evidence, unknown } = await doctor(daemon);
     expect(evidence.file).toBeNull();
-    expect(unknown).toContainEqual(expect.stringContaining("the file has a relative path"));
+    expect(unknown).toContainEqual(expect.stringContaining("the configuration contains a relative path"));
   });
 
   it.for([

@@ -27,7 +27,7 @@ it.each<[string, Difference, readonly CauseName[], string]>([
     "wait_for_all in the half with the tie breaker",
     withheld({ waitForAll: true, autoTieBreaker: true }, 2),
     ["wait-for-all", "unknown"],
-    "waits for node 3",
+    "is waiting for node 3",
   ],
   ["a quorum that stayed high", withheld({ quorum: 3 }), ["quorum-not-lowered", "unknown"], "larger cluster"],
   ["a minority", withheld({}, 3), ["unknown", "too-few-votes"], "without node 3"],
@@ -35,10 +35,15 @@ it.each<[string, Difference, readonly CauseName[], string]>([
     "a minority with wait_for_all",
     withheld({ waitForAll: true }, 3),
     ["unknown", "too-few-votes"],
-    "only with all",
+    "only when all",
   ],
   ["a tie", withheld({}, 2), ["unknown", "tied-votes"], "neither half"],
-  ["a lost tie", withheld({ autoTieBreaker: true }, 2), ["unknown", "tie-breaker"], "does not choose it"],
+  [
+    "a lost tie",
+    withheld({ autoTieBreaker: true }, 2),
+    ["unknown", "tie-breaker"],
+    "does not choose this half",
+  ],
   [
     "expected votes that were recorded",
     {
@@ -64,7 +69,7 @@ it.each([
 
 it("says that only the absence of a node is unexplained", () => {
   const { causes } = diagnose(evidence(withheld({ waitForAll: true })));
-  expect(causes[1]!.text).toMatch(/explains this: Not in the ring: node 3 \(n3\)\.$/);
+  expect(causes[1]!.text).toMatch(/following symptoms: Not in the ring: node 3 \(n3\)\.$/);
 });
 
 it("names wait_for_all when only the vote of the device is missing", () => {
@@ -73,7 +78,7 @@ it("names wait_for_all when only the vote of the device is missing", () => {
   const { causes } = diagnose(
     evidence({ daemon: { quorate: false }, shared: { "quorum.device.model": "net" }, votes }),
   );
-  expect(causes[0]!.text).toContain("waits for the quorum device");
+  expect(causes[0]!.text).toContain("is waiting for the quorum device");
 });
 
 it.each([

@@ -52,7 +52,7 @@ const copyThirdFile: Step = (cluster) => {
 const KEY = { "totem.key": "a".repeat(128) };
 const NEW_KEY = { "totem.key": "b".repeat(128) };
 const CRYPTO = { "totem.crypto_cipher": "aes256", "totem.crypto_hash": "sha256", ...KEY };
-const SAME = /mismatch:.* make it the same on all nodes, then: corosync-cfgtool -R$/m;
+const SAME = /mismatch:.* make the setting the same on all nodes, then: corosync-cfgtool -R$/m;
 const UNENCRYPTED = "Set crypto_cipher: aes256 and crypto_hash: sha256 on all nodes, with one key";
 const addresses = (link: number, network: string | null): Settings =>
   Object.fromEntries(
@@ -88,23 +88,23 @@ const ADVICE: Readonly<Record<string, Advice>> = {
   },
   "too many expected votes": {
     state: [restart({ "quorum.expected_votes": 7 }), quorate()],
-    doctor: /remove quorum.expected_votes on all nodes; when all are members: corosync-cfgtool -R/,
+    doctor: /remove quorum.expected_votes on all nodes; when all nodes are members: corosync-cfgtool -R/,
     follow: [change({ "quorum.expected_votes": null })],
   },
   "too few expected votes": {
     state: [isolate, restart({ "quorum.expected_votes": 1 }), quorate("1", "2,3")],
-    doctor: /remove quorum.expected_votes on all nodes; when all are members: corosync-cfgtool -R/,
+    doctor: /remove quorum.expected_votes on all nodes; when all nodes are members: corosync-cfgtool -R/,
     finding: /Remove expected_votes on all nodes, and reload when all nodes are members/,
     follow: [heal, change({ "quorum.expected_votes": null })],
   },
   "expected votes that were lowered at run time": {
     state: [isolate, expectVotes(1)],
-    doctor: /Expected votes are lowered to 1.* It rises as nodes join.$/m,
+    doctor: /Expected votes are lowered to 1.* That number rises as nodes join.$/m,
     follow: [heal],
   },
   "two_node with three nodes": {
     state: [change({ "quorum.two_node": 1 })],
-    doctor: /remove quorum.two_node on all nodes; when all are members: corosync-cfgtool -R/,
+    doctor: /remove quorum.two_node on all nodes; when all nodes are members: corosync-cfgtool -R/,
     finding: /Remove two_node on all nodes, and reload/,
     follow: [change({ "quorum.two_node": null })],
   },
@@ -128,7 +128,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
       async (cluster) => expect(await cluster.doctor()).toMatch(SAME),
       change({ "quorum.auto_tie_breaker_node": null }),
     ],
-    doctor: /make it the same on all nodes; during maintenance, stop all before you start any/,
+    doctor: /make the file the same on all nodes; during maintenance, stop all nodes before you start any/,
     follow: [restart()],
   },
   "another cluster name": {
@@ -164,7 +164,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
   },
   "a file that is not loaded": {
     state: [edit({ "nodelist.node.0.quorum_votes": 3 })],
-    doctor: /corosync-cfgtool -R +# once the file is right on all nodes/,
+    doctor: /corosync-cfgtool -R +# once the file is correct on all nodes/,
     follow: [change()],
   },
   "another transport in one file": {

@@ -33,7 +33,7 @@ it.concurrent.for(["knet", "udpu"] as const)(
 
     const { output } = await cluster.diagnose(1, performance.now());
 
-    expect(output).toMatch(/node 2 .*node 3 .*no report came/);
+    expect(output).toMatch(/node 2 .*node 3 .*no report was received/);
     const survey = await cluster.run(1, "corosync-cmapctl", "-m", "stats", "stats.survey.");
     expect(survey).toMatch(/stats\.survey\.number \(u32\) = [1-9]/);
     expect(rings()).toEqual(ringsBefore);
@@ -55,5 +55,5 @@ it.concurrent("a changed port is not loaded, although C has it in its map after 
 
   const { output } = await cluster.diagnose(1, performance.now());
 
-  expect(output).toContain("These keys differ: totem.interface.0.mcastport.");
+  expect(output).toContain("These configuration keys differ: totem.interface.0.mcastport.");
 });

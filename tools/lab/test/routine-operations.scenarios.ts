@@ -115,7 +115,7 @@ it("encryption is not reported until every node has the key", { timeout: 120_000
     expect(await cipher()).toContain("= none");
     const diagnosis = await tool(host, "doctor");
     expect(diagnosis).toMatch(/^Cause: .*is not encrypted.*by node 2/m);
-    expect(diagnosis).not.toMatch(/disk of this node|on this node says/);
+    expect(diagnosis).not.toMatch(/disk of this node|differs from \S+ on this node/);
     expect(await tool(lab.host(2), "doctor")).toMatch(/^Cause: .*is not encrypted.*by this node/m);
     const exporter = host.spawn([...toolCommand("ts", "corosync-exporter"), "--listen", "127.0.0.1:9665"]);
     const metrics = () =>
@@ -192,7 +192,7 @@ it(
         expect(await configure({ "net.port": 5404 })).toMatch(
           /net.port .* stop it everywhere before you start it/,
         );
-        expect(await tool(first, "doctor")).toMatch(/^Cause: .*:5403, but the file names .*:5404/m);
+        expect(await tool(first, "doctor")).toMatch(/^Cause: .*:5403, but corosync.conf names .*:5404/m);
 
         for (const device of devices) await device.kill("SIGTERM");
         await startDevices();

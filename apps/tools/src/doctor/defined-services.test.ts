@@ -23,7 +23,7 @@ it("lists the services, and finds no fault in mixed versions", () => {
 
 Services:
   - jobs: serving, version 1, 1,234 bytes, on this node and node 2 (n2)
-  - jobs: serving, version 1 (declared: 2), 1,234 bytes, on node 3 (n3)
+  - jobs: serving, version 1 (the code has version 2), 1,234 bytes, on node 3 (n3)
 `);
 });
 

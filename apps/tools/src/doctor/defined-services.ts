@@ -46,7 +46,7 @@ export function serviceLines(evidence: Evidence): readonly string[] {
   const groups = grouped(servicesOf(daemon), ["name", "state", "version", "declaredVersion"]);
   return groups.map(({ service, nodeIds }) => {
     const { name, state, version, declaredVersion, bytes } = service;
-    const declared = declaredVersion === version ? "" : ` (declared: ${declaredVersion})`;
+    const declared = declaredVersion === version ? "" : ` (the code has version ${declaredVersion})`;
     const where = nodeIds.length === daemon.nodes.length ? "all nodes" : nodeNames(evidence, nodeIds);
     return `${name}: ${state}, version ${version}${declared}, ${bytes.toLocaleString("en")} bytes, on ${where}`;
   });

@@ -40,7 +40,10 @@ export function diagnose(evidence: Evidence): Diagnosis {
     const cause = problem(
       "access-refused",
       "The daemon is running, but denies this user access.",
-      [daemon.reason, "It admits root, and the users and groups of its uidgid sections."],
+      [
+        daemon.reason,
+        "The daemon accepts connections only from root, and from the users and groups in the uidgid sections of its configuration.",
+      ],
       here("sudo corosync-doctor"),
     );
     return { verdict: "unknown", symptoms: [], causes: [cause], unknown: evidence.unknown };
@@ -118,19 +121,19 @@ function unknownCause(evidence: Evidence, remaining: readonly Symptom[] | null):
   return problem(
     "unknown",
     remaining === null
-      ? "Unknown. Nothing that can be seen from this node explains these symptoms."
-      : `Nothing that can be seen from this node explains this: ${remaining.map(({ text }) => text).join(" ")}`,
+      ? "Unknown. The doctor found nothing on this node or in the other nodes' reports that explains these symptoms."
+      : `The doctor found no cause for the following symptoms: ${remaining.map(({ text }) => text).join(" ")}`,
     [
       ...silent.map(({ address }) => `No packet came from ${address} in ${duration(traffic!.listenedMs)}.`),
       ...devices.map(
         ({ name, newErrors = 0, carrierLosses = 0 }) =>
-          `Check ${name} of this machine first. Carrier losses since it was created: ${carrierLosses}. Packet errors during the measurement: ${newErrors}.`,
+          `Check interface ${name} of this machine first. Carrier losses since the interface was created: ${carrierLosses}. Packet errors during the measurement: ${newErrors}.`,
       ),
     ],
     ...devices.map(({ name }) =>
       here(`ip -statistics -statistics link show ${name}; journalctl -k | grep ${name}`),
     ),
-    here("corosync-doctor   # on the other nodes, too"),
+    here("corosync-doctor   # run this on the other nodes too"),
   );
 }
 
@@ -139,22 +142,31 @@ function unmeasuredSymptoms({ settings }: Evidence, daemon: DaemonAnswers): read
   const { messages, quorate, rings } = daemon;
   const counts = failureCounts(daemon);
   const texts: string[] = [];
-  if (messages === null) texts.push("how long messages take: this node refused the doctor's process group");
-  if (quorate === null) texts.push("whether this node is quorate: it did not say");
-  if (settings?.links.length === 0) texts.push("the state of the links: their addresses are not known");
+  if (messages === null)
+    texts.push(
+      "how long messages take: this node did not let the doctor send test messages through a process group",
+    );
+  if (quorate === null) texts.push("whether this node is quorate: the node did not report its quorum state");
+  if (settings?.links.length === 0)
+    texts.push("the state of the links: the addresses of the links are not known");
   if (rings === null && counts.length > 0)
     texts.push(
-      `when the ${listed(counts)} happened that the daemon has counted: it has no log with timestamps that can be read`,
+      `when the failures in the daemon's counters (${listed(counts)}) happened: the doctor cannot read a log with timestamps`,
     );
   return texts;
 }
 
 function unasked(evidence: Evidence, daemon: DaemonAnswers): readonly string[] {
-  if (daemon.isC) return ["the settings, pauses and links of the other nodes: C Corosync cannot ask them"];
+  if (daemon.isC)
+    return [
+      "the settings, pauses and links of the other nodes: this node runs C Corosync, which cannot request reports from other nodes",
+    ];
   const silent = daemon.nodes.filter(({ nodeId, isMember }) => isMember && reportOf(daemon, nodeId) === null);
   const who = listed(silent.map(({ nodeId }) => nodeName(evidence, nodeId)));
   if (silent.length === 0) return [];
-  return [`the settings, pauses and links of ${who}: no report came, as from a node with C Corosync`];
+  return [
+    `the settings, pauses and links of ${who}: no report was received, which is normal for a node that runs C Corosync`,
+  ];
 }
 
 /** Whether the evidence may be that of a passing moment: a node that is just joining, or a large packet lost by chance. */

@@ -49,13 +49,13 @@ const RULES = {
   "kill-request": ({ exit, keptRunning }, { who, name }) =>
     !keptRunning &&
     exit?.killedBy !== undefined &&
-    `a program on ${name(exit.killedBy)} had the daemon on ${who} killed, as corosync-cfgtool -k does`,
+    `the daemon on ${who} was killed at the request of a program on ${name(exit.killedBy)}, such as corosync-cfgtool -k`,
   exited: ({ exit, keptRunning }, { who }) =>
     !keptRunning &&
     typeof exit?.code === "number" &&
     (exit.code === 0
-      ? `the daemon on ${who} was shut down, but no other node has recorded its leave message`
-      : `the daemon on ${who} exited with status ${exit.code}; its log and its file last_exits say why`),
+      ? `the daemon on ${who} was shut down, but no other node recorded its leave message`
+      : `the daemon on ${who} exited with status ${exit.code}; see the daemon's log and the file last_exits in its state directory for the reason`),
   restored: (node, { who }) =>
     ownCause(node) === "restored" && `the host of ${who} was restored from a snapshot`,
   paused: (node, { who }) => {
@@ -66,7 +66,7 @@ const RULES = {
     missingMs > 0 &&
     `the machine of ${who} was probably paused for ${seconds(missingMs)}; its clocks stopped too`,
   disk: ({ observations }, { who }) =>
-    has(observations, "diskStalled") && `the disk of the state directory on ${who} did not answer`,
+    has(observations, "diskStalled") && `the disk of the state directory on ${who} did not respond`,
   interface: ({ observations }, { who, linkCount }) => {
     const faults = observations.filter((one) => "device" in one);
     return (
@@ -77,7 +77,7 @@ const RULES = {
   "address-taken": (node, { who }) =>
     node.keptRunning &&
     wasRefused(node) &&
-    `another host had the address of ${who}, or a firewall rejected its packets; its daemon was running`,
+    `another host had the address of ${who}, or a firewall rejected the packets for that address; the daemon on ${who} was running`,
   killed: (node, { who }) =>
     !node.keptRunning &&
     (wasRefusedAtOnce(node) || wasReplaced(node)) &&
@@ -86,13 +86,13 @@ const RULES = {
     !node.account?.restart && has(bothSides(node), "undecryptable") && wrongKeyText(who, others),
   stalls: (node, { who }) =>
     wasStalling(node) &&
-    `the host of ${who} kept stalling for up to ${seconds(longestMs(node.pauses))}, as when it swaps or is overloaded`,
+    `the host of ${who} kept stalling for up to ${seconds(longestMs(node.pauses))}, which is typical of a host that is swapping or overloaded`,
   delay: (node, { who, sides, linkCount }) => {
     const delays = bothSides(node).filter((one) => one.kind === "delayed");
     const [delay] = delays;
     if (delay === undefined) return false;
     if (node.keptRunning && node.pauses.length === 0)
-      return `link ${delay.link} between ${sides} was probably congested: answers took ${seconds(delay.ms)}, without a pause of the host`;
+      return `link ${delay.link} between ${sides} was probably congested: answers took ${seconds(delay.ms)}, although no pause of the host was recorded`;
     return (
       affectsAllLinks(delays, linkCount) &&
       `answers from ${who} took ${seconds(delay.ms)}: either the host stalled, or link ${delay.link} was congested`
@@ -113,18 +113,19 @@ const RULES = {
     has(lost, "oneWayLink") &&
     !has(lost, "partialPartition") &&
     (has(lostByOthers, "silent") || lost.every(({ kind }) => kind === "oneWayLink")) &&
-    `the packets from ${who} did not arrive, although those to ${who} did`,
+    `the packets from ${who} did not arrive, although the packets to ${who} did`,
   deaf: ({ lost, lostByOthers }, { who }) =>
     has(lostByOthers, "oneWayLink") &&
     !has(lost, "partialPartition") &&
-    `the packets to ${who} did not arrive, although those from ${who} did`,
+    `the packets to ${who} did not arrive, although the packets from ${who} did`,
   "partial-partition": (node, { sides }) =>
-    has(allReasons(node), "partialPartition") && `only some of the paths between ${sides} worked`,
+    has(allReasons(node), "partialPartition") && `only some of the network paths between ${sides} worked`,
   unstable: (node, { who }) =>
     has(allReasons(node), "quarantined", "thisNodeQuarantined", "unreliablePath") &&
     `the connection or the host of ${who} was unstable`,
   "missed-messages": (node, { who }) =>
-    ownCause(node) === "failedToReceive" && `${who} kept missing messages that the other nodes had`,
+    ownCause(node) === "failedToReceive" &&
+    `${who} repeatedly failed to receive messages that the other nodes had received`,
   network: ({ keptRunning, lost, lostByOthers }, { sides }) =>
     keptRunning &&
     lost.every(isMeasuredSilence) &&
@@ -157,11 +158,11 @@ type FailureCauseName = keyof typeof RULES;
 const BETWEEN_NODES: Partial<Record<FailureCauseName, Rule>> = {
   delay: RULES.delay,
   "packet-loss": RULES["packet-loss"],
-  unheard: (_, { sides }) => `some paths between ${sides} worked in only one direction`,
-  deaf: (_, { sides }) => `some paths between ${sides} worked in only one direction`,
+  unheard: (_, { sides }) => `some network paths between ${sides} worked in only one direction`,
+  deaf: (_, { sides }) => `some network paths between ${sides} worked in only one direction`,
   "partial-partition": RULES["partial-partition"],
-  unstable: (_, { sides }) => `the network between ${sides} was unstable, or a host was`,
-  "missed-messages": (_, { sides }) => `messages between ${sides} kept getting lost`,
+  unstable: (_, { sides }) => `either the network between ${sides} or one of the hosts was unstable`,
+  "missed-messages": (_, { sides }) => `messages between ${sides} were repeatedly lost`,
 };
 
 /**

@@ -40,15 +40,16 @@ export function notesOf(node: NodeFacts, account: Account, { survivors }: Failur
   for (const { time, reason } of losses)
     for (const left of reason.left) notes.push({ time, text: lossText(left, reasons, name) });
   if (missingMs > 0) {
-    const text = `was probably paused: the absence was ${seconds(missingMs)} shorter by its clocks than by the others'`;
+    const text = `the machine was probably paused: its clocks measured an absence that was ${seconds(missingMs)} shorter than the other nodes measured`;
     notes.push({ time: losses[0]!.time, text });
   }
   notes.sort((a, b) => Number(a.time) - Number(b.time));
   if (restart !== null) {
     const how = exit === null ? "" : `; ${describeObservation({ kind: "previousExit", ...exit }, name)}`;
-    notes.push({ time: restart.time, text: `started${how}` });
+    notes.push({ time: restart.time, text: `the daemon started${how}` });
   }
-  if (losses.length === 0 && exit === null) notes.push({ time: null, text: "left no record of the loss" });
+  if (losses.length === 0 && exit === null)
+    notes.push({ time: null, text: "the node left no record of the failure" });
   return notes.map((note) => ({ nodeId, ...note }));
 }
 
@@ -102,13 +103,13 @@ function lossText(
   // The daemon's own words say "it" and "this node", which are ambiguous among the lines of several nodes.
   const texts: Partial<Record<LeftKind, string>> = {
     refused: "port unreachable",
-    restarted: `a new daemon ran on ${who}`,
-    oneWayLink: `one-way link: packets came from ${who}, but none arrived there`,
+    restarted: `the daemon on ${who} had been restarted`,
+    oneWayLink: `one-way link: packets from ${who} arrived, but packets to ${who} did not`,
     otherRing: `${who} had formed another ring, or restarted`,
     ...(left.by.length === 0 && { partialPartition: "reachable, but no consensus" }),
-    leftBehind: "left the ring for lack of messages",
+    leftBehind: "the recording node left the ring after missing messages",
     quarantined: `${who} was quarantined`,
-    thisNodeQuarantined: `was quarantined by ${who}`,
+    thisNodeQuarantined: `the recording node was quarantined by ${who}`,
   };
-  return `lost ${who} (${texts[left.kind] ?? describeLeft({ ...left, ms }, name)})`;
+  return `lost contact with ${who} (${texts[left.kind] ?? describeLeft({ ...left, ms }, name)})`;
 }

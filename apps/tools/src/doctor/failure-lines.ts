@@ -17,7 +17,7 @@ export function failureLines(failures: readonly EarlierFailure[], all: boolean):
   const lines = shown.flatMap(entryLines);
   if (shown.length === entries.length) return lines;
   return [
-    `These are the last ${shown.length} of ${entries.length} in a week (use --all for the others).`,
+    `Showing the last ${shown.length} of ${entries.length} entries from the past week (use --all to show all of them).`,
     ...lines,
   ];
 }
@@ -39,7 +39,9 @@ function entryLines(entry: Entry): string[] {
   const { time, cause, text, seen } = entry.at(-1)!;
   const verdict = cause.name === "unknown" ? capitalized(cause.text) : `Likely cause: ${cause.text}`;
   const repeats =
-    entry.length > 1 ? ` This is the last of ${entry.length} since ${timeText(entry[0]!.time)}.` : "";
+    entry.length > 1
+      ? ` This is the latest of ${entry.length} similar failures since ${timeText(entry[0]!.time)}.`
+      : "";
   const labels = seen.map(({ names }) => `${listed(names)}:`);
   const width = Math.max(0, ...labels.map(({ length }) => length).filter((one) => one <= NAMES_WIDTH_MAX));
   return [

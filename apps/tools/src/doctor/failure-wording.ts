@@ -89,8 +89,10 @@ function describe(
   const gap = (nodeId: number) => {
     const [then, now] = [hostOf(ring.nodelist, nodeId), hostOf(today, nodeId)];
     if (then && now && !isSameHost(then, now))
-      return `no history was received; node id ${nodeId} has another name or address today`;
-    return asked.includes(nodeId) ? "the history received does not cover that time" : "could not be asked";
+      return `no membership history was received; node id ${nodeId} has another name or address today`;
+    return asked.includes(nodeId)
+      ? "the node's membership history does not cover that time"
+      : "the doctor could not get the node's membership history";
   };
   const notes = facts.nodes.flatMap((node) =>
     node.account === null
@@ -126,7 +128,7 @@ function headline(
     const hasRestarted = suspects.every(({ account }) => account?.restart);
     const hasRebooted = suspects.every(({ exit }) => exit?.boot?.hasEnded);
     const how = hasRestarted ? ` after a ${hasRebooted ? "reboot" : "restart"}` : "";
-    return `${names(lost)} left${at ? `, and returned${how} at ${at}` : ""}`;
+    return `${names(lost)} left the cluster${at ? `, and returned${how} at ${at}` : ""}`;
   }
   const isEachAlone = survivors.length === members.length && side.length === 1;
   const what = isEachAlone

@@ -6,7 +6,8 @@ import { isReadable } from "./packet-causes.ts";
 import { reportsOf } from "./peer-link.ts";
 import { distinct, nodeName, nodeNames } from "./wording.ts";
 
-const OWN_PACKETS = "The key, cipher and hash on disk do not open the packets that the daemon sends";
+const OWN_PACKETS =
+  "The packets that the daemon sends cannot be decrypted with the key, cipher and hash on disk";
 
 /** The keys that only a restart loads, and on which all nodes of a ring must agree. */
 const NEEDS_FULL_RESTART = /^totem\.(transport|interface\.\d+\.(mcastport|mcastaddr|broadcast))$/;
@@ -75,8 +76,10 @@ function causesInOwnFile(file: FileEvidence, evidence: Evidence): readonly Cause
     );
   }
   if (file.qnetd && file.qnetd.inUse !== file.qnetd.written) {
-    const text = `corosync-qdevice uses the qnetd at ${file.qnetd.inUse}, but the file names ${file.qnetd.written}. With different qnetds, two parts of the cluster can be quorate at once.`;
-    causes.push(problem("qnetd-mismatch", text, [`Once the file is loaded, ${DEVICE_RESTART}.`]));
+    const text = `corosync-qdevice is using the qnetd server at ${file.qnetd.inUse}, but corosync.conf names ${file.qnetd.written}. If the nodes use different qnetd servers, two parts of the cluster can be quorate at once.`;
+    causes.push(
+      problem("qnetd-mismatch", text, [`Once the daemons have loaded corosync.conf, ${DEVICE_RESTART}.`]),
+    );
   }
   const unfenced = file.findings.filter(({ text }) => text.endsWith("is safe only with fencing"));
   if (unfenced.length > 0)
@@ -112,7 +115,7 @@ function blockedKeyChange(evidence: Evidence): readonly Cause[] {
       `The cluster's traffic ${effect}: the new key, cipher or hash has not been loaded by ${nodeNames(evidence, first.nodeIds)}.`,
       waiting.map(
         ({ nodeId, nodeIds }) =>
-          `The change on ${nodeName(evidence, nodeId)} waits for ${nodeNames(evidence, nodeIds)}.`,
+          `The change of key, cipher or hash on ${nodeName(evidence, nodeId)} is waiting for ${nodeNames(evidence, nodeIds)}.`,
       ),
       ...first.nodeIds.map((nodeId) =>
         onNode(
@@ -142,7 +145,7 @@ function notLoaded(evidence: Evidence): readonly Cause[] {
         problem(
           "file-refused",
           `The daemon will not start with ${where}: ${compared.error.replace(/\.$/, "")}.`,
-          ["It still runs with the settings that it has loaded."],
+          ["The daemon is still running with the settings that it loaded earlier."],
           onNode(evidence, nodeId, `corosync -t --explain -c ${path}`),
         ),
       );
@@ -157,7 +160,7 @@ function notLoaded(evidence: Evidence): readonly Cause[] {
       causes.push(
         problem(
           "key-not-loaded",
-          `The authkey on the disk of ${nodeName(evidence, nodeId)} is not the one that its daemon runs with. After a restart it cannot talk to nodes that keep the running key.`,
+          `The authkey on the disk of ${nodeName(evidence, nodeId)} differs from the key that its daemon is using. After a restart, that daemon will not be able to communicate with nodes that still use the current key.`,
           [`${keyError}.`],
           onNode(evidence, nodeId, "sha256sum /etc/corosync/authkey   # must be the same on all nodes"),
         ),
@@ -195,22 +198,24 @@ function unloadedKeys(
     if (changed.every((key) => waits(key) && OF_ONE_NODE.test(key)))
       return run("systemctl restart corosync   # when this node may leave the cluster; one node at a time");
     if (changed.every(waits))
-      return edit("make it the same on all nodes; during maintenance, stop all before you start any");
-    return run("corosync-cfgtool -R   # once the file is right on all nodes");
+      return edit(
+        "make the file the same on all nodes; during maintenance, stop all nodes before you start any",
+      );
+    return run("corosync-cfgtool -R   # once the file is correct on all nodes");
   };
   const why = changed.every(waits)
-    ? "the change takes effect at its next start"
-    : "the file was changed and the change was not loaded, or the running value was changed";
+    ? "the change takes effect when the daemon is next started"
+    : "either the file was changed and not reloaded, or a value was changed at run time";
   const named = distinct([...splitting, ...changed]).slice(0, 8);
   return (isHarmless ? advice : problem)(
     "not-loaded",
-    `The daemon does not run with what ${path} on ${nodeName(evidence, nodeId)} says: ${why}.`,
+    `The daemon's running configuration differs from ${path} on ${nodeName(evidence, nodeId)}: ${why}.`,
     [
-      `These keys differ: ${named.join(", ")}.`,
+      `These configuration keys differ: ${named.join(", ")}.`,
       ...(refusal ? [`A reload would be refused. ${refusal.error}`] : []),
       ...splitting.map(
         (key) =>
-          `A reload does not change ${key}, and a node that restarts with the new value cannot reach those that run with the old one. Restore it, or stop all nodes before you start any.`,
+          `A reload does not change ${key}, and a node that restarts with the new value cannot reach the nodes that still use the old value. Restore the old value, or stop all nodes before you start any.`,
       ),
     ],
     ...commands(),
@@ -230,12 +235,12 @@ function conflict(evidence: Evidence): readonly Cause[] {
     const having = files.filter((one) => one.digest === digest);
     const provenance = having.some(({ isCommitted }) => isCommitted)
       ? "by corosync-cluster"
-      : "in another way";
+      : "by something other than corosync-cluster";
     const nodeIds = having.map(({ nodeId }) => nodeId);
-    return `The file of ${nodeNames(evidence, nodeIds)} was written ${provenance}. Its SHA-256 begins with ${digest}.`;
+    return `The corosync.conf of ${nodeNames(evidence, nodeIds)} was written ${provenance}. The file's SHA-256 begins with ${digest}.`;
   });
   const text =
-    "The nodes have different corosync.conf files. A daemon does not replace a file that something else has written, so you must choose one.";
+    "The nodes have different corosync.conf files. A daemon does not replace a file that was written by something other than corosync-cluster, so you must choose which file to keep.";
   return [problem("file-conflict", text, lines)];
 }
 

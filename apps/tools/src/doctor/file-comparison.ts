@@ -53,7 +53,8 @@ export async function compareQnetd({ cmap }: Configuration, unknown: string[]) {
   if (cmap.string("quorum.device.model") !== "net") return null;
   const written = `${cmap.string("quorum.device.net.host")}:${Number(cmap.string("quorum.device.net.port") ?? 5403)}`;
   const inUse = (await output("corosync-qdevice-tool", ["-s"]))?.match(/^QNetd host:\s+(\S+)/m)?.[1];
-  if (inUse === undefined) unknown.push("which qnetd this node uses: corosync-qdevice-tool did not say");
+  if (inUse === undefined)
+    unknown.push("which qnetd server this node uses: corosync-qdevice-tool did not report a server");
   return inUse === undefined ? null : { qnetd: { written, inUse } };
 }
 

@@ -78,8 +78,8 @@ export async function gatherEvidence(
   if (needsName)
     unknown.push(
       isForeign
-        ? "the configuration file and the log: the daemon is not known to be root's, so name its file with -c"
-        : "the configuration file and the log: the file has a relative path, so name it with -c, in the directory in which the daemon was started",
+        ? "the configuration file and the log: the doctor cannot verify that the daemon runs as root, so specify the configuration file with -c"
+        : "the configuration file and the log: the configuration contains a relative path, so run the doctor in the directory in which the daemon was started, and specify the file with -c",
     );
   const hasFile =
     path !== null || !(needsName || isEmbedded || (keys === null && env["COROSYNC_SOCKET_DIR"]));
@@ -111,7 +111,9 @@ export async function gatherEvidence(
   const { key, warning } =
     configuration === null ? { key: null, warning: null } : keyOf(configuration, stateDirectory, unknown);
   if (!isRoot && findings.some(({ text }) => text.includes(DENIED)))
-    unknown.push("whether the configuration is valid: this user cannot read all the files that it refers to");
+    unknown.push(
+      "whether the configuration is valid: this user cannot read all the files that the configuration refers to",
+    );
   const file: FileEvidence = {
     path: filePath,
     findings: findings.map(fileFinding).filter(({ text }) => isRoot || !text.includes(DENIED)),
@@ -183,7 +185,7 @@ export async function gatherEvidence(
   const listenMs = Math.min(LISTEN_MAX_MS, Math.max(LISTEN_MIN_MS, wantedMs));
   if (configuration === null)
     unknown.push(
-      `the traffic from the other nodes: ${hasFile ? "the key cannot be taken from an invalid file" : needsName ? "the key is not known" : "only the program has the key"}`,
+      `the traffic from the other nodes: ${hasFile ? "the doctor cannot find the cluster's key, because the configuration file is invalid" : needsName ? "the doctor does not know the cluster's key" : "only the program that runs this node has the cluster's key"}`,
     );
   const [traffic, sizes] = await Promise.all([
     configuration === null ? null : listen(settings, key, listenMs, unknown),
@@ -217,12 +219,12 @@ async function lookUpRoutes(peers: readonly PeerLink[], unknown: string[]): Prom
     if (localAddress === null || device?.state !== "up" || isLoopback(address)) continue;
     const route = await lookUpRoute(localAddress, address, port);
     if (route.kind === "unknown") {
-      unknown.push(`by which interface the packets to the other nodes leave: ${route.reason}`);
+      unknown.push(`which interface sends the packets to the other nodes: ${route.reason}`);
       break;
     }
     routes[`${nodeId}.${link}`] = route;
     if (route.kind !== "vrf") continue;
-    const text = `the routes, ports and packet sizes of link ${link}: ${localAddress} is in the VRF ${route.name}, in which the daemon may or may not run. "ip vrf pids ${route.name}" shows that`;
+    const text = `the routes, ports and packet sizes of link ${link}: ${localAddress} is in the VRF ${route.name}, and the doctor cannot tell whether the daemon runs in that VRF. Check with "ip vrf pids ${route.name}"`;
     if (!unknown.includes(text)) unknown.push(text);
   }
   return routes;

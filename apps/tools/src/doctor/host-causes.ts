@@ -18,15 +18,17 @@ function whyAbsent(
   { file, log }: Evidence,
 ): Cause {
   if (file === null)
-    return problem("daemon-absent", "No node answers in the directory that COROSYNC_SOCKET_DIR names.", [
-      reason,
-    ]);
+    return problem(
+      "daemon-absent",
+      "No node is responding on the sockets in the directory that COROSYNC_SOCKET_DIR names.",
+      [reason],
+    );
   if (file.isRemoved)
     return problem(
       "node-removed",
       "This node was removed from the cluster, so its daemon has stopped and will not start.",
       [`corosync-cluster wrote ${file.path}, which no longer lists this host.`],
-      here("systemctl disable corosync   # if the host is to stay out"),
+      here("systemctl disable corosync   # if this host will not rejoin the cluster"),
     );
   const exit = exits.at(-1);
   const when = typeof exit?.agoMs === "number" ? ` ${duration(exit.agoMs)} ago` : "";
@@ -36,8 +38,8 @@ function whyAbsent(
   if (file.configVersion > 0 && file.configVersion < Number(newest))
     return problem(
       "outdated-file",
-      `The daemon exited because ${file.path} is out of date: it has config_version ${file.configVersion}, and the cluster has ${newest}. Started with this file, it will exit again.`,
-      [`It met the other nodes with version ${own}${when}.`],
+      `The daemon exited because ${file.path} is out of date: it has config_version ${file.configVersion}, and the cluster has ${newest}. If the daemon is started with this file, it will exit again.`,
+      [`The daemon had config_version ${own} when it tried to join the other nodes${when}.`],
       here(`scp OTHER_NODE:${file.path} ${file.path} && systemctl start corosync`),
     );
   const refusal = /parse error in config: (.*?)\.?$/m.exec(errors.join("\n"))?.[1];
@@ -45,10 +47,10 @@ function whyAbsent(
     exit === undefined
       ? refusal === undefined
         ? ""
-        : ` At its last start it refused its configuration: ${refusal}.`
+        : ` At its last start, the daemon rejected its configuration: ${refusal}.`
       : exit.code === null
-        ? ` The last one ${describeExit(exit)}.`
-        : ` It exited${when} with status ${exit.code}: ${exit.reason.replace(/\.$/, "")}.`;
+        ? ` The previous daemon ${describeExit(exit)}.`
+        : ` The previous daemon exited${when} with status ${exit.code}: ${exit.reason.replace(/\.$/, "")}.`;
   return problem(
     "daemon-absent",
     `No Corosync daemon is running on this node.${how}`,
@@ -68,7 +70,7 @@ function whySilent({ pid, stopped }: Extract<DaemonEvidence, { state: "silent" }
     );
   return problem(
     "daemon-silent",
-    "This node is running, but does not respond. The cause is unknown.",
+    "This node is running, but is not responding. The cause is unknown.",
     [`Process ${pid ?? "unknown"} did not respond before the timeout.`],
     here("journalctl -u corosync -n 50"),
   );
@@ -91,7 +93,9 @@ function writeFaults(faults: readonly DirectoryFault[]): readonly Cause[] {
       return problem(
         "state-directory",
         `The daemon cannot write to its state directory ${path}: ${fault}.`,
-        ["It stores the number of each new ring there, and cannot continue if that fails."],
+        [
+          "The daemon stores the sequence number of each new ring in its state directory, and cannot continue if that write fails.",
+        ],
         command,
       );
     const effect =

@@ -134,5 +134,5 @@ function directoryFault({ use, path }: Omit<DirectoryFault, "fault">): Promise<s
       return code === "EACCES" && process.geteuid?.() !== 0 ? null : strerror(error);
     }
   };
-  return unlessStalled(check(), "its file system does not answer");
+  return unlessStalled(check(), "its file system is not responding");
 }

@@ -22,17 +22,17 @@ run()
 
 function seconds(text: string): number {
   if (/^\d{1,8}(\.\d+)?$/.test(text)) return Number(text);
-  throw new InvalidArgumentError("It must be a number of seconds.");
+  throw new InvalidArgumentError("The value must be a number of seconds.");
 }
 
 async function run(): Promise<number> {
   const values = toolCommand("corosync-doctor", streams)
     .description(
-      "Checks the health of this node's cluster, and suggests a fix for each problem. It changes nothing.",
+      "Checks the health of this node's cluster, and suggests a fix for each problem. The doctor changes nothing.",
     )
     .option("-a, --all", "show the evidence for every cause, and all earlier failures")
     .option("--json", "print verdict, symptoms, causes and evidence as JSON")
-    .option("--since <seconds>", "count only the events of the last seconds", seconds, 600)
+    .option("--since <seconds>", "count only the events of this many past seconds", seconds, 600)
     .option("-c, --config <file>", "the configuration file (default: the running daemon's)")
     .addHelpText(
       "after",

@@ -46,12 +46,12 @@ function loopbackOnly(evidence: Evidence): readonly Cause[] {
   return [
     advice(
       "loopback-only",
-      `No other machine can join this node: it is alone in its nodelist, with the loopback address ${settings?.links[0]?.localAddress}.`,
-      ["That is what the example file of a newly installed package configures."],
+      `No other machine can join this node, because it is the only node in its nodelist and has the loopback address ${settings?.links[0]?.localAddress}.`,
+      ["The example corosync.conf of a newly installed package configures such a single node."],
       here(
         `scp -p OTHER_NODE:${file.path} OTHER_NODE:/etc/corosync/authkey ${dirname(file.path)} && systemctl restart corosync   # if a cluster lists this host`,
       ),
-      here("man 8 corosync-cluster   # or else, to begin a new cluster"),
+      here("man 8 corosync-cluster   # otherwise, to create a new cluster"),
     ),
   ];
 }
@@ -85,14 +85,17 @@ function addressCauses(evidence: Evidence, onlyLink?: number): readonly Cause[] 
         "loopback-address",
         `On link ${link} this node has the address ${localAddress}, which no other machine can reach.`,
         [
-          "The name in the nodelist resolves to this address. Check /etc/hosts: Debian maps the host name to 127.0.1.1.",
+          "This node's host name in the nodelist resolves to a loopback address. Check /etc/hosts: Debian maps the host name to 127.0.1.1.",
         ],
         here("getent ahosts $(hostname); editor /etc/hosts"),
       );
     const found = interfacesWith(evidence, localAddress);
     if (found.some(({ state }) => state === "up")) return [];
     if (found[0] !== undefined)
-      return interfaceFault(found[0], `It has this node's address on link ${link}, ${localAddress}.`);
+      return interfaceFault(
+        found[0],
+        `The interface has this node's address on link ${link}, ${localAddress}.`,
+      );
     if (host.addressesOfUnknownInterface.includes(localAddress))
       return problem(
         "interface-down",
@@ -105,7 +108,7 @@ function addressCauses(evidence: Evidence, onlyLink?: number): readonly Cause[] 
       : "";
     return problem(
       "address-missing",
-      `No interface of this machine has the address ${localAddress} that the configuration gives it on link ${link}.${hint}`,
+      `No interface of this machine has the address ${localAddress} that the configuration gives this node on link ${link}.${hint}`,
       host.interfaces.map(interfaceLine),
       here("ip address"),
     );
@@ -145,9 +148,9 @@ function stalledInterface(peer: PeerLink): RouteFault | null {
   return (who) =>
     problem(
       "interface-stalled",
-      `Interface ${name} of this machine has stopped sending: check the network card, its driver, its queueing discipline and the switch's flow control. Packets of link ${link} to ${who} wait for it.`,
+      `Interface ${name} of this machine has stopped sending: check the network card, its driver, its queueing discipline and the switch's flow control. Packets to ${who} on link ${link} are waiting to be sent through this interface.`,
       [
-        `It sent no packet during the measurement, while ${stuckBytes} bytes waited in the send queues of its sockets.`,
+        `Interface ${name} sent no packet during the measurement, while ${stuckBytes} bytes were waiting in the send queues of its sockets.`,
       ],
       here(
         `tc -statistics qdisc show dev ${name}; ethtool --statistics ${name}; journalctl -k | grep ${name}`,
@@ -168,7 +171,7 @@ function routeFault(peer: PeerLink, evidence: Evidence): RouteFault | null {
     return (who, example) =>
       problem(
         "route-missing",
-        `On link ${link} this machine has no route to ${who}, or one that discards the packets.`,
+        `On link ${link} this machine has no route to ${who}, or the route discards the packets.`,
         [`The kernel finds no usable route from ${localAddress} to ${example.address}.`],
         lookUp(example),
       );
@@ -177,7 +180,8 @@ function routeFault(peer: PeerLink, evidence: Evidence): RouteFault | null {
   // An address on lo or a dummy device is meant to be reached through other interfaces.
   if (intended.isAddressHolder || owners.some((one) => one === outgoing)) {
     if (outgoing?.state !== "no-carrier") return null;
-    return (who) => interfaceFault(outgoing, `Packets of link ${link} to ${who} leave by it.`);
+    return (who) =>
+      interfaceFault(outgoing, `Packets to ${who} on link ${link} are routed through this interface.`);
   }
   const via = route.gateway === null ? "" : ` via ${route.gateway}`;
   const filtering =
@@ -190,9 +194,9 @@ function routeFault(peer: PeerLink, evidence: Evidence): RouteFault | null {
   return (who, example) =>
     (works ? advice : problem)(
       "wrong-route",
-      `On link ${link}, packets to ${who} leave by ${route.interfaceName}, but this node's address ${localAddress} is on ${intended.name}.${works ? ` The link works, but it depends on ${route.interfaceName}.` : ""}`,
+      `On link ${link}, packets to ${who} are routed through ${route.interfaceName}, but this node's address ${localAddress} is on ${intended.name}.${works ? ` The link works, but it depends on ${route.interfaceName}.` : ""}`,
       [
-        `The route to ${example.address} is in table ${route.table}, and leads to ${route.interfaceName}${via}. A VPN client may have added it.`,
+        `The route to ${example.address} is in routing table ${route.table}, and uses ${route.interfaceName}${via}. A VPN client may have added this route.`,
         ...filtering,
       ],
       lookUp(example),

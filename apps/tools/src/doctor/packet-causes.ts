@@ -79,8 +79,10 @@ function rewrittenSource({ traffic, localAddress, address }: PeerLink): Found | 
   return {
     name: "address-rewritten",
     text: (who) =>
-      `Packets to ${who} leave this machine from ${sources[0]} instead of ${localAddress}: a NAT rule rewrites them, and they are refused there.`,
-    evidence: [`${traffic!.sent.total} packets to ${address} had that source.`],
+      `Packets to ${who} leave this machine from ${sources[0]} instead of ${localAddress}: a NAT rule rewrites the source address, so the receiver rejects the packets.`,
+    evidence: [
+      `${traffic!.sent.total} packets to ${address} had a source address other than ${localAddress}.`,
+    ],
     commands: [here("nft list ruleset | grep -e snat -e masquerade; iptables-save -t nat")],
   };
 }
@@ -111,11 +113,11 @@ function otherAddress(peer: PeerLink, evidence: Evidence, settings: Settings): F
   const written = evidence.file?.links?.find(({ link }) => link === peer.link)?.members;
   const isInFile = written?.some(({ nodeId, address }) => nodeId === peer.nodeId && address === other[0]);
   const why = isInFile
-    ? "The file has the new address, but the daemon still runs with the old one."
+    ? "corosync.conf has the new address, but the daemon is still using the old address."
     : isIPv6(other[0]) === isIPv6(peer.address)
       ? "The nodelists or host names differ, or NAT rewrites the address."
-      : "One uses IPv4 and the other IPv6: the host names resolve differently, or the nodelists or totem.ip_version differ.";
-  const steps = `stop node ${peer.nodeId}; on the others, remove that node and reload, then add it again and reload; start it`;
+      : "One address is IPv4 and the other is IPv6: the host names resolve differently, or the nodelists or totem.ip_version differ.";
+  const steps = `stop node ${peer.nodeId}; on the other nodes, remove node ${peer.nodeId} and reload, then add it again and reload; start node ${peer.nodeId}`;
   return {
     name: "address-mismatch",
     text: (who) => `Packets from ${who} come from ${other[0]}, but this node expects ${peer.address}. ${why}`,
@@ -139,8 +141,8 @@ function otherSettings(peer: PeerLink, settings: Settings): Found | null {
       return found(
         "link-mismatch",
         (who) =>
-          `The links of ${who} are numbered differently: the ringN_addr of the nodes are swapped or shifted between its nodelist and this node's.`,
-        `, which is on link ${peer.link} here. They say that they are on link ${links[0]}`,
+          `The links of ${who} are numbered differently: the ringN_addr entries are swapped or shifted compared with this node's nodelist.`,
+        `, which is on link ${peer.link} in this node's nodelist. The packets are marked as belonging to link ${links[0]}`,
         "ring._addr",
       );
     if (!ports.includes(peer.port))
@@ -156,8 +158,8 @@ function otherSettings(peer: PeerLink, settings: Settings): Found | null {
       return found(
         isTaken ? "duplicate-node-id" : "node-id-mismatch",
         () =>
-          `The machine at ${peer.address} uses node id ${nodeIds.join(", ")}${isTaken ? ", as this node does" : ""}, but the local nodelist gives it ${peer.nodeId}.`,
-        " with that node id",
+          `The machine at ${peer.address} uses node id ${nodeIds.join(", ")}${isTaken ? ", as this node does" : ""}, but this node's nodelist gives that machine node id ${peer.nodeId}.`,
+        ` with node id ${nodeIds.join(", ")}`,
         "nodeid|ring._addr",
       );
     }
@@ -189,7 +191,7 @@ function otherSettings(peer: PeerLink, settings: Settings): Found | null {
       "crypto-mismatch",
       (who) =>
         `The crypto_cipher and crypto_hash of ${who} are ${decoded.crypto}, but this node uses ${localCrypto}.`,
-      " and can be decoded with those settings",
+      ` and can be decoded with crypto_cipher and crypto_hash set to ${decoded.crypto}`,
       "crypto|secauth",
     );
   if (settings.hash === "none")
@@ -224,18 +226,18 @@ function refusal(peer: PeerLink, { daemon, file }: Evidence): Found | null {
   const senders = [peer.address, `${peer.address}:${peer.port}`, `node ${peer.nodeId}`];
   const { from, reason } = daemon.refusals.find((one) => senders.includes(one.from)) ?? {};
   if (reason === undefined) return null;
-  const evidence = [`This node says of ${from}: ${reason}`];
+  const evidence = [`This node gives the following reason for refusing the packets from ${from}: ${reason}`];
   if (NOT_AUTHENTIC.test(reason))
     return {
       name: "key-mismatch",
       text: (who) =>
-        `The ${file === null ? "secret" : "authkey, cipher or hash"} of ${who} differs from what this node runs with.`,
+        `The ${file === null ? "secret" : "authkey, cipher or hash"} of ${who} differs from the one that this node is using.`,
       evidence,
       commands: file === null ? [] : compareKeys(peer),
     };
   return {
     name: "packets-refused",
-    text: (who) => `This node refuses the packets of ${who}: ${reason}.`,
+    text: (who) => `This node is refusing the packets of ${who}: ${reason}.`,
     evidence,
     commands: [there(peer.nodeId, "corosync-doctor")],
   };
@@ -261,10 +263,10 @@ export function causesInOtherPackets(evidence: Evidence, settings: Settings): re
         address,
         advice(
           "foreign-packets",
-          `${address} sends packets to the cluster's port, but is not in the nodelist and does not use the cluster's key.`,
+          `${address} is sending packets to the cluster's port, but is not in the nodelist and does not use the cluster's key.`,
           [
             ...seen,
-            "It may be a node of another cluster, or a former node of this one. Its packets are dropped.",
+            "The sender may be a node of another cluster, or a former node of this cluster. This node drops these packets.",
           ],
         ),
       );
@@ -273,10 +275,10 @@ export function causesInOtherPackets(evidence: Evidence, settings: Settings): re
         `node ${nodeId}`,
         problem(
           "unlisted-node",
-          `Node ${nodeId} at ${address} is trying to join, but is not in the nodelist that this node runs with.`,
+          `Node ${nodeId} at ${address} is trying to join, but is not in the nodelist that this node is using.`,
           [
             ...seen,
-            "They match this cluster's encryption settings. It is a new node, or one that was removed and still runs.",
+            "The packets match this cluster's encryption settings. The sender is either a new node, or a node that was removed and is still running.",
           ],
         ),
       );
@@ -289,7 +291,7 @@ export function causesInOtherPackets(evidence: Evidence, settings: Settings): re
         `node ${nodeId}`,
         problem(
           "duplicate-node-id",
-          `The machine at ${address} has the cluster's key and uses the node id of ${nodeName(evidence, nodeId)}, as a clone of it would.`,
+          `The machine at ${address} has the cluster's key and uses the node id of ${nodeName(evidence, nodeId)}, so it may be a clone of that node.`,
           seen,
         ),
       );
@@ -315,7 +317,7 @@ export function causesInOtherPackets(evidence: Evidence, settings: Settings): re
         strangers.some(([address]) => address === from) ||
         peers.some((peer) => isBroken(peer) && [peer.address, `node ${peer.nodeId}`].includes(from));
       if (isExplained || causes.has(from)) continue;
-      const text = `${capitalized(nodeName(evidence, nodeId))} refuses the packets from ${from}: ${reason}.`;
+      const text = `${capitalized(nodeName(evidence, nodeId))} is refusing the packets from ${from}: ${reason}.`;
       causes.set(from, isMember ? problem("packets-refused", text, []) : advice("foreign-packets", text, []));
     }
   return [...causes.values()];
@@ -326,7 +328,7 @@ function damagedPackets(evidence: Evidence, receiverId: number, senderId: number
     "damaged-packets",
     `Some packets from ${nodeName(evidence, senderId)} reach ${nodeName(evidence, receiverId)} damaged: check the network cards, their offloading, and the switches between them.`,
     [
-      `Some packets from ${address} fail authentication. Others from that node pass, so the keys are the same.`,
+      `Some packets from ${address} fail authentication. Other packets from the same node pass authentication, so both nodes have the same key.`,
     ],
     ...[senderId, receiverId].map((id) => onNode(evidence, id, "ip -statistics -statistics link")),
   );

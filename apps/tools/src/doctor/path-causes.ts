@@ -34,7 +34,7 @@ export function causesOnPaths(evidence: Evidence, symptoms: readonly Symptom[]):
   const delayed = queueDelays(evidence, daemon);
   const causes: Cause[] = [];
   if (delayed.length > 0) {
-    const text = `has delayed packets by up to ${duration(Math.max(...delayed.map(({ value }) => value)))}. Look for traffic that saturates it, such as a backup or a migration.`;
+    const text = `has delayed packets by up to ${duration(Math.max(...delayed.map(({ value }) => value)))}. Look for traffic that saturates the connection, such as a backup or a migration.`;
     causes.push(pathCause("link-delay", text, delayed, evidence, daemon));
   }
   if (slow.length > 0) {
@@ -48,7 +48,7 @@ export function causesOnPaths(evidence: Evidence, symptoms: readonly Symptom[]):
     causes.push(pathCause("latency", text, slow, evidence, daemon, isHarmful ? "problem" : "advice"));
   }
   if (lossy.length > 0) {
-    const text = `loses packets: up to ${Math.round(Math.max(...lossy.map(({ value }) => value)))} % of the round trips fail.`;
+    const text = `is losing packets: up to ${Math.round(Math.max(...lossy.map(({ value }) => value)))} % of the round trips fail.`;
     causes.push(
       ...interfaceErrors(evidence, daemon, lossy),
       pathCause("packet-loss", text, lossy, evidence, daemon),
@@ -69,7 +69,7 @@ function queueDelays(evidence: Evidence, daemon: DaemonAnswers): readonly Measur
       // The last delay to a node that has gone says nothing about why it has.
       if (!queueDelayMs || !hasMember(report, nodeId)) return [];
       const path = `from ${nodeName(evidence, report.nodeId)} to ${nodeName(evidence, nodeId)} on link ${link}`;
-      const seen = `Pings ${path} were delayed by ${duration(queueDelayMs)}${isInUse ? "" : ", so messages take another link"}.`;
+      const seen = `Pings ${path} were delayed by ${duration(queueDelayMs)}${isInUse ? "" : ", so messages are sent over another link"}.`;
       return { nodeIds: [report.nodeId, nodeId], link, value: queueDelayMs, seen };
     }),
   );
@@ -80,7 +80,7 @@ function latencies(
   { nodeId: localNodeId, echoes, links }: DaemonAnswers,
 ): readonly Measured[] {
   const echoed = Object.entries(echoes).map(([nodeId, { medianMs }]): Measured => {
-    const seen = `Echoes from ${nodeName(evidence, Number(nodeId))} took ${duration(medianMs)}.`;
+    const seen = `Echo requests to ${nodeName(evidence, Number(nodeId))} were answered in ${duration(medianMs)}.`;
     return { nodeIds: [localNodeId, Number(nodeId)], link: null, value: medianMs, seen };
   });
   // An average is slow to rise and to fall, so it is used only where there is no echo.
@@ -121,7 +121,7 @@ function losses(evidence: Evidence, daemon: DaemonAnswers): readonly Measured[] 
       found.some(({ nodeIds }) => nodeIds[0] === daemon.nodeId && nodeIds[1] === nodeId)
     )
       continue;
-    const seen = `${answered} of ${sent} echoes from ${nodeName(evidence, nodeId)} came back.`;
+    const seen = `${answered} of ${sent} echo requests to ${nodeName(evidence, nodeId)} were answered.`;
     found.push({ nodeIds: [daemon.nodeId, nodeId], link: null, value: 100 * (1 - answered / sent), seen });
   }
   return found;
@@ -142,8 +142,8 @@ function interfaceErrors(
   return distinct(devices).map(({ name, newErrors }) =>
     problem(
       "interface-errors",
-      `Interface ${name} of this machine loses packets: check its cable, its switch port and the network card.`,
-      [`Its error counters rose by ${newErrors} during the measurement.`],
+      `Interface ${name} of this machine is losing packets: check its cable, its switch port and the network card.`,
+      [`The error counters of interface ${name} rose by ${newErrors} during the measurement.`],
       here(`ip -statistics -statistics link show ${name}; ethtool --statistics ${name}`),
     ),
   );
@@ -221,7 +221,7 @@ function largePackets(evidence: Evidence): readonly Cause[] {
   const cause = problem(
     "large-packets",
     `The path to ${who} on link ${links} drops packets as large as the MTU of ${name}, ${mtuBytes} bytes.`,
-    ["Small packets are answered, but large ones are not."],
+    ["Small test packets were answered, but test packets of the full MTU were not."],
     here(
       `ping -M do -s ${mtuBytes - 48} ${first.address}   # then set the same MTU on all interfaces and switches`,
     ),

@@ -48,8 +48,10 @@ function severalPaths(paths: readonly (readonly number[])[], evidence: Evidence)
   return [
     problem(
       "several-paths",
-      `Several paths between ${nodeNames(evidence, nodeIds)} fail, and no node is on all of them. A switch may be the cause, for example if one leg of a trunk drops its share of the traffic.`,
-      distinct(paths.map((path) => `The path between ${nodeNames(evidence, path)} fails.`)).slice(0, 6),
+      `Several network paths between ${nodeNames(evidence, nodeIds)} are failing, and no single node is on all of these paths. A switch may be the cause, for example if one link of a trunk drops its share of the traffic.`,
+      distinct(
+        paths.map((path) => `The network path between ${nodeNames(evidence, path)} is failing.`),
+      ).slice(0, 6),
     ),
   ];
 }
@@ -82,8 +84,10 @@ function wrongHardwareAddress({ nodeId, address, localAddress, traffic }: PeerLi
   return {
     name: "duplicate-address",
     text: (who) =>
-      `Packets from ${who} go to a hardware address that is not this machine's: the neighbor entry for ${localAddress} is wrong there, or two machines claim that address.`,
-    evidence: [`All ${traffic.received.total} packets from ${address} were in frames for another interface.`],
+      `Packets from ${who} go to a hardware address that is not this machine's: the sender's neighbor (ARP) entry for ${localAddress} is wrong, or two machines claim that IP address.`,
+    evidence: [
+      `All ${traffic.received.total} packets from ${address} were in Ethernet frames addressed to another interface.`,
+    ],
     commands: [there(nodeId, `ip neighbor show ${localAddress}; arping -c 3 ${localAddress}`)],
   };
 }
@@ -115,7 +119,7 @@ function wrongInterface({ address, device, traffic }: PeerLink, { host }: Eviden
   return {
     name: "interface-mismatch",
     text: (who) =>
-      `The network of ${who} is not on the interface that has this node's address for it: cables, network cards or VLANs are swapped at one end.`,
+      `The network of ${who} is connected to a different interface of this machine than the one that has this node's address for the link: cables, network cards or VLANs are swapped at one end.`,
     evidence: [
       `ARP packets from ${address} arrive on ${listed(heardOn.map(({ name }) => name))}, and not on ${device.name}.`,
     ],
@@ -131,9 +135,9 @@ function oneWay(peer: PeerLink, evidence: Evidence, own: DaemonAnswers): Found |
     return {
       name: "one-way-link",
       text: (who) =>
-        `Packets from ${who} arrive, but its machine does not answer ARP requests, so none can be sent to it. A wrong route with a strict rp_filter there has this effect.`,
+        `Packets from ${who} arrive, but the sender does not answer ARP requests, so this node cannot send packets back. A wrong route combined with a strict rp_filter on the sender has this effect.`,
       evidence: [
-        `${received.total} packets came from ${peer.address}, and its neighbor entry is incomplete.`,
+        `${received.total} packets came from ${peer.address}, but this machine's neighbor entry for that address is incomplete.`,
       ],
       commands: [there(peer.nodeId, "corosync-doctor")],
     };
@@ -141,7 +145,7 @@ function oneWay(peer: PeerLink, evidence: Evidence, own: DaemonAnswers): Found |
     return {
       name: "local-packet-drop",
       text: (who) =>
-        `Packets from ${who} reach this machine, but no answer leaves it. Check this machine's firewall and routes.`,
+        `Packets from ${who} reach this machine, but this machine sends no replies. Check this machine's firewall and routes.`,
       evidence: [`${received.pings} pings came from ${peer.address}, and none was answered.`],
       commands: [
         here(`nft list ruleset; iptables-save; ip route get ${peer.address}; sysctl -a -r rp_filter`),
@@ -154,8 +158,11 @@ function oneWay(peer: PeerLink, evidence: Evidence, own: DaemonAnswers): Found |
   const how = closedPorts.includes(peer.port) ? "are rejected" : "get no reply";
   return {
     name: "one-way-link",
-    text: (who) => `Packets from ${who} arrive, but this node's packets to its UDP port ${peer.port} ${how}.`,
-    evidence: [`${received.total} packets came from ${peer.address}, and ${sent.total} were sent to it.`],
+    text: (who) =>
+      `Packets from ${who} arrive, but the packets that this node sends back to UDP port ${peer.port} ${how}.`,
+    evidence: [
+      `${received.total} packets came from ${peer.address}, and ${sent.total} were sent to that address.`,
+    ],
     commands: [there(peer.nodeId, "corosync-doctor")],
   };
 }
@@ -170,11 +177,11 @@ function reachedByOthers({ nodeId }: PeerLink, daemon: DaemonAnswers): Found | n
   if (reporter === undefined) return null;
   return {
     name: "path-broken",
-    text: (who) => `No packets pass between this node and ${who}, although both run.`,
+    text: (who) => `No packets pass between this node and ${who}, although these nodes are running.`,
     evidence: [
       reporter.nodeId === daemon.nodeId
-        ? "It answers on another link."
-        : `Node ${reporter.nodeId} reaches it.`,
+        ? `Node ${nodeId} answers on another link.`
+        : `Node ${reporter.nodeId} can reach node ${nodeId}.`,
     ],
     commands: [there(nodeId, "corosync-doctor")],
   };
@@ -187,7 +194,7 @@ function closedPort({ nodeId, address, port, probe, seen }: PeerLink, daemon: Da
   const version = seen?.configVersion ?? 0;
   const newest = Math.max(...daemon.nodes.map(({ configVersion }) => configVersion ?? 0));
   if (version > 0 && version < newest)
-    evidence.push(`It last ran with config_version ${version}, and the cluster has ${newest}.`);
+    evidence.push(`Node ${nodeId} last ran with config_version ${version}, and the cluster has ${newest}.`);
   const commands = [there(nodeId, "corosync-doctor")];
   const ring = daemon.rings?.findLast(({ left }) => left.some((one) => one.nodeId === nodeId));
   if (!seen?.isMember && ring?.left.some((one) => one.nodeId === nodeId && one.kind === "shutDown")) {
@@ -195,7 +202,7 @@ function closedPort({ nodeId, address, port, probe, seen }: PeerLink, daemon: Da
     return { name: "clean-shutdown", text, evidence, commands };
   }
   const text = (who: string) =>
-    `UDP port ${port} of ${who} is closed: nothing listens there, or a firewall rejects it.`;
+    `UDP port ${port} of ${who} is closed: nothing is listening on the port, or a firewall rejects the packets.`;
   return { name: "peer-daemon-absent", text, evidence, commands };
 }
 
@@ -265,7 +272,7 @@ function linksOfOthers(evidence: Evidence, daemon: DaemonAnswers) {
         pair,
         cause: problem(
           "path-broken",
-          `${capitalized(nodeNames(evidence, pair))} do not reach each other${where}, although both run and reach this node.`,
+          `${capitalized(nodeNames(evidence, pair))} cannot reach each other${where}, although both are running and can reach this node.`,
           [`${capitalized(nodeName(evidence, nodeId))} reports that it gets no answer from node ${other}.`],
           ...pair.map((id) => onNode(evidence, id, "corosync-doctor")),
         ),

@@ -23,7 +23,7 @@ export function quarantineCauses(evidence: Evidence): readonly Cause[] {
       const commands = keptOut.map((id) => onNode(evidence, id, check));
       causes.set(
         key,
-        problem("quarantine", text, [`The daemon on ${name(nodeId)} reports it.`], ...commands),
+        problem("quarantine", text, [`The daemon on ${name(nodeId)} reports this quarantine.`], ...commands),
       );
     }
   return [...causes.values()];

@@ -20,13 +20,13 @@ export function whyInquorate(evidence: Evidence, daemon: DaemonAnswers, own: Vot
     ...(missing.length > 0 ? [nodeNames(evidence, missing)] : []),
     ...(withoutDevice(daemon).length > 0 ? ["the quorum device"] : []),
   ].join(" and ");
-  const count = `The ring has ${totalVotes} of ${expected} expected votes, and quorum is ${quorum}.`;
+  const count = `The ring has ${totalVotes} of ${expected} expected votes, and needs ${quorum} for quorum.`;
   const isHalf = totalVotes > 0 && 2 * totalVotes === expected;
 
   if (own.waitForAll && totalVotes < expected && (hasEnough || (isHalf && own.autoTieBreaker)))
     return problem(
       "wait-for-all",
-      `wait_for_all is set, so this node waits for ${absent || "all expected votes"}. It does so after it starts, and again after every loss of quorum.`,
+      `wait_for_all is set, so this node is waiting for ${absent || "all expected votes"}. With wait_for_all, a node waits after it starts, and again after every loss of quorum.`,
       [count],
       here("man 5 votequorum"),
     );
@@ -34,11 +34,13 @@ export function whyInquorate(evidence: Evidence, daemon: DaemonAnswers, own: Vot
   if (2 * totalVotes > expected)
     return problem(
       "quorum-not-lowered",
-      "The ring has a majority of the expected votes, but quorum is still that of a larger cluster. It does not decrease by itself.",
+      "The ring has a majority of the expected votes, but the number of votes needed for quorum is still that of a larger cluster. This number does not decrease automatically.",
       [count],
       here("man 5 votequorum"),
     );
-  const all = own.waitForAll ? " With wait_for_all, quorum returns only with all votes." : "";
+  const all = own.waitForAll
+    ? " With wait_for_all, quorum is regained only when all expected votes are present."
+    : "";
   if (!isHalf)
     return problem(
       "too-few-votes",
@@ -54,7 +56,7 @@ export function whyInquorate(evidence: Evidence, daemon: DaemonAnswers, own: Vot
   const rule = daemon.settings["quorum.auto_tie_breaker_node"] ?? QUORUM_DEFAULTS.auto_tie_breaker_node;
   return problem(
     "tie-breaker",
-    "This node's ring has exactly half of the votes, and auto_tie_breaker does not choose it: the tie breaker is in the other half, or this node has not been quorate since it started.",
+    "This node's ring has exactly half of the votes, and auto_tie_breaker does not choose this half: the tie breaker node is in the other half, or this node has not been quorate since it started.",
     [count, `auto_tie_breaker_node is "${rule}".`],
   );
 }
@@ -66,21 +68,21 @@ export function causesInDevice(evidence: Evidence, daemon: DaemonAnswers): reado
       name: "quorum-device",
       applies: ({ registered }: Votes["device"]) => !registered,
       text: (who: string) => `No quorum device is registered on ${who}.`,
-      seen: "corosync-qdevice registers it when it starts.",
+      seen: "The corosync-qdevice service registers the quorum device when the service starts.",
       line: "systemctl status corosync-qdevice",
     },
     {
       name: "quorum-device-silent",
       applies: ({ registered, alive }: Votes["device"]) => registered && !alive,
-      text: (who: string) => `The quorum device on ${who} is registered, but does not poll the daemon.`,
-      seen: "corosync-qdevice has been killed, hangs, or has not reached its qnetd yet.",
+      text: (who: string) => `The quorum device on ${who} is registered, but is not polling the daemon.`,
+      seen: "corosync-qdevice has been killed, is hung, or has not reached its qnetd server yet.",
       line: "systemctl status corosync-qdevice; corosync-qdevice-tool -sv",
     },
     {
       name: "quorum-device-no-vote",
       applies: ({ registered, alive, castsVote }: Votes["device"]) => registered && alive && !castsVote,
-      text: (who: string) => `The quorum device on ${who} runs, but withholds its vote.`,
-      seen: "It does not reach qnetd, or qnetd gives the vote to another part of the cluster.",
+      text: (who: string) => `The quorum device on ${who} is running, but is withholding its vote.`,
+      seen: "Either corosync-qdevice cannot reach its qnetd server, or qnetd has given the vote to another part of the cluster.",
       line: "corosync-qdevice-tool -sv",
     },
   ] as const;

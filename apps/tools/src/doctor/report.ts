@@ -72,7 +72,7 @@ function withRecordedCause(
   if (agoMs < 0 || agoMs > windowMs) return cause;
   return {
     ...cause,
-    text: `The fault is over. The likely cause of the latest failure: ${latest.cause.text}.`,
+    text: `The fault is no longer present. The likely cause of the latest failure: ${latest.cause.text}.`,
   };
 }
 
@@ -87,7 +87,7 @@ function failureSection(
   if (notAsked.length > 0) {
     const names = listed(notAsked.map(shortNames(evidence)));
     lines.push(
-      `${failures.length === 0 ? "None found. " : ""}Could not ask ${names} for the membership history.`,
+      `${failures.length === 0 ? "No failures were found. " : ""}Could not ask ${names} for the membership history.`,
     );
   }
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "the local time zone";

@@ -56,7 +56,7 @@ function causesOf(report: NodeReport, evidence: Evidence, daemon: DaemonAnswers,
   if (stall !== null)
     add(
       "state-directory",
-      `The disk of the state directory on ${who} does not answer: a write of ${stall.path} has waited for ${duration(stall.ms)}.`,
+      `The disk of the state directory on ${who} is not responding: a write to ${stall.path} has been waiting for ${duration(stall.ms)}.`,
       ["The node cannot join a new ring until the write has finished."],
       `findmnt -T ${stall.path}; dmesg | tail`,
     );
@@ -66,8 +66,8 @@ function causesOf(report: NodeReport, evidence: Evidence, daemon: DaemonAnswers,
   if (unresolved.length > 0 && !report.isC)
     add(
       "name-unresolved",
-      `On ${who}, a host name of ${nodeNames(evidence, unresolved)} does not resolve. Check DNS and /etc/hosts there.`,
-      ["The node has no address to send to, and keeps looking the name up."],
+      `On ${who}, a host name of ${nodeNames(evidence, unresolved)} does not resolve. Check DNS and /etc/hosts on ${who}.`,
+      ["The node has no address to send packets to, and keeps trying to resolve the host name."],
       "getent ahosts NAME   # for each ringN_addr",
     );
   // This machine's interfaces are examined directly.
@@ -82,8 +82,8 @@ function causesOf(report: NodeReport, evidence: Evidence, daemon: DaemonAnswers,
   if (stuck.length > 0)
     add(
       "slow-client",
-      `On ${who}, ${listed(stuck.map(({ name, pid }) => `${name || "a program"} (process ${pid})`))} does not read its messages, or reads them too slowly.`,
-      stuck.map(({ pid, queuedEvents }) => `${queuedEvents} events wait for process ${pid}.`),
+      `On ${who}, ${listed(stuck.map(({ name, pid }) => `${name || "a program"} (process ${pid})`))} ${stuck.length > 1 ? "are" : "is"} not reading messages from Corosync, or reading them too slowly.`,
+      stuck.map(({ pid, queuedEvents }) => `${queuedEvents} events are queued for process ${pid}.`),
       `ps -o pid,stat,wchan,args -p ${stuck[0]!.pid}`,
     );
 
@@ -91,9 +91,9 @@ function causesOf(report: NodeReport, evidence: Evidence, daemon: DaemonAnswers,
   if (isSlow && isStarved(report))
     add(
       "scheduling",
-      `${who} gets too little CPU time.`,
+      `The process of ${who} is getting too little CPU time.`,
       [
-        `It waited for a CPU for ${Math.round(100 * report.cpuWaitShare)} % of the time${wasPaused(report) ? ", and was paused" : ""}.`,
+        `The node's process waited for a CPU for ${Math.round(100 * report.cpuWaitShare)} % of the time${wasPaused(report) ? ", and was paused" : ""}.`,
       ],
       load,
     );
@@ -103,8 +103,10 @@ function causesOf(report: NodeReport, evidence: Evidence, daemon: DaemonAnswers,
   if (pauses.length > 0)
     add(
       "daemon-paused",
-      `${who} did not run for up to ${duration(Math.max(...pauses.map(({ ms }) => ms)))}.`,
-      [`It was not scheduled ${howOften(pausesAgoMs)}. The token timeout is ${report.tokenMs} ms.`],
+      `The process of ${who} was paused for up to ${duration(Math.max(...pauses.map(({ ms }) => ms)))}.`,
+      [
+        `The node's process was paused (not scheduled by the system) ${howOften(pausesAgoMs)}. The token timeout is ${report.tokenMs} ms.`,
+      ],
       load,
       pauses.length >= 3 ||
         isAlarming(ringsAgoMs.filter((agoMs) => pauses.some((one) => isDuring(agoMs, one)))),

@@ -72,7 +72,9 @@ function mismatch(
     name,
     `${summary}: ${describe(evidence, first!)}`,
     others.slice(0, LINES_MAX).map((one) => describe(evidence, one)),
-    ...(isMoved ? [] : editFile(evidence, "make it the same on all nodes, then: corosync-cfgtool -R", odd)),
+    ...(isMoved
+      ? []
+      : editFile(evidence, "make the setting the same on all nodes, then: corosync-cfgtool -R", odd)),
   );
 }
 
@@ -103,7 +105,7 @@ function nodelistMismatch(evidence: Evidence, daemon: DaemonAnswers): readonly C
     ];
   });
   if (found.length > 0)
-    return [mismatch(evidence, "nodelist-mismatch", "The nodes run with different nodelists", found)];
+    return [mismatch(evidence, "nodelist-mismatch", "The nodes are running with different nodelists", found)];
   // The ring does not depend on the names, but cluster managers do.
   const names = nodeIds.flatMap((id) =>
     difference(reports, `the name of node ${id}`, (report) => entry(report, id)?.name || undefined),
@@ -126,7 +128,12 @@ function settingsMismatch(evidence: Evidence, daemon: DaemonAnswers): readonly C
     .flatMap((key) => settingDifference(reports, key))
     .toSorted((a, b) => rank(a) - rank(b));
   if (found.length === 0) return [];
-  const cause = mismatch(evidence, "settings-mismatch", "The nodes run with different settings", found);
+  const cause = mismatch(
+    evidence,
+    "settings-mismatch",
+    "The nodes are running with different settings",
+    found,
+  );
   return [rank(found[0]!) < ESSENTIAL.length ? cause : { ...cause, severity: "advice" }];
 }
 
@@ -166,8 +173,10 @@ function otherClusterNames(evidence: Evidence, daemon: DaemonAnswers): readonly 
   return [
     problem(
       "cluster-name-mismatch",
-      `The cluster name is ${JSON.stringify(name)} on ${nodeNames(evidence, sharing)}, but ${JSON.stringify(daemon.clusterName)} on this node. Check that they belong to the same cluster.`,
-      ["A different name does not keep a node out, and a reload cannot change the name."],
+      `The cluster name is ${JSON.stringify(name)} on ${nodeNames(evidence, sharing)}, but ${JSON.stringify(daemon.clusterName)} on this node. Check that these nodes belong to the same cluster.`,
+      [
+        "A different cluster name does not prevent a node from joining, and a reload cannot change the cluster name.",
+      ],
       ...editFile(evidence, "correct totem.cluster_name, then restart", isOutvoted ? undefined : nodeId),
     ),
   ];
@@ -182,8 +191,8 @@ function otherVersions(evidence: Evidence, { nodes }: DaemonAnswers): readonly C
   return [
     problem(
       "config-version-mismatch",
-      `The nodes run with different versions of corosync.conf: config_version is ${listed(versions.map((one) => `${one} on ${nodeNames(evidence, having(one))}`))}.`,
-      ["A node with an older version exits when it is restarted."],
+      `The nodes are running with different versions of corosync.conf: config_version is ${listed(versions.map((one) => `${one} on ${nodeNames(evidence, having(one))}`))}.`,
+      ["If a daemon with an older config_version is restarted, it exits instead of joining the cluster."],
       ...editFile(evidence, "give all nodes the newest file, then: corosync-cfgtool -R"),
     ),
   ];
@@ -197,9 +206,9 @@ function conflictingTimers(evidence: Evidence, daemon: DaemonAnswers): readonly 
       problem(
         // The ring's timers explain why it broke, but not why a link is down or a node stays away.
         shorter.endsWith("knet_ping_interval") ? "ping-timer-conflict" : "ring-timer-conflict",
-        `Two timers contradict each other. ${text}.`,
+        `Two timer settings conflict with each other. ${text}.`,
         [reason],
-        ...editFile(evidence, "correct them on all nodes, then: corosync-cfgtool -R", nodeId),
+        ...editFile(evidence, "correct the timers on all nodes, then: corosync-cfgtool -R", nodeId),
       ),
     );
     if (causes.length > 0) return causes;
@@ -212,9 +221,9 @@ function shortToken(evidence: Evidence, { nodes, tokenMs }: DaemonAnswers): read
   return [
     problem(
       "token-short",
-      `The token timeout of ${tokenMs} ms is too short for ${nodes.length} nodes: a busy machine is mistaken for a failed one.`,
+      `The token timeout of ${tokenMs} ms is too short for ${nodes.length} nodes: a busy machine can be mistaken for a failed machine.`,
       [
-        `The default is ${TOTEM_DEFAULTS.token} ms for two nodes, plus ${TOTEM_DEFAULTS.token_coefficient} ms for each additional node.`,
+        `The default token timeout is ${TOTEM_DEFAULTS.token} ms for two nodes, plus ${TOTEM_DEFAULTS.token_coefficient} ms for each additional node.`,
       ],
       ...editFile(evidence, "remove totem.token and consensus on all nodes, then: corosync-cfgtool -R"),
     ),

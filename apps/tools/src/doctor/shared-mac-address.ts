@@ -27,8 +27,8 @@ export function sharedMacAddresses(evidence: Evidence): readonly Cause[] {
         return [];
       const cause = problem(
         "shared-mac-address",
-        `${capitalized(nodeNames(evidence, nodeIds))} seem to have the same MAC address on link ${link}, ${mac}, as after cloning a machine. Compare their interfaces, because a router or a cloud may also answer for several nodes with one address.`,
-        sharing.map(({ address }) => `This machine knows ${address} under ${mac}.`),
+        `${capitalized(nodeNames(evidence, nodeIds))} seem to have the same MAC address on link ${link}, ${mac}, which can happen when a machine is cloned. Compare their interfaces, because a router or a cloud may also answer for several nodes with one address.`,
+        sharing.map(({ address }) => `On this machine, ${address} maps to the MAC address ${mac}.`),
         here("ip neighbor"),
         ...nodeIds.map((nodeId) => onNode(evidence, nodeId, "ip -brief link")),
       );

@@ -60,7 +60,7 @@ function presentSymptoms(evidence: Evidence, daemon: DaemonAnswers): readonly Sy
   if (daemon.quorate === false) add("not-quorate", `This node is not quorate${count}.`);
   const deviceless = withoutDevice(daemon).map(({ nodeId }) => nodeId);
   if (deviceless.length > 0)
-    add("quorum-device", `The quorum device does not vote on ${nodeNames(evidence, deviceless)}.`);
+    add("quorum-device", `The quorum device is not casting its vote on ${nodeNames(evidence, deviceless)}.`);
 
   const down = new Map<string, { readonly link: number; readonly pair: readonly number[] }>();
   for (const { nodeId, links } of reports)
@@ -77,12 +77,12 @@ function presentSymptoms(evidence: Evidence, daemon: DaemonAnswers): readonly Sy
   if (messages !== null && messages.longestMs >= STALL_MS)
     add(
       "stalled",
-      `The ring stands still: a test message waited for at least ${duration(messages.longestMs)}.`,
+      `The ring is stalled: a test message waited for at least ${duration(messages.longestMs)}.`,
     );
   else if (messages !== null && messages.medianMs >= slowMs)
     add(
       "slow-messages",
-      `Messages are slow: test messages took ${duration(messages.medianMs)}, and up to ${duration(messages.longestMs)}.`,
+      `Messages are slow: test messages took a median of ${duration(messages.medianMs)}, and up to ${duration(messages.longestMs)}.`,
     );
   const full = reports.filter(isQueueFull).map(({ nodeId }) => nodeId);
   if (full.length > 0) add("queue-full", `The send queue of ${nodeNames(evidence, full)} is full.`);
@@ -124,7 +124,7 @@ function slowLinks(evidence: Evidence, daemon: DaemonAnswers): readonly string[]
       if (faster !== undefined && ms >= SLOW_LINK_MS && !texts.has(`${pair}`))
         texts.set(
           `${pair}`,
-          `Link ${used.link} between ${nodeNames(evidence, pair)} is in use, and a round trip takes ${duration(ms)}. On link ${faster.link} it takes ${duration(faster.latencyMs)}.`,
+          `Link ${used.link} between ${nodeNames(evidence, pair)} is in use, and a round trip takes ${duration(ms)}. On link ${faster.link} a round trip takes ${duration(faster.latencyMs)}.`,
         );
     }
   return [...texts.values()];
@@ -165,7 +165,10 @@ function pastSymptoms(evidence: Evidence, daemon: DaemonAnswers): readonly Sympt
   const recentMs = Math.min(evidence.windowMs, RETRANSMISSIONS_RECENT_MS);
   const requests = evidence.log?.events?.retransmissionsAgoMs.filter((agoMs) => agoMs <= recentMs) ?? [];
   if (daemon.isC && requests.length >= RETRANSMISSIONS_MIN)
-    add("retransmissions", `The log shows a retransmit list ${howOften(requests)}.`);
+    add(
+      "retransmissions",
+      `The daemon has logged a retransmit list (a request for missing packets) ${howOften(requests)}.`,
+    );
   return symptoms;
 }
 

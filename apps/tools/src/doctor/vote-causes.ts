@@ -15,7 +15,7 @@ export function causesInVotes(evidence: Evidence): readonly Cause[] {
       advice(
         "no-quorum-provider",
         "No quorum provider is configured, so every part of a split cluster counts as quorate.",
-        ["Pacemaker and other cluster managers need one."],
+        ["Pacemaker and other cluster managers need a quorum provider."],
         ...edit("set quorum.provider to corosync_votequorum on all nodes, and restart them"),
       ),
     ];
@@ -24,7 +24,7 @@ export function causesInVotes(evidence: Evidence): readonly Cause[] {
   const add = (name: CauseName, text: string, seen: string, ...commands: readonly Command[]) =>
     causes.push(problem(name, text, [seen], ...(file === null ? [] : commands)));
   const remove = (key: string) =>
-    edit(`remove quorum.${key} on all nodes; when all are members: corosync-cfgtool -R`);
+    edit(`remove quorum.${key} on all nodes; when all nodes are members: corosync-cfgtool -R`);
 
   const listed = listedVotes.reduce((sum, votes) => sum + votes, 0);
   const isSet = (key: string) => Number(daemon.settings[`quorum.${key}`] ?? 0) !== 0;
@@ -41,14 +41,14 @@ export function causesInVotes(evidence: Evidence): readonly Cause[] {
       own.expectedVotes > reachable ||
       listed === 0);
   const expects = `The cluster expects ${Math.max(own.expectedVotes, own.highestExpected)} votes, but has only ${reachable} in total.`;
-  const needed = `${own.quorum} votes are needed; the nodelist has ${listed}.`;
+  const needed = `Quorum needs ${own.quorum} votes, and the nodes in the nodelist have ${listed} in total.`;
   const isTracked = isSet("expected_votes_tracking") || own.allowDownscale;
   // The running value rises as nodes join, but every start begins with the configured one.
   const configured = isTracked ? 0 : Number(daemon.settings["quorum.expected_votes"] ?? 0);
   if (expectsTooMany && listed > 0 && isTracked)
     add(
       "tracked-expected-votes",
-      `${expects} With expected_votes_tracking or allow_downscale, each node remembers the highest number, even across restarts.`,
+      `${expects} With expected_votes_tracking or allow_downscale, each node remembers the highest number of expected votes, even across restarts.`,
       needed,
       here("rm /var/lib/corosync/ev_tracking   # on each node, while all daemons are stopped"),
     );
@@ -65,21 +65,21 @@ export function causesInVotes(evidence: Evidence): readonly Cause[] {
     add(
       "too-few-expected-votes",
       `Two parts of the cluster can be quorate at once: quorum.expected_votes is ${configured}, but there are ${listed + deviceVotes} votes.`,
-      `Nodes that start apart from the others have a quorum of ${quorumAtStart}.`,
+      `Nodes that start without contact with the rest of the cluster need only ${quorumAtStart} of the votes for quorum.`,
       ...remove("expected_votes"),
     );
   else if (!mayShrink && own.highestExpected < listed && 2 * own.quorum <= listed)
     add(
       "too-few-expected-votes",
-      `Expected votes are lowered to ${own.highestExpected}, although the nodelist has ${listed}: this part of the cluster and another can be quorate at once.`,
-      `Quorum is ${own.quorum}. The value was set at run time, as by corosync-quorumtool -e, or comes from another node. It rises as nodes join.`,
+      `Expected votes are lowered to ${own.highestExpected}, although the nodelist has ${listed} votes: this part of the cluster and another part can be quorate at once.`,
+      `Quorum needs ${own.quorum} of the votes. The number of expected votes was set at run time, for example by corosync-quorumtool -e, or comes from another node. That number rises as nodes join.`,
     );
   for (const { nodeId, isMember, votes, listedVotes: written } of daemon.nodes) {
     if (isMember && votes !== null && written !== null && votes.votes !== written)
       add(
         "votes-changed",
         `Node ${nodeId} casts ${votes.votes} votes, but this node's nodelist gives it ${written}.`,
-        "Its own nodelist differs, or its votes were set at run time, as by corosync-quorumtool -v.",
+        `Node ${nodeId} has a different nodelist, or its votes were set at run time, for example by corosync-quorumtool -v.`,
         here("corosync-quorumtool -s"),
       );
   }
@@ -101,8 +101,10 @@ export function causesInVotes(evidence: Evidence): readonly Cause[] {
       advice(
         "two-node-missing",
         "Each of the two nodes loses quorum when the other fails. A quorum device on a third host prevents that. " +
-          "With sbd, set its sync_timeout below the watchdog's timeout in the same change, or sbd resets both hosts.",
-        ["two_node is an alternative only with fencing, because it leaves both nodes quorate after a cut."],
+          "If you use sbd, set the quorum device's sync_timeout below the watchdog's timeout in the same change, or sbd resets both hosts.",
+        [
+          "two_node is an alternative only with fencing, because it leaves both nodes quorate when the network between them fails.",
+        ],
         here("man 5 votequorum; man 8 corosync-qdevice"),
       ),
     );

@@ -31,11 +31,11 @@ export function duration(ms: number): string {
   return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`;
 }
 
-/** Returns `once, 5 s ago` or `12 times in the last 60 s, last 5 s ago`. */
+/** Returns `once, 5 s ago` or `12 times in the last 60 s, most recently 5 s ago`. */
 export function howOften(agesMs: readonly number[]): string {
   const last = `${duration(Math.min(...agesMs))} ago`;
   if (agesMs.length === 1) return `once, ${last}`;
-  return `${agesMs.length} times in the last ${duration(Math.max(...agesMs))}, last ${last}`;
+  return `${agesMs.length} times in the last ${duration(Math.max(...agesMs))}, most recently ${last}`;
 }
 
 export function distinct<T>(items: readonly T[]): readonly T[] {

@@ -232,7 +232,7 @@ export const FAULTS: readonly Fault[] = [
     title: "A VPN client takes the route to the other nodes",
     cluster: "knet",
     expected: { 3: "wrong-route" },
-    pattern: /leave by vpn0/,
+    pattern: /are routed through vpn0/,
     remaining: [1, 2],
     inject: (cluster) =>
       cluster.run(

@@ -99,7 +99,7 @@ function setForwarding({ lab: { identity } }: FaultCluster, state: "off" | "on")
 }
 
 const HOST_DOWN =
-  /^the host of \S+3 lost power.*after a reboot.*\n3: started; .*journalctl -b [0-9a-f]{32} -e/s;
+  /^the host of \S+3 lost power.*after a reboot.*\n3: the daemon started; .*journalctl -b [0-9a-f]{32} -e/s;
 
 export const PAST_FAULTS: readonly PastFault[] = [
   {
@@ -112,7 +112,7 @@ export const PAST_FAULTS: readonly PastFault[] = [
       await resetMember(cluster);
     },
     failures: [
-      /^(?!.*answers from)the daemon on \S+3, or its whole host, was paused for.*left, and returned at/s,
+      /^(?!.*answers from)the daemon on \S+3, or its whole host, was paused for.*left the cluster, and returned at/s,
       HOST_DOWN,
     ],
   },
@@ -120,7 +120,7 @@ export const PAST_FAULTS: readonly PastFault[] = [
     title: "A cable is pulled",
     run: (cluster) => loseCarrier(cluster, [3]),
     failures: [
-      /^eth0 on \S+3 had no carrier\n\S+3 left, and returned after a reboot.*\n3: eth0 had no carrier/s,
+      /^eth0 on \S+3 had no carrier\n\S+3 left the cluster, and returned after a reboot.*\n3: eth0 had no carrier/s,
     ],
     logged: /eth0 had no carrier/,
   },
@@ -174,7 +174,9 @@ export const PAST_FAULTS: readonly PastFault[] = [
       await cluster.waitForRing([1, 2]);
       cluster.lab.host(3).start("ts");
     },
-    failures: [/^the daemon on \S+3 was killed or crashed while.*\n3: started; .*the host kept running/s],
+    failures: [
+      /^the daemon on \S+3 was killed or crashed while.*\n3: the daemon started; .*the host kept running/s,
+    ],
   },
   {
     title: "Two daemons are stopped, and the third loses quorum",
@@ -328,7 +330,7 @@ export const PAST_FAULTS: readonly PastFault[] = [
       await loseCarrier(cluster, [3]);
     },
     failures: [
-      /^eth0 on \S+3 had no carrier\n\S+3 left, and returned after a reboot.*\n2: could not be asked/s,
+      /^eth0 on \S+3 had no carrier\n\S+3 left the cluster, and returned after a reboot.*\n2: the doctor could not get/s,
     ],
   },
 ];
