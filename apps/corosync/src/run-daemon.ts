@@ -48,7 +48,7 @@ import { FEATURES, VERSION_TEXT } from "./version.ts";
 
 type RunCommand = Extract<CommandLine, { kind: "run" }>;
 
-const KILLED_TEXT = "Node was killed on request, as by corosync-cfgtool -k";
+const KILLED_TEXT = "Node was killed on request, for example by corosync-cfgtool -k";
 
 /**
  * Runs the daemon until it stops, following the steps of spec config 3.1.
@@ -334,8 +334,8 @@ function configurationExit(error: ConfigError | null): DaemonExit {
 
 /** @param realtime whether real-time scheduling is lost as well */
 function withoutNativeText(realtime: boolean, reason: string): string {
-  const missing = realtime ? "No real-time scheduling, no locked memory" : "No locked memory";
-  return `${missing}, no priority or ip_dscp for packets, no lock on the pid file and no C programs as clients: the optional package koffi is not usable (${reason})`;
+  const missing = realtime ? "real-time scheduling, locked memory" : "locked memory";
+  return `The daemon is running without ${missing}, a priority or ip_dscp for packets, a lock on the pid file, and support for C programs as clients, because the optional package koffi is not usable (${reason})`;
 }
 
 function enterStateDirectory(path: string): void {

@@ -136,7 +136,9 @@ describe("a failing start", () => {
       expect(stderr).toContain(
         "error   [TOTEM ] Cannot open the ring's sockets: Address already in use (98)\n",
       );
-      expect(stderr).toContain(`error   [MAIN  ] Can't use ${sandbox.address} port 5405\n`);
+      expect(stderr).toContain(
+        `error   [MAIN  ] Can't use ${sandbox.address} port 5405 for the ring's sockets\n`,
+      );
     } finally {
       await new Promise<void>((resolve) => holder.close(resolve));
     }

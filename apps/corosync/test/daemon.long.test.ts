@@ -144,7 +144,7 @@ describe("the running daemon", () => {
     await daemon.logged(READY);
     const { code, stderr } = await runDaemon(["-f", ...sandbox.args]);
     expect(code).toBe(18);
-    expect(stderr).toMatch(/^error {3}\[MAIN {2}\] A Corosync daemon already runs on this host\./m);
+    expect(stderr).toMatch(/^error {3}\[MAIN {2}\] A Corosync daemon is already running on this host\./m);
     expect(readFileSync(sandbox.pidPath, "latin1")).toBe(`${daemon.pid}\n`);
   });
 
@@ -156,7 +156,9 @@ describe("the running daemon", () => {
       other.configure({ system: `state_dir: ${other.stateDirectory}\nipc_socket_dir: ${sandbox.path}` });
       const { code, stderr } = await runDaemon(["-f", ...other.args]);
       expect(code).toBe(18);
-      expect(stderr).toContain("A Corosync daemon already runs on this host. Only one can run at a time.");
+      expect(stderr).toContain(
+        "A Corosync daemon is already running on this host. Only one daemon can run at a time.",
+      );
       expect(existsSync(other.pidPath)).toBe(false);
     } finally {
       other.remove();
@@ -169,7 +171,9 @@ describe("the running daemon", () => {
     const other = `${sandbox.pidPath}2`;
     const { code, stderr } = await runDaemon(["-f", "-c", sandbox.configPath, "-l", other]);
     expect(code).toBe(18);
-    expect(stderr).toContain("A Corosync daemon already runs on this host. Only one can run at a time.");
+    expect(stderr).toContain(
+      "A Corosync daemon is already running on this host. Only one daemon can run at a time.",
+    );
     expect(stderr).not.toContain("Cannot bind the ring's socket");
     expect(existsSync(other)).toBe(false);
   });
@@ -268,7 +272,9 @@ describe("a start in the background", () => {
       expect(readFileSync(`/proc/${pid}/comm`, "latin1")).toBe("corosync\n");
       const { code: second, stderr: why } = await runDaemon(sandbox.args);
       expect(second).toBe(18);
-      expect(why).toContain("A Corosync daemon already runs on this host. Only one can run at a time.");
+      expect(why).toContain(
+        "A Corosync daemon is already running on this host. Only one daemon can run at a time.",
+      );
     } finally {
       process.kill(pid, "SIGTERM");
     }

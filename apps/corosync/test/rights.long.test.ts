@@ -135,7 +135,7 @@ describe("priority and memory", () => {
     expect(code).toBe(0);
     // As in C, the watchdog service warns at every start if it is not configured.
     expect(stderr.match(/^(warning|error) +\[(?!WD ).*$/gm)).toEqual([
-      "warning [MAIN  ] No locked memory, no priority or ip_dscp for packets, no lock on the pid file and no C programs as clients: the optional package koffi is not usable (no such package)",
+      "warning [MAIN  ] The daemon is running without locked memory, a priority or ip_dscp for packets, a lock on the pid file, and support for C programs as clients, because the optional package koffi is not usable (no such package)",
     ]);
   });
 });

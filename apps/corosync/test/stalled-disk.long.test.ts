@@ -65,7 +65,9 @@ it("answers, names the disk and is not quorate while the ring id cannot be writt
   expect((await cluster.votequorum.information()).quorate).toBe(false);
   expect(await other.quorum.isQuorate()).toBe(true);
   stalled.signal("SIGUSR2");
-  await stalled.logged(`Can't write flight data: the state directory ${second.stateDirectory} is stalled`);
+  await stalled.logged(
+    `Can't write flight data: the disk of the state directory ${second.stateDirectory} is not responding`,
+  );
 
   resume();
   await stalled.logged(`The stalled write to ${path} has ended after `);

@@ -7,9 +7,11 @@ import { parseCommandLine } from "../command-line.ts";
 export function serviceOptionFault(args: readonly string[], configPath: string): string | null {
   const command = parseCommandLine(args);
   if (command.kind === "wrong") return command.reason;
-  if (command.kind === "version") return "-v only prints the version: the service will not start";
-  if (command.kind === "help") return "--help only prints the options: the service will not start";
-  if (command.testOnly) return "these options only test the configuration: the service will not start";
+  if (command.kind === "version") return "-v only prints the version, so the corosync service will not start";
+  if (command.kind === "help")
+    return "--help only prints the options, so the corosync service will not start";
+  if (command.testOnly)
+    return "these options only test the configuration, so the corosync service will not start";
   if (command.configPath === null || command.configPath === configPath) return null;
-  return `the service reads ${command.configPath}, but the file being checked is ${configPath}`;
+  return `the corosync service reads ${command.configPath}, but the file being checked is ${configPath}`;
 }

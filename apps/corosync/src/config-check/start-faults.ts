@@ -83,7 +83,8 @@ function ofEncryption(map: ReadonlyConfigMap, { crypto, transport }: Configurati
       key,
       position: key === null ? undefined : map.position(key),
       text: `C Corosync nodes cannot join a ring that is encrypted with transport ${transport}`,
-      reason: "Corosync 3 in C encrypts with knet only. Nodes that run this daemon can join.",
+      reason:
+        "C Corosync 3 supports encryption only with the knet transport. Nodes that run this implementation can join the ring.",
       suggestion: null,
     },
   ];
@@ -123,7 +124,8 @@ function ofServiceStart(map: ReadonlyConfigMap, configuration: Configuration): r
   };
   if (refusal === null)
     return warnings.map((warning) => fault("warning", warning, "The daemon logs this warning at startup."));
-  const reason = "The daemon will not start with this file, although -t accepts it.";
+  const reason =
+    "The daemon will not start with this file, although corosync -t without --explain accepts the file.";
   return [fault("error", refusal, [reason, ...warnings.map(({ text }) => text)].join(" "))];
 }
 
@@ -137,7 +139,8 @@ function ofLinks(map: ReadonlyConfigMap): readonly StartFault[] {
       key,
       position: map.position(key),
       text: SCTP_UNSUPPORTED,
-      reason: "Node has no SCTP. Corosync 3.1.10 deprecates it, and libknet 1.35 no longer has it.",
+      reason:
+        "Node.js does not support SCTP. C Corosync 3.1.10 deprecates SCTP, and libknet 1.35 no longer supports it.",
       suggestion: "knet_transport: udp",
     }));
 }
@@ -147,7 +150,7 @@ function ofQuorumProvider(map: ReadonlyConfigMap): readonly StartFault[] {
   const provider = map.string(key);
   const choices = KEY_CATALOGUE.find(({ path }) => path === key)?.choices ?? [];
   if (provider === undefined || choices.includes(provider)) return [];
-  const reason = `The providers are ${choices.join(", ")}.`;
+  const reason = `The available quorum providers are ${choices.join(", ")}.`;
   return [
     {
       severity: "error",
@@ -167,7 +170,8 @@ function ofServices(services: ReadonlyConfigMap["services"]): readonly StartFaul
       return [];
     } catch (error) {
       const text = error instanceof Error ? error.message : String(error);
-      const reason = "A service section names a package of the daemon's installation, or an absolute path.";
+      const reason =
+        "The name in a service section must be a package that is installed for the daemon, or an absolute path.";
       return [{ severity: "error", key: "service.name", position, text, reason, suggestion: null }];
     }
   });

@@ -93,5 +93,5 @@ it("a request waits for a slow disk, but fails if the write does not end", async
   expect(answered).not.toHaveBeenCalled();
   await vi.advanceTimersByTimeAsync(1000);
   expect(answered).toHaveBeenCalledWith(false);
-  expect(log).toHaveBeenCalledWith("error", expect.stringContaining(`${folder} is stalled`));
+  expect(log).toHaveBeenCalledWith("error", expect.stringContaining(`${folder} is not responding`));
 });

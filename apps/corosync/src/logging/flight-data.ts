@@ -70,7 +70,10 @@ export class FlightData {
   }
 
   #stalled(): void {
-    this.#log("error", `Can't write flight data: the state directory ${this.#directory.path} is stalled`);
+    this.#log(
+      "error",
+      `Can't write flight data: the disk of the state directory ${this.#directory.path} is not responding`,
+    );
   }
 
   #failed(error: unknown): void {

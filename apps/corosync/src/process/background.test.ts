@@ -14,7 +14,7 @@ it("drops messages while the parent is not reading, and reports the count afterw
   write("10\n");
   write("11\n");
   expect(texts.slice(3)).toEqual([
-    "7 messages were dropped: the parent process is not reading\n",
+    "7 log messages were dropped, because the parent process was not reading them\n",
     "10\n",
     "11\n",
   ]);

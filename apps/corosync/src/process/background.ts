@@ -93,7 +93,8 @@ export function boundedWriter(
       dropped++;
       return;
     }
-    if (dropped > 0) hand(`${dropped} messages were dropped: the parent process is not reading\n`);
+    if (dropped > 0)
+      hand(`${dropped} log messages were dropped, because the parent process was not reading them\n`);
     dropped = 0;
     hand(text);
   };

@@ -95,12 +95,12 @@ export class ExitRecord {
     const other = otherHostOfExits(lines, this.#host);
     if (other === null) return lines;
     const kept = await rename(this.#path, this.#path + OTHER_HOST).then(
-      () => `It is kept as ${FILE_NAME}${OTHER_HOST}`,
-      (error: unknown) => `It cannot be kept: ${strerror(error)}`,
+      () => `The file was renamed to ${FILE_NAME}${OTHER_HOST}`,
+      (error: unknown) => `The file could not be renamed: ${strerror(error)}`,
     );
     const writer = [`node ${other.nodeId}`, other.name, other.address].filter((part) => part !== "");
     this.#warn(
-      `${this.#path} is not used, because it was written under another name and address (${writer.join(", ")}). ${kept}.`,
+      `${this.#path} is ignored, because it was written by a node with a different name and address (${writer.join(", ")}). ${kept}.`,
     );
     return [];
   }

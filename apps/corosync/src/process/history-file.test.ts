@@ -44,7 +44,7 @@ async function open(content?: string) {
 it("keeps the whole lines of a torn file, and logs the damage", async () => {
   const { lines, warnings } = await open(`${RECORD}\n\0\0\0\n${RECORD}\n${RECORD.slice(0, -9)}`);
   expect(lines).toEqual([RECORD, RECORD]);
-  expect(warnings).toEqual([expect.stringContaining("Lines dropped: 2")]);
+  expect(warnings).toEqual([expect.stringContaining("Invalid lines that were dropped: 2")]);
 });
 
 it("writes at most twice a second, and the last change when it is closed", async () => {
@@ -63,7 +63,7 @@ it("logs a stalled write, begins no other, and catches up afterwards", async () 
   replace.mockReturnValueOnce(stalled.promise);
   await changeOften(15_000);
   expect(replace).toHaveBeenCalledOnce();
-  expect(warnings).toEqual([expect.stringContaining("The disk does not answer")]);
+  expect(warnings).toEqual([expect.stringContaining("The disk is not responding")]);
   stalled.resolve();
   await vi.runAllTimersAsync();
   expect(replace.mock.lastCall?.[1]).toBe("15000\n");

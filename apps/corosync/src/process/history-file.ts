@@ -79,7 +79,7 @@ export class HistoryFile implements HistoryStore {
     const lines = all.filter((line) => mayBeRecord(line) && parseMembershipRecord(line) !== null);
     if (lines.length < all.length)
       this.#warn(
-        `The membership history ${this.#path} is damaged. Lines dropped: ${all.length - lines.length}.`,
+        `The membership history ${this.#path} is damaged. Invalid lines that were dropped: ${all.length - lines.length}.`,
       );
     return { lines, exit: lines.length === 0 ? null : await exits.previous() };
   }
@@ -109,14 +109,14 @@ export class HistoryFile implements HistoryStore {
   }
 
   #watch<T>(action: "read" | "write", result: Promise<T>): Promise<T> {
-    const stalled = () => this.#logFault(action, "The disk does not answer");
+    const stalled = () => this.#logFault(action, "The disk is not responding");
     return result.finally(setRunningTimeout(stalled, STALLED_AFTER_MS, STALLED_AFTER_MS / 10));
   }
 
   #logFault(action: "read" | "write", reason: string): void {
     const fault = `Cannot ${action} the membership history ${this.#path}: ${reason}.`;
     if (fault !== this.#loggedFault)
-      this.#warn(`${fault} Check its file system. Only the history is affected.`);
+      this.#warn(`${fault} Check the file system of that file. Only the membership history is affected.`);
     this.#loggedFault = fault;
   }
 }

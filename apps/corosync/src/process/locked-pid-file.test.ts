@@ -48,7 +48,7 @@ describe("the locked pid file", () => {
     expect(() => lockPidFile(path, 5, taken)).toThrow(
       expect.objectContaining({
         exitCode: 18,
-        message: "A Corosync daemon already runs on this host. Only one can run at a time.",
+        message: "A Corosync daemon is already running on this host. Only one daemon can run at a time.",
       }),
     );
     expect(readFileSync(path, "latin1")).toBe("1\n");

@@ -27,7 +27,7 @@ describe("lockMemory", () => {
 
   it("logs a failure", () => {
     expect(lock(false, false)).toEqual([
-      "warning Memory stays unlocked, because RLIMIT_MEMLOCK cannot be raised: Operation not permitted (1)",
+      "warning The daemon's memory is not locked, because RLIMIT_MEMLOCK cannot be raised: Operation not permitted (1)",
     ]);
     expect(lock(true, false)).toEqual([
       "warning Cannot lock memory, so paging may delay the daemon: Cannot allocate memory (12)",

@@ -40,7 +40,7 @@ describe("the pid file", () => {
     const [code, text] = refusal(() => PidFile.acquire(path, 4712, everybody));
     expect([code, text]).toEqual([
       18,
-      "A Corosync daemon already runs on this host. Only one can run at a time.",
+      "A Corosync daemon is already running on this host. Only one daemon can run at a time.",
     ]);
     expect(readFileSync(path, "latin1")).toBe("4711\n");
   });

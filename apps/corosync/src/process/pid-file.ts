@@ -16,7 +16,8 @@ import { processName } from "@corosync/support/system";
 import { DaemonExit, EXIT } from "../exit.ts";
 
 const PID_FILE_MODE = 0o640;
-const ALREADY_RUNNING = "A Corosync daemon already runs on this host. Only one can run at a time.";
+const ALREADY_RUNNING =
+  "A Corosync daemon is already running on this host. Only one daemon can run at a time.";
 
 /** The pid file of this process, until it is released. */
 export interface HeldPidFile {

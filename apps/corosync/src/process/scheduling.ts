@@ -54,7 +54,7 @@ export function othersMayWait(): boolean {
 export function jitlessWarning(): string | null {
   const options = [...process.execArgv, ...(process.env["NODE_OPTIONS"] ?? "").split(/\s+/)];
   if (!options.includes("--jitless")) return null;
-  return "Running without just-in-time compilation (--jitless): under load, a message takes about twice the CPU time. If the systemd unit has MemoryDenyWriteExecute=yes, remove that for full speed.";
+  return "Running without just-in-time compilation (--jitless): under load, a message takes about twice the CPU time. If the systemd unit has MemoryDenyWriteExecute=yes, remove that setting for full speed.";
 }
 
 /**
@@ -143,7 +143,7 @@ export function lockMemory(
   } else if (lifting !== null) {
     log(
       "warning",
-      `Memory stays unlocked, because RLIMIT_MEMLOCK cannot be raised: ${strerrorWithNumber(lifting)}`,
+      `The daemon's memory is not locked, because RLIMIT_MEMLOCK cannot be raised: ${strerrorWithNumber(lifting)}`,
     );
   } else {
     const reason = strerrorWithNumber(locking);

@@ -7,10 +7,10 @@ it("refuses to run setuid or setgid", () => {
   expect(setIdRefusal(ids)).toBeNull();
   expect(setIdRefusal(processIds())).toBeNull();
   expect(setIdRefusal({ ...ids, effectiveUid: 0 })).toBe(
-    "corosync refuses to run setuid: started by uid 1000, it has the rights of uid 0.",
+    "corosync refuses to run setuid: the process was started by uid 1000, but has the effective uid 0.",
   );
   expect(setIdRefusal({ ...ids, effectiveGid: 0 })).toBe(
-    "corosync refuses to run setgid: started by gid 100, it has the rights of gid 0.",
+    "corosync refuses to run setgid: the process was started by gid 100, but has the effective gid 0.",
   );
   // Dropping privileges through setuid is refused as well.
   expect(setIdRefusal({ ...ids, uid: 0 })).toMatch(/setuid/);

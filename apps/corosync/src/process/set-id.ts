@@ -22,10 +22,10 @@ export function processIds(): ProcessIds {
  */
 export function setIdRefusal(ids: ProcessIds): string | null {
   if (ids.uid !== ids.effectiveUid) {
-    return `corosync refuses to run setuid: started by uid ${ids.uid}, it has the rights of uid ${ids.effectiveUid}.`;
+    return `corosync refuses to run setuid: the process was started by uid ${ids.uid}, but has the effective uid ${ids.effectiveUid}.`;
   }
   if (ids.gid !== ids.effectiveGid) {
-    return `corosync refuses to run setgid: started by gid ${ids.gid}, it has the rights of gid ${ids.effectiveGid}.`;
+    return `corosync refuses to run setgid: the process was started by gid ${ids.gid}, but has the effective gid ${ids.effectiveGid}.`;
   }
   return null;
 }

@@ -8,5 +8,5 @@ export function unusedFilesNotice(directory: StateDirectory, nodeId: number): st
     .fileNames()
     .filter((name) => Number(KEPT_BY_NODE_ID.exec(name)?.[1] ?? nodeId) !== nodeId);
   if (unused.length === 0) return null;
-  return `This is node ${nodeId}, so it does not use these files in ${directory.path}: ${unused.sort().join(", ")}. Remove them unless this host will get such a node id again.`;
+  return `This host is node ${nodeId}, so the daemon does not use these files of other node ids in ${directory.path}: ${unused.sort().join(", ")}. Remove the files unless this host will get one of those node ids again.`;
 }

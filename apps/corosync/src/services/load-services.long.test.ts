@@ -94,7 +94,7 @@ describe("loadServices", () => {
 
   it("ends with 20 and names file and line when there is no such package", async () => {
     const text =
-      "corosync.conf:3: /usr/local/lib/node_modules/@nobody/nothing does not exist. Copy the package there with its node_modules, or give its absolute path as the name";
+      "corosync.conf:3: /usr/local/lib/node_modules/@nobody/nothing does not exist. Copy the package there with its node_modules, or give the package's absolute path as the name in the service section";
     await expect(load("@nobody/nothing")).rejects.toMatchObject({ exitCode: 20, message: text });
     expect(lines).toEqual([`error Cannot start the service @nobody/nothing: ${text}`]);
   });
@@ -154,14 +154,14 @@ describe("loadServices", () => {
   });
 
   it.each(["./near.mjs", "../up.mjs", "/nowhere/at/all.mjs"])("finds nothing under %s", async (name) => {
-    await expect(load(name)).rejects.toThrow(/the path must be absolute|ENOENT/);
+    await expect(load(name)).rejects.toThrow(/the path of a service module must be absolute|ENOENT/);
   });
 
   it("refuses a module that other users can write", async () => {
     const file = moduleFile("one.mjs");
     chmodSync(file, 0o664);
     await expect(load(file)).rejects.toThrow(
-      `${file} is not loaded: ${file} is writable by users other than root and the daemon's user`,
+      `${file} was not loaded, because ${file} is writable by users other than root and the daemon's user`,
     );
     chmodSync(file, 0o644);
     chmodSync(folder, 0o777);

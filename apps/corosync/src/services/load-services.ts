@@ -58,7 +58,7 @@ async function loadEngine(
   const path = untrustedPath(file, uid);
   if (path !== null) {
     throw new Error(
-      `${file} is not loaded: ${path} is writable by users other than root and the daemon's user`,
+      `${file} was not loaded, because ${path} is writable by users other than root and the daemon's user`,
     );
   }
   const url = pathToFileURL(file).href;

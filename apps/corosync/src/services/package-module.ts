@@ -15,14 +15,14 @@ const SERVICES_FOLDER = "/usr/local/lib/node_modules";
 export function packageModule(name: string, folder = SERVICES_FOLDER): string {
   if (name.startsWith("file:")) return fileOrFolder(fileURLToPath(name));
   if (isAbsolute(name)) return fileOrFolder(name);
-  if (name.startsWith(".")) throw new Error("the path must be absolute");
+  if (name.startsWith(".")) throw new Error("the path of a service module must be absolute");
   const installed = join(folder, name);
   if (existsSync(installed)) return fileOrFolder(installed);
   try {
     return createRequire(import.meta.url).resolve(name);
   } catch (cause) {
     throw new Error(
-      `${installed} does not exist. Copy the package there with its node_modules, or give its absolute path as the name`,
+      `${installed} does not exist. Copy the package there with its node_modules, or give the package's absolute path as the name in the service section`,
       { cause },
     );
   }

@@ -45,7 +45,7 @@ export function watchdogWarnings(map: ReadonlyConfigMap, calls: WatchdogCalls | 
       position: map.position(key),
       text: `watchdog_timeout has no effect: the timeout of ${path} cannot be set without the optional package koffi`,
       reason:
-        "The device keeps its own timeout, often 60 s, so a frozen host may be reset much later. Install koffi, or set the timeout with an option of the device's driver.",
+        "The watchdog device keeps its own timeout, often 60 s, so a frozen host may be reset much later. Install koffi, or set the timeout with an option of the device's driver.",
       suggestion: null,
     },
   ];

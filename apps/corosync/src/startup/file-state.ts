@@ -66,7 +66,7 @@ async function compareFile(
     };
   } catch (error) {
     // The message of a syntax error may quote a line, which could hold the key.
-    return { error: error instanceof ConfigError ? "it has a syntax error" : strerror(error) };
+    return { error: error instanceof ConfigError ? "the file has a syntax error" : strerror(error) };
   }
 }
 
@@ -117,7 +117,7 @@ async function compareKey({ crypto, system }: Configuration, fingerprint: number
     const key = authkeyFromBytes(content, path);
     const isSame = suiteFingerprint({ cipher, hash, key }) === fingerprint;
     key.wipe();
-    return isSame ? null : `${path} is not the key that the daemon runs with`;
+    return isSame ? null : `${path} does not contain the key that the daemon is using`;
   } catch (error) {
     return error instanceof AuthkeyError ? error.message : `${path}: ${strerror(error)}`;
   } finally {

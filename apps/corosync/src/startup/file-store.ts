@@ -153,7 +153,9 @@ export class FileStore implements ConfigurationStore {
       await this.#record(file);
       const present = await this.#diskDigest();
       if (present !== replaces)
-        throw new Error("something else has written the file meanwhile, and it is kept");
+        throw new Error(
+          "another program has changed corosync.conf in the meantime, so the file was not replaced",
+        );
       await this.#keep(path, present === known ? null : present);
       await rename(path + STAGED, path);
       await syncDirectory(dirname(path));

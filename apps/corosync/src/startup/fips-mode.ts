@@ -11,6 +11,6 @@ export function fipsWarning(): { readonly text: string; readonly reason: string 
   return {
     text: "this host is in FIPS mode, but this daemon's encryption is not FIPS-validated",
     reason:
-      "The Node in its packages has its own OpenSSL, which is not the host's validated module. Where validated cryptography is required, run the distribution's Corosync.",
+      "The Node.js in this daemon's packages includes its own OpenSSL, which is not the host's validated module. Where validated cryptography is required, run the distribution's Corosync.",
   };
 }

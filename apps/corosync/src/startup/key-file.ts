@@ -42,7 +42,7 @@ export class KeyFile {
       key.wipe();
       if (fingerprint !== this.#host.fingerprint())
         throw new Error(
-          "the daemon runs with another key, and could not return to it after a failure. " +
+          "the key file differs from the key that the daemon is using, so a failed change could not be rolled back. " +
             'Give all nodes the same key file, and run "corosync-cfgtool -R"',
         );
       this.#requireRecipient();

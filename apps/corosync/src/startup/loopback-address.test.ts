@@ -23,7 +23,9 @@ describe("loopbackFault", () => {
     ).toEqual({
       key: "nodelist.node.0.ring0_addr",
       text: "This node has the address 127.0.1.1, which no other machine can reach, but node 2 has 192.0.2.2. This node will run alone.",
-      reason: expect.stringContaining("The name alpha resolves to it, usually through /etc/hosts"),
+      reason: expect.stringContaining(
+        "The name alpha resolves to the loopback address 127.0.1.1, usually through /etc/hosts",
+      ),
     });
   });
 

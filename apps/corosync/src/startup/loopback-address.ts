@@ -29,7 +29,7 @@ export function loopbackFault({
   const reason =
     name === undefined || name === own.address
       ? "Give this node an address that the other nodes can reach."
-      : `The name ${name} resolves to it, usually through /etc/hosts. Map the name to an address that the other nodes can reach, or put that address in the nodelist.`;
+      : `The name ${name} resolves to the loopback address ${own.address}, usually through /etc/hosts. Map the name to an address that the other nodes can reach, or put that address in the nodelist.`;
   const text = `This node has the address ${own.address}, which no other machine can reach, but node ${other.nodeId} has ${other.address}. This node will run alone.`;
   return { key, text, reason };
 }

@@ -40,8 +40,8 @@ export async function checkReplaceable(path: string): Promise<void> {
     const fault =
       cause.code === "EXDEV"
         ? "is a mount point; mount its directory instead"
-        : "is immutable, or cannot be linked";
-    throw new Error(`the file cannot be replaced, because it ${fault}`, { cause });
+        : "is immutable, or cannot be hard-linked";
+    throw new Error(`${path} cannot be replaced, because it ${fault}`, { cause });
   });
   await rm(path + PROBE, { force: true });
 }

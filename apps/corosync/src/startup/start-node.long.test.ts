@@ -141,7 +141,7 @@ describe("startNode", () => {
     const second = settings(2, 2, join(folder, "node1"));
     await expect(start(second)).rejects.toMatchObject({
       exitCode: 18,
-      message: "A Corosync daemon already runs on this host. Only one can run at a time.",
+      message: "A Corosync daemon is already running on this host. Only one daemon can run at a time.",
     });
   });
 
