@@ -8,20 +8,20 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has no quorum. Run corosync-doctor there."
+          summary: "{{ $labels.instance }} has no quorum. Run corosync-doctor on that node."
       # This rule and the next allow ten minutes for a planned reboot.
       - alert: CorosyncDown
         expr: corosync_up == 0 or up{job=~"corosync.*"} == 0
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The daemon or the exporter of {{ $labels.instance }} does not answer."
+          summary: "The Corosync daemon or corosync-exporter on {{ $labels.instance }} is not responding."
       - alert: CorosyncNodeMissing
         expr: count by (job, node) (corosync_node_member == 0 and on (job, instance) ha_cluster_corosync_quorate == 1)
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.node }} is missing from {{ $labels.job }}. Stop no other node."
+          summary: "Node {{ $labels.node }} is missing from cluster {{ $labels.job }}. Do not stop any other node."
       - alert: CorosyncVoteMissing
         expr: |
           count by (job) (
@@ -31,43 +31,43 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} has all its nodes, but not all its votes. Check the quorum device."
+          summary: "All nodes of cluster {{ $labels.job }} are members, but the cluster has fewer votes than expected. Check the quorum device."
       - alert: CorosyncRingBroke
         expr: |
           max by (job) (increase(corosync_tokens_lost_total[10m]) + increase(corosync_consensus_timeouts_total[10m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: "The ring of {{ $labels.job }} broke. See corosync-quorumtool --history."
+          summary: "Cluster {{ $labels.job }} had to form a new ring after a token or consensus timeout. See corosync-quorumtool --history."
       - alert: CorosyncNodeQuarantined
         expr: max by (job, node) (corosync_node_quarantined) == 1
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.node }} is kept out as unstable. Run corosync-doctor."
+          summary: "Node {{ $labels.node }} is quarantined: it is kept out of the ring because it is unstable. Run corosync-doctor."
       - alert: CorosyncLinkDown
         expr: |
           count by (job, link) (corosync_link_connected == 0 and on (job, instance, node_id) corosync_node_member == 1)
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "Link {{ $labels.link }} is down between members of {{ $labels.job }}. Run corosync-doctor."
+          summary: "Link {{ $labels.link }} is down between members of cluster {{ $labels.job }}. Run corosync-doctor."
       - alert: CorosyncLinkLossy
         expr: max by (job, link) (corosync_link_loss_ratio and corosync_link_connected == 1) > 0.05
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "Link {{ $labels.link }} of {{ $labels.job }} loses {{ $value | humanizePercentage }} of its pings."
+          summary: "Link {{ $labels.link }} of cluster {{ $labels.job }} is losing {{ $value | humanizePercentage }} of its pings."
       - alert: CorosyncLinkCongested
         expr: max by (job, link) (corosync_link_queue_delay_seconds and corosync_link_connected == 1) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "A queue delays link {{ $labels.link }} of {{ $labels.job }} by {{ $value | humanizeDuration }}."
+          summary: "Link {{ $labels.link }} of cluster {{ $labels.job }} is congested: queueing delays its packets by {{ $value | humanizeDuration }}."
       - alert: CorosyncReloadFailed
         expr: corosync_config_last_reload_successful == 0
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has not completed its last reload, and may not start with its corosync.conf."
+          summary: "The daemon on {{ $labels.instance }} has not completed its last configuration reload, and may fail to restart with its corosync.conf."
       # CorosyncLinkCongested needs a second link for comparison. This rule also covers a cluster's only link.
       # Raise its limit if a healthy round trip between your sites comes close to it.
       - alert: CorosyncLinkSlow
@@ -75,12 +75,12 @@ groups:
         for: 45s
         labels: { severity: warning }
         annotations:
-          summary: "Pings on link {{ $labels.link }} of {{ $labels.job }} take {{ $value | humanizeDuration }}."
+          summary: "Pings on link {{ $labels.link }} of cluster {{ $labels.job }} have a round-trip time of {{ $value | humanizeDuration }}."
       - alert: CorosyncPaused
         expr: corosync_last_pause_age_seconds < 3600
         labels: { severity: warning }
         annotations:
-          summary: "The daemon on {{ $labels.instance }} was paused for most of a token timeout, or longer. Look for snapshots or overload."
+          summary: "The daemon on {{ $labels.instance }} was paused for most of a token timeout, or longer. Look for VM snapshots or an overloaded host."
       # A daemon that is restarted at once may break no ring, so CorosyncRingBroke does not cover this.
       - alert: CorosyncUncleanRestart
         expr: corosync_unclean_restart_age_seconds < 3600

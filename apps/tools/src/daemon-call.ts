@@ -22,7 +22,7 @@ export async function attempt<T>(
 export function cannotConnect({ code }: CsError): string {
   const remedy =
     code === "CS_ERR_ACCESS"
-      ? "Run this as root, or as a user that a uidgid section admits."
+      ? "Run this command as root, or as a user to whom a uidgid section of the configuration grants access."
       : "Check that corosync is running on this host.";
   return `Cannot connect to the daemon: ${code}. ${remedy}`;
 }

@@ -37,7 +37,7 @@ export function usageExitCode(error: unknown, exitCode: number, json: Output | n
 export function integer(min: number, max: number): (text: string) => number {
   return (text) => {
     if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
-    throw new InvalidArgumentError(`It must be an integer between ${min} and ${max}.`);
+    throw new InvalidArgumentError(`The value must be an integer between ${min} and ${max}.`);
   };
 }
 

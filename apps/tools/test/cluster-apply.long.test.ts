@@ -148,7 +148,9 @@ describe("corosync-cluster with a daemon", () => {
       expect.stringMatching(/^# Other.*absent.*two_node/s),
       2n,
     ]);
-    await expect(remove("absent", FLAGS, context)).rejects.toThrow("Make sure that it is down");
+    await expect(remove("absent", FLAGS, context)).rejects.toThrow(
+      "Make sure that every unreachable node is really down",
+    );
     await remove("absent", { ...FLAGS, force: true, json: true }, context);
     checkLine("corosync-cluster", output.at(-1)!);
     expect(await cluster.votequorum.information(1)).toMatchObject({ expectedVotes: 1, quorate: true });
@@ -183,7 +185,7 @@ describe("corosync-cluster with a daemon", () => {
     const other = { ...context, cluster: await open() };
     const results = await Promise.allSettled([apply(a, FLAGS, context), apply(b, FLAGS, other)]);
     expect(results.flatMap((one) => (one.status === "rejected" ? one.reason.message : []))).toEqual([
-      expect.stringContaining("older than a change that was made just now"),
+      expect.stringContaining("older than another change that was made just now"),
     ]);
     await expect(apply(c, FLAGS, context)).rejects.toThrow("may undo later changes");
     await apply(c, { ...FLAGS, force: true }, context);
@@ -204,7 +206,7 @@ describe("corosync-cluster with a daemon", () => {
     const change = changeConfiguration(cluster, { edit, force: true });
     await waitFor(async () => expect((await cluster.cmap.find("totem.token"))?.value).toBe(2500));
     write("Trial");
-    await expect(change).rejects.toThrow("something else has written the file meanwhile");
+    await expect(change).rejects.toThrow("another program has changed corosync.conf");
     expect(read()).toBe(`# Trial\n${old}`);
   });
 
@@ -216,7 +218,7 @@ describe("corosync-cluster with a daemon", () => {
     await Promise.all([
       expect(changeConfiguration(before.cluster, { edit })).rejects.toMatchObject({ code: "no-answer" }),
       expect(changeConfiguration(during.cluster, { edit, confirm })).rejects.toThrow(
-        "The outcome is not known, because the daemon of this node does not answer",
+        "The outcome is not known, because the daemon on this node is not responding",
       ),
     ]);
   });
@@ -233,7 +235,7 @@ describe("corosync-cluster with a daemon", () => {
     const confirm = async (question: string) => questions.push(question) > 0;
     await remove("absent", { ...FLAGS, yes: false, force: true }, { ...context, confirm });
     expect(questions).toEqual(["Make this change?", "Change the key now?"]);
-    expect(output.at(-1)).toContain("All nodes run with the new key");
+    expect(output.at(-1)).toContain("All nodes are now using the new key");
     expect([key().length, key().equals(old)]).toEqual([256, false]);
     expect(statSync(join(folder, "authkey")).mode & 0o777).toBe(0o400);
     await rotateKey({ ...FLAGS, dryRun: true, json: true }, context);
@@ -272,7 +274,7 @@ describe("corosync-cluster with a daemon", () => {
     rmSync(join(folder, "authkey"));
     writeFileSync(join(folder, "authkey"), randomBytes(256), { mode: 0o400 });
     await expect(rotateKey({ ...FLAGS, force: true }, context)).rejects.toThrow(
-      "authkey: the daemon runs with another key",
+      "authkey: the key file differs from the key that the daemon is using",
     );
     await cluster.cfg.reload();
     await rotateKey(FLAGS, context);
@@ -304,7 +306,7 @@ describe("corosync-cluster with a daemon", () => {
   it("says why it changes nothing on a ring that is not authenticated", async () => {
     const { cluster } = await start("crypto_hash: none");
     await expect(changeConfiguration(cluster, { edit: (text) => text })).rejects.toThrow(
-      "was not authenticated",
+      "without packet authentication",
     );
   });
 });

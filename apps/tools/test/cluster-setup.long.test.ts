@@ -135,7 +135,9 @@ describe("init", () => {
   it("leaves no files when the daemon does not start", async () => {
     const [alpha] = fakeHosts();
     alpha.failsToStart = true;
-    await expect(init(alpha)).rejects.toThrow("The daemon has failed.\nThis host is as it was before.");
+    await expect(init(alpha)).rejects.toThrow(
+      "The daemon has failed.\nThis host's files and daemon were restored to their previous state.",
+    );
     expect(readdirSync(alpha.configDirectory)).toEqual([]);
   });
 });
@@ -169,7 +171,7 @@ describe("join", () => {
       alpha.files.readKey(),
       true,
     ]);
-    expect(lines.join()).toContain("Sending the key to beta (127.0.0.2)");
+    expect(lines.join()).toContain("Sending the cluster's key to beta (127.0.0.2)");
     expect(lines.join()).not.toContain(token.secret.toString("hex"));
   });
 
@@ -226,10 +228,12 @@ describe("join", () => {
   it("refuses a token that has outlived its time or the key", async () => {
     const { alpha, beta, token } = await invitedHosts();
     const clock = vi.spyOn(Date, "now").mockReturnValue(Date.now() + HOUR_MS);
-    await expect(join(beta, token)).rejects.toThrow("The token has expired.");
+    await expect(join(beta, token)).rejects.toThrow("The invitation token has expired.");
     clock.mockRestore();
     await init(alpha, "other", true);
-    await expect(join(beta, token)).rejects.toThrow("The token is older than the cluster's key.");
+    await expect(join(beta, token)).rejects.toThrow(
+      "The cluster's key has changed since the invitation token was created.",
+    );
   });
 
   it("says what is wrong with a request, and keeps the token and the cluster as they were", async () => {
@@ -238,19 +242,21 @@ describe("join", () => {
     const refusals: [Partial<NewNode>, string][] = [
       [
         { name: "alpha" },
-        'at 127.0.0.1. If this host replaces it, first run "corosync-cluster remove alpha"',
+        'at 127.0.0.1. If this host replaces that node, first run "corosync-cluster remove alpha"',
       ],
       [{ addresses: ["127.0.0.1"] }, "127.0.0.1 already belongs to node alpha"],
       [{ addresses: ["127.0.0.2", "127.0.1.2"] }, "one address for each link"],
       [{ addresses: ["fd00::2"] }, "Link 0 uses IPv4"],
-      [{ name: "x\n}" }, "The request is not valid"],
+      [{ name: "x\n}" }, "The join request is not valid"],
     ];
     for (const [node, reason] of refusals) await expect(join(beta, token, node)).rejects.toThrow(reason);
     await expect(join(beta, { ...token, secret: newSecret() })).rejects.toThrow(
       "does not match the invitation",
     );
     const clone = new FakeHost("alpha.example.org", ["127.0.0.2"], []);
-    await expect(join(clone, token, { name: "beta" })).rejects.toThrow("would take itself for node alpha");
+    await expect(join(clone, token, { name: "beta" })).rejects.toThrow(
+      "would wrongly identify itself as node alpha",
+    );
     alpha.copyTo = ["old"];
     await expect(join(beta, token)).rejects.toThrow("must be copied by hand to old");
     alpha.copyTo = [];
@@ -264,7 +270,7 @@ describe("join", () => {
   it("replaces another cluster's file or key only with --force", async () => {
     const { beta, gamma, token } = await invitedHosts();
     writeFileSync(gamma.files.keyFile, "k".repeat(128));
-    await expect(join(gamma, token)).rejects.toThrow("has an authkey that is not the cluster's");
+    await expect(join(gamma, token)).rejects.toThrow("has an authkey that differs from the cluster's key");
     await init(beta);
     await expect(join(beta, token)).rejects.toThrow("already exists");
     expect((await join(beta, token, {}, true)).backups).toHaveLength(2);
@@ -281,7 +287,9 @@ describe("join", () => {
       await expect(join(beta, token)).rejects.toThrow(reason);
       expect([listed(alpha), readdirSync(beta.configDirectory), beta.loaded]).toEqual([["alpha"], [], null]);
       expect(alpha.text).not.toContain("two_node");
-      await expect(join(gamma, token)).rejects.toThrow("The token was used by beta (127.0.0.2)");
+      await expect(join(gamma, token)).rejects.toThrow(
+        "The invitation token was already used by beta (127.0.0.2)",
+      );
       beta[fault] = false;
       await join(beta, token);
     },
@@ -408,11 +416,11 @@ describe("the command line", () => {
   });
 
   it.each([
-    [[], "Give this host's address with --link. It has 192.0.2.1, fd00::1."],
+    [[], "Give this host's address with --link. The usable addresses of this host are: 192.0.2.1, fd00::1."],
     [["192.0.2.2"], "192.0.2.2 is not an address of this host"],
     [["127.0.0.1"], "Other hosts cannot use 127.0.0.1"],
     [["alpha"], "must be an IP address"],
-    [["fd00::1", "fd00::1"], "an address of its own"],
+    [["fd00::1", "fd00::1"], "must have a different address"],
   ])("refuses the links %j", (link, reason) => {
     expect(() => nodeFromOptions({ link }, host)).toThrow(reason);
   });

@@ -87,13 +87,13 @@ describe("corosync-blackbox", () => {
     point(writeDump("fdata-1", "old"));
     const gone = await run(here());
     expect(gone.stderr).toBe(
-      `Cannot request flight data from the daemon in ${folder}/pid: No such file or directory (2)\n`,
+      `Cannot request flight data from the daemon whose pid file is ${folder}/pid: No such file or directory (2)\n`,
     );
     process.title = "corosync";
     writeFileSync(join(folder, "pid"), `${process.pid}\n`);
     const silent = await run(here());
     expect(silent.stderr).toBe(
-      `Timed out waiting for the daemon in ${folder}/pid to write ${folder}/fdata\n`,
+      `Timed out waiting for the daemon whose pid file is ${folder}/pid to write ${folder}/fdata\n`,
     );
     for (const { code, stdout } of [gone, silent]) {
       expect(code).toBe(0);

@@ -101,14 +101,14 @@ describe("corosync-cfgtool", () => {
     expect(await run(["-R"], { ...KNET, restartKeys: "a.b c.d" })).toMatchObject({
       exit: 0,
       stdout: "Reloading corosync.conf...\nDone\n",
-      stderr: "Warning: these changes take effect at the next start: a.b, c.d\n",
+      stderr: "Warning: changes to these keys take effect only when the daemon is restarted: a.b, c.d\n",
     });
   });
 
   it("names what a reload could not apply", async () => {
     const { exit, stdout, stderr } = await run(["-R"], { ...KNET, unapplied: "cannot be changed: a.b" });
     expect(stdout).toBe("Reloading corosync.conf...\nDone\nNot applied: cannot be changed: a.b\n");
-    expect(stderr).toBe("The daemon applied only part of corosync.conf. Its log has the details.\n");
+    expect(stderr).toBe("The daemon applied only part of corosync.conf. See the daemon's log for details.\n");
     expect(exit).toBe(1);
   });
 
@@ -118,7 +118,7 @@ describe("corosync-cfgtool", () => {
       reloadError: "CS_ERR_INVALID_PARAM",
     });
     expect([exit, stdout]).toEqual([7, "Reloading corosync.conf...\n"]);
-    expect(stderr).toBe("The reload failed: CS_ERR_INVALID_PARAM\n");
+    expect(stderr).toBe("The reload of corosync.conf failed: CS_ERR_INVALID_PARAM\n");
   });
 
   it("shows why a reload was refused", async () => {
@@ -128,7 +128,7 @@ describe("corosync-cfgtool", () => {
       unapplied: "token is too short",
     } as const;
     expect((await run(["-R"], scenario)).stderr).toBe(
-      "The reload failed: CS_ERR_INVALID_PARAM\ntoken is too short\n",
+      "The reload of corosync.conf failed: CS_ERR_INVALID_PARAM\ntoken is too short\n",
     );
     const { stdout } = await run(["-R", "--json"], scenario);
     expect(JSON.parse(stdout)).toEqual({

@@ -172,7 +172,7 @@ describe("corosync-cmapctl values, JSON and tracking", () => {
     ["i16", "", 'A value of type i16 must be a number, but is ""'],
     ["dbl", "0x", 'A value of type dbl must be a number, but is "0x"'],
     ["bin", "/dev/null", "Cannot set a.b: CS_ERR_INVALID_PARAM"],
-    ["constructor", "1", 'There is no type "constructor". -h lists the types.'],
+    ["constructor", "1", 'Unknown value type "constructor". Use -h to list the types.'],
   ])("refuses a value of type %s after --: %s", async (type, arg, text) => {
     const stderr = `${text}\n`;
     expect(await run(["-s", "--", "a.b", type, arg], node)).toEqual({ exit: 1, stdout: "", stderr });
@@ -290,6 +290,9 @@ describe("corosync-cmapctl values, JSON and tracking", () => {
       quit: new AbortController().signal,
       onStdout: () => void other.executive.close(),
     });
-    expect(await result).toMatchObject({ exit: 0, stderr: "Tracking has ended: CS_ERR_LIBRARY\n" });
+    expect(await result).toMatchObject({
+      exit: 0,
+      stderr: "Tracking of the keys has ended: CS_ERR_LIBRARY\n",
+    });
   });
 });

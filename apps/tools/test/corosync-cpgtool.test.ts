@@ -166,19 +166,23 @@ describe("corosync-cpgtool", () => {
       return Promise.resolve(Object.assign(cluster, { cpg: { groups } }) as Cluster);
     };
     const first = await run([], () => failing(0));
-    expect(first).toEqual({ exit: 1, stdout: "", stderr: "Cannot list the groups: CS_ERR_LIBRARY\n" });
+    expect(first).toEqual({
+      exit: 1,
+      stdout: "",
+      stderr: "Cannot list the process groups: CS_ERR_LIBRARY\n",
+    });
     const later = await run(["-d;"], () => failing(1));
     expect(later).toEqual({
       exit: 1,
       stdout: "GRP_NAME;PID;NODEID\ng0;0;1\n",
-      stderr: "Cannot list the remaining groups: CS_ERR_LIBRARY\n",
+      stderr: "Cannot list the remaining process groups: CS_ERR_LIBRARY\n",
     });
     const cfg = { localNodeId: () => Promise.reject(new CsError("CS_ERR_ACCESS", "connect to cfg")) };
     const without = () => Promise.resolve(Object.assign(clusterOf([]), { cfg }) as unknown as Cluster);
     expect(await run([], without)).toEqual({
       exit: 1,
       stdout: "",
-      stderr: "The daemon's cfg service does not answer: CS_ERR_ACCESS\n",
+      stderr: "The daemon's cfg service is not responding: CS_ERR_ACCESS\n",
     });
   });
 

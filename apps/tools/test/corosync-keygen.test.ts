@@ -114,7 +114,7 @@ describe("corosync-keygen", () => {
         "Corosync Cluster Engine Authentication key generator.\n" +
         "Gathering 2048 bits for key from /dice.\n" +
         "Waiting for 1248 more random bits.\n",
-      stderr: "corosync-keygen: /dice is too short for the key\n",
+      stderr: "corosync-keygen: /dice contains too few bytes to generate the key\n",
     });
     expect(() => statSync(join(root, "etc/corosync/authkey"))).toThrow("ENOENT");
   });

@@ -310,9 +310,9 @@ describe("corosync-quorumtool on an executive", () => {
 
   it.each([
     ["cmap", "Cannot initialize CMAP service"],
-    ["quorum", "The daemon's quorum service does not answer"],
-    ["cfg", "The daemon's cfg service does not answer"],
-    ["votequorum", "The daemon's votequorum service does not answer"],
+    ["quorum", "The daemon's quorum service is not responding"],
+    ["cfg", "The daemon's cfg service is not responding"],
+    ["votequorum", "The daemon's votequorum service is not responding"],
   ])("fails without %s, and names the first service that is missing", async (service, message) => {
     await using single = await node();
     const order = ["cmap", "quorum", "cfg", "votequorum"];

@@ -108,9 +108,9 @@ describe("corosync-sam run", () => {
       [["run"], "missing required argument 'command'"],
       [["run", "--policy", "always", "true"], "'always' is invalid. Allowed choices are quit, restart"],
       [["run", "--policy", "constructor", "true"], "'constructor' is invalid"],
-      [["run", "-i", "0", "true"], "'0' is invalid. It must be an integer between 1 and 2147483647."],
+      [["run", "-i", "0", "true"], "'0' is invalid. The value must be an integer between 1 and 2147483647."],
       [["run", "-i", "1s", "true"], "'-i, --interval <ms>' argument '1s' is invalid"],
-      [["run", "-n", "4294967296", "true"], "It must be an integer between 0 and 2147483647."],
+      [["run", "-n", "4294967296", "true"], "The value must be an integer between 0 and 2147483647."],
       [
         ["run", "--check", "ping", "true"],
         "unknown check 'ping'; expected exec:COMMAND, http://…, https://…, tcp:HOST:PORT, pipe or sam",

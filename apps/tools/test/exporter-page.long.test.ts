@@ -132,7 +132,7 @@ describe("the page of the exporter", () => {
       [{ members: [1], quorate: [1], withDevice: [1], votes: 1, needed: 1 }],
     ]);
     expect(await answer("")).toEqual([200, []]);
-    expect(await answer("ring=2")).toEqual([400, { error: "node 2 is not a member" }]);
+    expect(await answer("ring=2")).toEqual([400, { error: "node 2 is not a member of the current ring" }]);
   });
 
   it("is served to localhost, and to other machines only over TLS with the token", async () => {

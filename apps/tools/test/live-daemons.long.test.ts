@@ -202,7 +202,7 @@ describe("tools when a daemon goes down", () => {
         code: 0,
         stdout,
         stderr:
-          "The daemon did not stop: CS_ERR_BUSY. A client, such as Pacemaker, objects. Stop it first.\n",
+          "The daemon did not stop: CS_ERR_BUSY. A client, such as Pacemaker, refused the shutdown. Stop that client first.\n",
       };
       expect(await run("corosync-cfgtool", ["-H"], second)).toEqual(refused);
       expect(await run("corosync-cfgtool", ["-H", "--force"], second)).toEqual({ ...refused, stderr: "" });

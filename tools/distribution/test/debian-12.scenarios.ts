@@ -102,7 +102,7 @@ describe("the Debian package on hosts with Debian 12 and without Node", { timeou
     const undisturbed = () => [resourceStart(), sh(alpha, "corosync-quorumtool -s | grep 'Ring ID'")];
     const [before, old] = [undisturbed(), keys()];
     gamma.start(["sh", "-c", WRITER]);
-    expect(sh(beta, "corosync-cluster rotate-key --yes")).toContain("All nodes run with the new key");
+    expect(sh(beta, "corosync-cluster rotate-key --yes")).toContain("All nodes are now using the new key");
     sh(gamma, "touch /tmp/stop");
     await waitFor(() => expect(sh(gamma, "cat /tmp/count")).toMatch(/\n/));
     const count = sh(gamma, "cat /tmp/count");
@@ -137,7 +137,7 @@ describe("the Debian package on hosts with Debian 12 and without Node", { timeou
       expect(daemonOf(machine)).toBe("/usr/lib/corosync-js/runtime/node\n");
       await pacemakerShows("Online: [ alpha beta gamma ]");
     }
-    expect(sh(gamma, "corosync-cluster rotate-key --yes")).toContain("All nodes run with the new key");
+    expect(sh(gamma, "corosync-cluster rotate-key --yes")).toContain("All nodes are now using the new key");
     expect([keys().length, resourceStart()]).toEqual([1, started]);
   });
 

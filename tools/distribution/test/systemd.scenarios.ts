@@ -59,7 +59,7 @@ it("under systemd and without real-time scheduling, the daemon starts, logs, and
   machine.run(["systemctl", "restart", "corosync-rotate-key.timer"]);
   await waitFor(() =>
     expect(machine.run(["journalctl", "--unit", "corosync-rotate-key"])).toContain(
-      "All nodes run with the new key",
+      "All nodes are now using the new key",
     ),
   );
   expect(key()).not.toBe(firstKey);

@@ -58,7 +58,7 @@ describe.each(["knet", "udpu"] as const)(
         }),
       );
       for (let round = 0; round < 3; round++) {
-        expect(await rotate()).toContain("All nodes run with the new key");
+        expect(await rotate()).toContain("All nodes are now using the new key");
         expect(keys()).toHaveLength(1);
         seen.add(keys()[0]!);
       }
@@ -83,7 +83,9 @@ describe.each(["knet", "udpu"] as const)(
         .start(3)
         .waitForLog(/Unable to decrypt|invalid digest/);
       await cluster().waitForRing([1, 2]);
-      await expect(rotate("--force")).rejects.toThrow(`${name(3)} is unreachable, and could not return`);
+      await expect(rotate("--force")).rejects.toThrow(
+        `${name(3)} is unreachable, and would not be able to rejoin`,
+      );
       host(3).writeEtc("authkey", Buffer.from(current!, "latin1"), 0o400);
       await restartThird();
     });
@@ -112,7 +114,7 @@ describe.each(["knet", "udpu"] as const)(
       // biome-ignore lint/plugin: chooses the moment of the kill
       await sleep(ms);
       await cluster().node(3).kill();
-      expect(await outcome).toContain("The nodes keep the old key");
+      expect(await outcome).toContain("rolled back and the nodes keep the old key");
       await restartThird();
       expect(keys()).toEqual(old);
     });
@@ -126,7 +128,7 @@ describe.each(["knet", "udpu"] as const)(
       terminal.write("y");
       await terminal.waitForLog(/rotate-key/);
       terminal.write("y");
-      await terminal.waitForLog(/All nodes run with the new key/);
+      await terminal.waitForLog(/All nodes are now using the new key/);
       expect(keys()).toEqual([expect.not.stringContaining(old!), old]);
 
       const doctor = () =>

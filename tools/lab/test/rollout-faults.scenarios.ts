@@ -31,7 +31,9 @@ describe("corosync-cluster apply under faults", { timeout: 300_000 }, () => {
     const old = files();
     const edit = (text: string) => text.replace(/ *ring1_addr.*\n/g, "");
     await expect(apply(host(1), edit, "--yes")).rejects.toThrow("No working link would remain");
-    await expect(apply(host(1), edit, "--yes", "--force")).rejects.toThrow("The nodes keep the old file");
+    await expect(apply(host(1), edit, "--yes", "--force")).rejects.toThrow(
+      "rolled back and the nodes keep the old file",
+    );
     for (const number of ALL)
       await cluster()
         .node(number)
@@ -49,7 +51,7 @@ describe("corosync-cluster apply under faults", { timeout: 300_000 }, () => {
       .node(3)
       .waitForLog(/Configuring link 0/, { from });
     await cluster().node(3).kill();
-    expect(await outcome).toContain("The nodes keep the old file");
+    expect(await outcome).toContain("rolled back and the nodes keep the old file");
     await cluster().waitForRing([1, 2]);
     await apply(host(1), edit, "--yes");
     await cluster()
@@ -100,7 +102,8 @@ describe("corosync-cluster apply under faults", { timeout: 300_000 }, () => {
       await waitFor(() => expect(files().size).toBe(1));
       const [text] = files();
       if (printed.includes("keep the old file")) expect(text).not.toContain(`# ${ms}\n`);
-      if (/The cluster (runs with|has the new file)/.test(printed)) expect(text).toContain(`# ${ms}\n`);
+      if (/The cluster (is now running with|has the new file)/.test(printed))
+        expect(text).toContain(`# ${ms}\n`);
       const version = /config_version: (\d+)/.exec(text!)![1];
       for (const number of ALL)
         await waitFor(async () =>
@@ -187,7 +190,7 @@ it.each([
           (removesLink || !present.includes(totem.crypto_hash));
         const outcome =
           links.includes(1 - dead) && !cutsOffAbsentNode
-            ? /The cluster runs with|Nothing to change/
+            ? /The cluster is now running with|Nothing to change/
             : /Nothing was changed/;
         expect(output, title).toMatch(outcome);
         expect(rings(), title).toEqual(before);

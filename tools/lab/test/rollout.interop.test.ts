@@ -45,7 +45,9 @@ describe("changes of corosync.conf on all nodes", () => {
       new RegExp(`${name(2)}, ${name(3)} cannot use the file.*other.key`, "s"),
     );
     const twoNode = (text: string) => text.replace("quorum {", "quorum {\n  two_node: 1");
-    await expect(apply(host(1), twoNode, "--yes")).rejects.toThrow("Two parts could be quorate at once");
+    await expect(apply(host(1), twoNode, "--yes")).rejects.toThrow(
+      "Two parts of the cluster could be quorate at once",
+    );
     await expect(apply(host(1), withTotem("token: 5000"))).rejects.toThrow("Add --yes");
     expect(files(1, 2, 3)).toEqual(new Set([old]));
   });
@@ -86,7 +88,7 @@ describe("changes of corosync.conf on all nodes", () => {
       changed: true,
       configVersion: "2",
       nodes: [{}, {}, { state: "away" }],
-      warnings: [expect.stringContaining(`Copy the new one to ${name(3)}`)],
+      warnings: [expect.stringContaining(`Copy the new file to ${name(3)}`)],
     });
     expect(await json()).toMatchObject({ changed: false, configVersion: "2" });
 
@@ -155,7 +157,9 @@ describe("changes of corosync.conf on all nodes", () => {
         .log.lines.slice(lines)
         .filter((line) => /\[(SERV|CFG|CMAP) |new membership|Message received/.test(line)),
     ).toEqual([]);
-    await expect(host(1).run(command("remove", name(4), "--yes"))).rejects.toThrow("Stop it there first");
+    await expect(host(1).run(command("remove", name(4), "--yes"))).rejects.toThrow(
+      "Stop that daemon on its own host first",
+    );
   });
 
   it("reach a node that has missed the addition of another, and cannot be in a ring with it", async () => {
@@ -173,7 +177,7 @@ describe("changes of corosync.conf on all nodes", () => {
     const lines = cluster().node(1).log.lines.length;
     await host(2).run(command("remove", name(4), "--yes"));
     expect(await host(3).run(command("remove", name(3), "--yes"))).toContain(
-      "is removed, and its daemon stops",
+      "will be removed, and its daemon will stop",
     );
     expect(await cluster().node(3).process.exited).toMatchObject({ code: 0 });
     await waitFor(async () => expect(await value(1, "runtime.votequorum.two_node")).toBe("1"));

@@ -20,7 +20,7 @@ const USAGE = `Usage: corosync-blackbox [OPTION]... [FILE]
 Prints the running daemon's flight data, or the dump in FILE.
 
   -l FILE       the daemon's pid file (default: ${DEFAULT_PATHS.pidFile})
-  -s DIRECTORY  its state directory (default: ${DEFAULT_PATHS.stateDirectory})
+  -s DIRECTORY  the daemon's state directory (default: ${DEFAULT_PATHS.stateDirectory})
   --json        print one line of JSON for each message
   -h            print this help
 `;
@@ -82,7 +82,9 @@ async function requestFlightData(pidFile: string, link: string, io: BlackboxIo):
     if (isCProgram(pid)) await io.setKey(DUMP_KEY, String(Date.now()), AbortSignal.timeout(io.answerMs));
     else io.signal(pid, "SIGUSR2");
   } catch (error) {
-    io.stderr(`Cannot request flight data from the daemon in ${pidFile}: ${strerrorWithNumber(error)}\n`);
+    io.stderr(
+      `Cannot request flight data from the daemon whose pid file is ${pidFile}: ${strerrorWithNumber(error)}\n`,
+    );
     return;
   }
   for (let waitedMs = 0; waitedMs < io.answerMs; waitedMs += POLL_INTERVAL_MS) {
@@ -91,7 +93,7 @@ async function requestFlightData(pidFile: string, link: string, io: BlackboxIo):
     if (now !== before && now !== "") return;
     await delay(POLL_INTERVAL_MS);
   }
-  io.stderr(`Timed out waiting for the daemon in ${pidFile} to write ${link}\n`);
+  io.stderr(`Timed out waiting for the daemon whose pid file is ${pidFile} to write ${link}\n`);
 }
 
 /** @throws when the pid file is unreadable or names no running daemon */

@@ -26,7 +26,7 @@ Shows this node's links, and controls the daemons. See corosync-cfgtool(8).
   -L, --reopen        make this node reopen its log files
   -k, --kill NODE     make the daemon with this node id exit at once
   -H, --shutdown      stop this node's daemon, unless a client objects
-      --force         with -H: stop it even then
+      --force         with -H: stop the daemon even if a client objects
       --json          print one line of JSON
   -i, --if LINK       accepted and ignored
   -h                  print this help
@@ -161,7 +161,7 @@ function act(cluster: Cluster, options: CfgtoolOptions, io: CfgtoolIo): Promise<
 async function status(cluster: Cluster, options: CfgtoolOptions, io: CfgtoolIo): Promise<number> {
   const view = await attempt(
     () => readNodes(cluster, (text) => io.stderr(text)),
-    ({ code }) => `Cannot read the status: ${code}`,
+    ({ code }) => `Cannot read the status of the links: ${code}`,
   );
   if (view.nodes.length === 0)
     throw new ToolFailure("The daemon has no nodelist, so there are no links to show", "CS_ERR_NOT_EXIST");
@@ -174,7 +174,7 @@ async function reload(cluster: Cluster, { json }: CfgtoolOptions, io: CfgtoolIo)
   try {
     await attempt(
       () => awaitRing((signal) => cluster.cfg.reload(signal), io.waitFor),
-      ({ code }) => `The reload failed: ${code}`,
+      ({ code }) => `The reload of corosync.conf failed: ${code}`,
       ({ number }) => number,
     );
   } catch (error) {
@@ -191,10 +191,12 @@ async function reload(cluster: Cluster, { json }: CfgtoolOptions, io: CfgtoolIo)
     io.stdout("Done\n");
     if (warning !== null) io.stderr(`Warning: ${warning}\n`);
     if (restartKeys.length > 0)
-      io.stderr(`Warning: these changes take effect at the next start: ${restartKeys.join(", ")}\n`);
+      io.stderr(
+        `Warning: changes to these keys take effect only when the daemon is restarted: ${restartKeys.join(", ")}\n`,
+      );
     if (text !== null) {
       io.stdout(`Not applied: ${text}\n`);
-      io.stderr("The daemon applied only part of corosync.conf. Its log has the details.\n");
+      io.stderr("The daemon applied only part of corosync.conf. See the daemon's log for details.\n");
     }
   }
   return text === null ? 0 : 1;
@@ -241,7 +243,7 @@ async function shutDown(cluster: Cluster, { force, json }: CfgtoolOptions, io: C
   await attempt(
     () => shutDownWithRetries(cluster, force, io),
     ({ code }) =>
-      `The daemon did not stop: ${code}${code === "CS_ERR_BUSY" ? ". A client, such as Pacemaker, objects. Stop it first." : ""}`,
+      `The daemon did not stop: ${code}${code === "CS_ERR_BUSY" ? ". A client, such as Pacemaker, refused the shutdown. Stop that client first." : ""}`,
     () => (json ? 1 : 0),
   );
   if (json) io.stdout(SUCCESS_JSON);

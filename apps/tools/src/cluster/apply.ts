@@ -18,6 +18,6 @@ async function readText(path: string): Promise<string> {
   });
   const text = bytes.toString();
   if (!bytes.equals(Buffer.from(text)))
-    throw new ChangeError("invalid", `${path} is not in UTF-8. Convert it.`);
+    throw new ChangeError("invalid", `${path} is not encoded in UTF-8. Convert the file to UTF-8.`);
   return text;
 }

@@ -61,8 +61,8 @@ export async function runChange(
   if (!changed) lines.unshift(`Nothing to change. ${unchanged()}`);
   else if (dryRun) lines.splice(0, 1, "Nothing was changed, because this is a dry run.");
   else if (change.rotatesKey)
-    lines.unshift(`All nodes run with the new key, and with config_version ${version}.`);
-  else lines.unshift(`The cluster runs with config_version ${version}.`, ...remainingSteps(plan));
+    lines.unshift(`All nodes are now using the new key and config_version ${version}.`);
+  else lines.unshift(`The cluster is now running with config_version ${version}.`, ...remainingSteps(plan));
   stdout(`${lines.join("\n")}\n`);
   return plan;
 }

@@ -115,7 +115,7 @@ class Change {
     const options = this.#options;
     const state = await this.#whileAnswering((signal) => this.#state(signal));
     this.#firstDigest ??= state.stamp.digest;
-    if (state.ring === 0) return "another change is in progress, or the members keep changing";
+    if (state.ring === 0) return "another change is in progress, or the membership keeps changing";
     const edited = options.edit(state.text);
     const least = BigInt(state.highestVersion) + 1n;
     const given = parseText(edited).u64("totem.config_version") ?? 0n;
@@ -125,7 +125,7 @@ class Change {
     if (version > least && version > VERSION_JUMP_MAX)
       throw new ChangeError(
         "invalid",
-        `config_version ${version} leaves no room for later changes. Set it to ${least}, or leave it out.`,
+        `config_version ${version} is too high: it can never be lowered, and leaves no room for later changes. Set config_version to ${least}, or leave it out.`,
       );
     const situation = await this.#whileAnswering((signal) => readVoteSituation(cluster, signal));
     const proposal = { text, base: state.stamp, ring: state.ring, holdMs: 0, needsQuorum: false };
@@ -177,9 +177,9 @@ class Change {
       ...(options.rotatesKey && { keys: newKeyFor(votes) }),
     }).catch((cause: unknown) => {
       if (cause instanceof ChangeError)
-        throw uncertain("the daemon of this node does not answer", advice, cause);
+        throw uncertain("the daemon on this node is not responding", advice, cause);
       if (!(cause instanceof CsError) || cause.code !== "CS_ERR_LIBRARY") throw cause;
-      throw uncertain("the daemon of this node has stopped", advice, cause);
+      throw uncertain("the daemon on this node has stopped", advice, cause);
     });
     const reason = describeRolloutReasons(outcome.reasons, nameIn(plan));
     if (outcome.result === "busy") return reason;
@@ -188,7 +188,7 @@ class Change {
     if (outcome.result === "rolled-back")
       throw new ChangeError(
         "rolled-back",
-        `The nodes keep the old ${options.rotatesKey ? "key" : "file"}, because ${reason}.`,
+        `The change was rolled back and the nodes keep the old ${options.rotatesKey ? "key" : "file"}, because ${reason}.`,
       );
     if (outcome.reasons.length > 0)
       throw new ChangeError(
@@ -213,7 +213,7 @@ class Change {
     const signal = AbortSignal.any([this.signal, ended.signal]);
     const watch = async (): Promise<never> => {
       const message =
-        "Nothing was changed, because the daemon of this host does not answer. Run corosync-doctor.";
+        "Nothing was changed, because the daemon on this host is not responding. Run corosync-doctor.";
       const timer = setTimeout(() => ended.abort(new ChangeError("no-answer", message)), ANSWER_TIMEOUT_MS);
       try {
         for (;;) {
@@ -241,7 +241,7 @@ class Change {
     show?.(plan);
     if (checked.result === "refused") throw refusal(checked, plan);
     if (plan.hazards.length > 0 && !force) {
-      const lines = ["Nothing was changed.", ...plan.hazards, "--force makes the change all the same."];
+      const lines = ["Nothing was changed.", ...plan.hazards, "Add --force to make the change anyway."];
       throw new ChangeError("refused", lines.join("\n"));
     }
     const askedMs = performance.now();
@@ -269,7 +269,7 @@ class Change {
     } catch (cause) {
       if (!(cause instanceof CsError)) throw cause;
       if (cause.code === "CS_ERR_ACCESS")
-        throw new ChangeError("denied", "Only root may change the cluster.", { cause });
+        throw new ChangeError("denied", "Only root may change the cluster's configuration.", { cause });
       if (cause.code !== "CS_ERR_LIBRARY" && cause.code !== "CS_ERR_NOT_EXIST") throw cause;
       const isC = (await cluster.membershipHistory(signal)) === null;
       throw new ChangeError("unsupported", isC ? C_DAEMON : NOT_AUTHENTICATED, { cause });
@@ -278,15 +278,15 @@ class Change {
 }
 
 const BY_HAND = 'edit corosync.conf on every node and run "corosync-cfgtool -R".';
-const C_DAEMON = `This node runs C Corosync, which cannot distribute files. Run the command on another node, or ${BY_HAND}`;
+const C_DAEMON = `This node runs C Corosync, which cannot distribute corosync.conf to the other nodes. Run the command on another node, or ${BY_HAND}`;
 const NOT_AUTHENTICATED =
-  "The daemon does not distribute files, because its ring was not authenticated when it started, and anyone on the " +
-  `network could send one. Set totem.crypto_hash and restart the daemons, or ${BY_HAND}`;
+  "The daemon will not distribute corosync.conf, because it was started without packet authentication, so anyone on the " +
+  `network could send a forged file. Set totem.crypto_hash and restart the daemons, or ${BY_HAND}`;
 
 const FILE_ADVICE =
-  "If any node has installed the new file, all get it when they meet again. Then repeat this command.";
+  "If any node has installed the new file, all nodes will get that file when they are in one ring again. After that, repeat this command.";
 const KEY_ADVICE =
-  "Compare the authkey of all nodes with sha256sum. Where it differs, copy it from a quorate node and restart the " +
+  "Compare the authkey of all nodes with sha256sum. On each node whose key differs, copy the key from a quorate node and restart the " +
   "daemon. Then repeat this command.";
 
 /** Makes a key, and encrypts it for each node that has voted. */

@@ -141,8 +141,13 @@ describe("the plan of a change", () => {
     ["would have 2 of the 3 votes needed", cluster(3), grow, { members: [1, 2] }],
     ["would have 1 of the 2 votes needed", cluster(2), grow, { members: [1] }],
     ["would have 3 of the 4 votes needed", cluster(3), setting("quorum", "expected_votes: 7"), {}],
-    ["Two parts could be quorate at once", cluster(3), setting("quorum", "two_node: 1"), {}],
-    ["Two parts could be quorate at once", cluster(4), setting("quorum", "expected_votes: 2"), {}],
+    ["Two parts of the cluster could be quorate at once", cluster(3), setting("quorum", "two_node: 1"), {}],
+    [
+      "Two parts of the cluster could be quorate at once",
+      cluster(4),
+      setting("quorum", "expected_votes: 2"),
+      {},
+    ],
     ["This ring is not quorate", cluster(3), without("gamma"), { members: [1], quorate: false }],
     [
       "beta could start and be quorate",
@@ -151,8 +156,8 @@ describe("the plan of a change", () => {
       { members: [1] },
     ],
     ["beta is still quorate, and would never learn", cluster(2), without("beta"), { members: [1] }],
-    ["gamma runs pacemakerd", cluster(3), without("gamma"), { vote: { dependents: ["pacemakerd"] } }],
-    ["The daemon of gamma cannot be stopped", cluster(3), without("gamma"), { cMembers: [3] }],
+    ["gamma is running pacemakerd", cluster(3), without("gamma"), { vote: { dependents: ["pacemakerd"] } }],
+    ["The daemon on gamma cannot be stopped", cluster(3), without("gamma"), { cMembers: [3] }],
     ["Without quorum.provider", cluster(3), (text) => text.replace(/provider.*/, ""), {}],
     ["Without totem.crypto_hash", setting("totem", "crypto_hash: sha256")(cluster(3)), () => cluster(3), {}],
     [
@@ -161,7 +166,12 @@ describe("the plan of a change", () => {
       setting("totem", "crypto_hash: none"),
       {},
     ],
-    ["config_version 2 and the cluster has 3, so it may undo", cluster(4), () => cluster(3), {}],
+    [
+      "config_version 2 and the cluster has 3, so applying the file may undo",
+      cluster(4),
+      () => cluster(3),
+      {},
+    ],
     [
       "config_version 1 and the cluster has 2",
       cluster(3),
@@ -174,7 +184,7 @@ describe("the plan of a change", () => {
       (text) => `# Old\n${withConfigVersion(text, 0n)}`,
       {},
     ],
-    ["a change that was made just now", cluster(3), grow, { options: { isOvertaken: true } }],
+    ["another change that was made just now", cluster(3), grow, { options: { isOvertaken: true } }],
     ["on alpha, beta, gamma differs", cluster(3), grow, { vote: { diskDigest: "edited" } }],
     ["on alpha, beta, gamma differs", cluster(3), grow, { vote: running("0", 0) }],
     ["Edit /etc/pve/corosync.conf instead", cluster(3), grow, { options: { isProxmox: true } }],
@@ -195,14 +205,14 @@ describe("the plan of a change", () => {
       members: [1, 2],
       isByHand: true,
     });
-    expect(warnings).toEqual([expect.stringContaining("Copy the new one to gamma")]);
+    expect(warnings).toEqual([expect.stringContaining("Copy the new file to gamma")]);
   });
 
   it("mends rules that a reload has accepted and a start would refuse, without a forecast", () => {
     const old = setting("quorum", "two_node: 1")(withDevice(2));
     expect(plan(old, () => withDevice(2), { casting: [1, 2] })).toMatchObject({
       hazards: [],
-      warnings: [expect.stringContaining("Quorum cannot be predicted")],
+      warnings: [expect.stringContaining("quorum cannot be predicted")],
     });
   });
 
@@ -211,7 +221,10 @@ describe("the plan of a change", () => {
       setting("quorum", "two_node: 1")(cluster(3)),
       setting("totem", "token: 5000"),
     );
-    expect([hazards, warnings]).toEqual([[], [expect.stringContaining("The present file allows that too")]]);
+    expect([hazards, warnings]).toEqual([
+      [],
+      [expect.stringContaining("The current corosync.conf has the same risk")],
+    ]);
   });
 
   it("keeps quorum from 2 nodes to 1 without one that is known to be down", () => {
@@ -229,20 +242,19 @@ describe("the plan of a change", () => {
     });
   });
 
-  it.each<[string, (text: string) => string]>([["Restart all at once", setting("totem", "transport: udpu")]])(
-    "has the warning: %s",
-    (warning, edit) => {
-      expect(plan(cluster(3), edit, { vote: { restartKeys: ["totem.transport"] } })).toMatchObject({
-        hazards: [],
-        warnings: [expect.stringContaining(warning)],
-      });
-    },
-  );
+  it.each<[string, (text: string) => string]>([
+    ["Restart all daemons at once", setting("totem", "transport: udpu")],
+  ])("has the warning: %s", (warning, edit) => {
+    expect(plan(cluster(3), edit, { vote: { restartKeys: ["totem.transport"] } })).toMatchObject({
+      hazards: [],
+      warnings: [expect.stringContaining(warning)],
+    });
+  });
 
   it("warns of a moment without quorum", () => {
     expect(plan(cluster(4), without("gamma"), { members: [1, 2, 3] })).toMatchObject({
       hazards: [],
-      warnings: [expect.stringContaining("lost for a moment")],
+      warnings: [expect.stringContaining("lost briefly")],
     });
   });
 
@@ -277,11 +289,11 @@ describe("the plan of a change", () => {
   totem.netmtu: not set -> 1400, needs a restart
 
 Nodes:
-  alpha is unreachable and is removed; it keeps its old file
+  alpha is unreachable and will be removed; it keeps its old file
   beta accepts the file
   gamma accepts the file
-  delta runs a daemon that cannot take the file, such as C Corosync; copy it there by hand
-  all warn: line 1: odd
+  delta runs a daemon that cannot receive the file, such as C Corosync; copy the file to that node by hand
+  warning from all nodes: line 1: odd
 
 Quorum:
   before: quorate with 3 of 4 votes, 3 needed
@@ -304,7 +316,7 @@ describe("the plan of a new key", () => {
   it("is refused if no nodelist says which nodes are away, or if one without an id is", () => {
     const errors = (text: string, members: number[]) => keyRotationErrors(rotation(text, { members }));
     expect(errors(ONE.replace(/^nodelist.*?^}\n/ms, ""), [1])).toEqual([
-      expect.stringContaining("Without a nodelist"),
+      expect.stringContaining("has no nodelist"),
     ]);
     const withoutIds = cluster(3).replace(/.*nodeid.*\n/g, "");
     expect(errors(withoutIds, [1, 2])).toEqual([expect.stringContaining("is unreachable")]);
@@ -358,7 +370,7 @@ describe("the plan of a change of links", () => {
 
   it("warns of the links whose state no node reports", () => {
     const { hazards, warnings } = plan(TWO_LINKS, withoutLink(0), { cMembers: [2, 3] });
-    const warning = "The links between beta, gamma are not known. Check link 1";
+    const warning = "The state of the links between beta, gamma is not known. Check link 1";
     expect([hazards, warnings]).toEqual([[], [expect.stringContaining(warning)]]);
   });
 });
@@ -369,7 +381,7 @@ describe("the plan of a change while a node is unreachable", () => {
   const withLink = (text: string) =>
     text.replace(/ring0_addr: 192.0.2.(\d)/g, "$&\nring1_addr: 198.51.100.$1");
   const withKey = (letter: string) => totem(`key: ${letter.repeat(127)}`, SECURE);
-  const CRYPTO = "gamma is unreachable, and cannot return with another cipher, hash or key.";
+  const CRYPTO = "gamma is unreachable, and will not be able to rejoin with its old cipher, hash or key.";
 
   it.each([
     ["changes the hash", SECURE, totem("crypto_hash: sha512", SECURE), CRYPTO],
@@ -380,11 +392,13 @@ describe("the plan of a change while a node is unreachable", () => {
       "removes a link",
       withLink(SECURE),
       withLink(SECURE).replace(/.*ring0_addr.*\n/g, ""),
-      "gamma is unreachable, and cannot return unless its own file has link 1 and that works.",
+      "gamma is unreachable, and will not be able to rejoin unless its own corosync.conf has link 1 and that link works.",
     ],
   ])("has a hazard, and does not promise the file, if it %s", (_, old, text, hazard) => {
     const planned = plan(old, () => text, { members: [1, 2] });
-    expect(planned.hazards).toEqual([`${hazard} Start it first, or copy the new file to it afterwards.`]);
+    expect(planned.hazards).toEqual([
+      `${hazard} Start that node first, or copy the new file to it afterwards.`,
+    ]);
     expect(planText(planned, true)).not.toContain("gets the file");
     expect(plan(old, () => text).hazards).toEqual([]);
   });

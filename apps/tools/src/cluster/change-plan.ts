@@ -115,7 +115,7 @@ export function planChange(input: PlanInput): ChangePlan {
   const old = parseText(state.text);
   const links = planLinks(old, next, state.members, votes, names);
   // A node that returns gets the file over the network, with the key and links of its old one.
-  const barrier = changesCrypto(old, next) ? "with another cipher, hash or key" : links.barrier;
+  const barrier = changesCrypto(old, next) ? "with its old cipher, hash or key" : links.barrier;
   const nodes = ids.map((nodeId): NodePlan => {
     const vote = votes.find((one) => one.nodeId === nodeId);
     if (vote !== undefined) return { name: nameOf(nodeId), nodeId, ...voteOf(vote, input) };
@@ -155,23 +155,27 @@ export function planChange(input: PlanInput): ChangePlan {
   const away = nodes.filter((node) => node.state === "away").map(({ nodeId }) => nodeId);
   if (away.length > 0 && state.stamp.sequence === 0)
     warnings.push(
-      `The present file was not written by this command, so a node that is unreachable keeps it. Copy the new one to ${names(away)}.`,
+      `The current corosync.conf was not written by corosync-cluster, so an unreachable node will not replace it automatically. Copy the new file to ${names(away)}.`,
     );
   for (const { name } of nodes.filter((node) => node.state === "cut-off"))
     hazards.push(
-      `${name} is unreachable, and cannot return ${barrier}. Start it first, or copy the new file to it afterwards.`,
+      `${name} is unreachable, and will not be able to rejoin ${barrier}. Start that node first, or copy the new file to it afterwards.`,
     );
   for (const { nodeId, nodeIds, dependents } of votes) {
     if (nodeIds !== null || dependents.length === 0) continue;
     const programs = [...new Set(dependents)].join(", ");
-    hazards.push(`${nameOf(nodeId)} runs ${programs}, which would lose its daemon. Stop that there first.`);
+    hazards.push(
+      `${nameOf(nodeId)} is running ${programs}, which would be left without a Corosync daemon. Stop ${programs} on that node first.`,
+    );
   }
   const unstoppable = state.members.filter((id) => isRemoved(id) && !state.participants.includes(id));
   if (unstoppable.length > 0)
-    hazards.push(`The daemon of ${names(unstoppable)} cannot be stopped from here. Stop it there first.`);
+    hazards.push(
+      `The daemon on ${names(unstoppable)} cannot be stopped remotely. Stop that daemon on its own host first.`,
+    );
   if (state.members.some(isRemoved) && !changesOnlyNodes(changes))
     hazards.push(
-      "A file that removes a running node cannot be rolled back. Remove the node in a change of its own.",
+      "A change that removes a running node cannot be rolled back. Remove the node in a separate change, without changing other settings.",
     );
   return { ...plan, quorum: quorum.figures, hazards, warnings };
 }
@@ -180,21 +184,25 @@ export function planChange(input: PlanInput): ChangePlan {
 export function keyRotationErrors({ nodes, text }: ChangePlan): readonly string[] {
   const errors = nodes.flatMap(({ name, state }) => {
     if (state === "away" || state === "cut-off")
-      return `${name} is unreachable, and could not return with the old key. Start it or remove it first.`;
+      return `${name} is unreachable, and would not be able to rejoin with the old key. Start or remove that node first.`;
     if (state !== "by-hand") return [];
     return `${name} runs C Corosync, which cannot receive a key. Copy a new key to all nodes by hand; see corosync-cluster(8).`;
   });
   const listed = listNodes(text).length;
   if (listed === 0)
     errors.push(
-      "Without a nodelist, a node may be unreachable without being noticed. Copy a new key to all nodes by hand; see corosync-cluster(8).",
+      "corosync.conf has no nodelist, so this command cannot tell whether all nodes are reachable. Copy a new key to all nodes by hand; see corosync-cluster(8).",
     );
   // The plan has a node without a nodeid only while it is a member.
   else if (listed > nodes.length)
-    errors.push("A node is unreachable, and could not return with the old key. Start it or remove it first.");
+    errors.push(
+      "A node is unreachable, and would not be able to rejoin with the old key. Start or remove that node first.",
+    );
   const settings = parseText(text);
   if (settings.get("totem.key") !== undefined && settings.get("totem.keyfile") === undefined)
-    errors.push('The key is in corosync.conf. Change totem.key with "corosync-cluster apply".');
+    errors.push(
+      'The key of the cluster is stored in corosync.conf, not in a key file. Change totem.key with "corosync-cluster apply".',
+    );
   return errors;
 }
 
@@ -213,19 +221,20 @@ function overwrittenChanges(
 ): string[] {
   const hazards: string[] = [];
   const [given, current] = [configVersion(edited), configVersion(state.text)];
-  const undoes = `so it may undo later changes. Edit a new copy of ${state.path}.`;
+  const undoes = `so applying the file may undo later changes. Edit a new copy of ${state.path}.`;
   if (given < current)
     hazards.push(
-      `The file has ${given === 0n ? "no config_version" : `config_version ${given}`} and the cluster has ${current}, ${undoes}`,
+      `The new file has ${given === 0n ? "no config_version" : `config_version ${given}`} and the cluster has ${current}, ${undoes}`,
     );
-  else if (isOvertaken) hazards.push(`The file is older than a change that was made just now, ${undoes}`);
+  else if (isOvertaken)
+    hazards.push(`The new file is older than another change that was made just now, ${undoes}`);
   if (differing !== "")
     hazards.push(
-      `corosync.conf on ${differing} differs from the file that this node runs with, and would be replaced. Compare the files first.`,
+      `corosync.conf on ${differing} differs from the file that this node has loaded, and would be replaced. Compare the files first.`,
     );
   if (isProxmox)
     hazards.push(
-      `Proxmox VE manages corosync.conf on this host, and would undo the change or miss later ones. Edit ${PROXMOX_FILE} instead.`,
+      `Proxmox VE manages corosync.conf on this host, and would either undo this change or miss later changes. Edit ${PROXMOX_FILE} instead.`,
     );
   return hazards;
 }
@@ -273,7 +282,7 @@ function restartWarnings(changes: ChangePlan["changes"]): readonly string[] {
     .filter(({ key, needsRestart }) => needsRestart && NETWORK_KEY.test(key))
     .map(
       ({ key }) =>
-        `A daemon that restarts with another ${key} cannot reach the others until they restart too. Restart all at once.`,
+        `A daemon that restarts with a different ${key} cannot reach the other daemons until they restart too. Restart all daemons at once.`,
     );
 }
 
@@ -286,7 +295,9 @@ function voteOf(vote: NodeVote, input: PlanInput): Pick<NodePlan, "state" | "err
   const { error, nodeIds } = vote;
   const { path } = input.state;
   const kept = hasOtherFile(vote, input)
-    ? [`its file differs from the one shown, and is kept in the same directory as ${path}`]
+    ? [
+        `this node's corosync.conf differs from the file shown, and a copy will be kept in the same directory as ${path}`,
+      ]
     : [];
   const accepts = nodeIds === null ? "stops" : "accepts";
   return { state: error === null ? accepts : "refuses", error, warnings: [...kept, ...vote.warnings] };

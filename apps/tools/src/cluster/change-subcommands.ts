@@ -24,24 +24,24 @@ const ERROR_NAMES: Readonly<Record<ChangeErrorCode, CsErrorName>> = {
 };
 
 export const apply: Subcommand = (command, streams) =>
-  withFlags(command, "make a file the corosync.conf of all nodes, or of none")
+  withFlags(command, "install a file as corosync.conf on all nodes; if that fails, no node is changed")
     .argument("<file>")
     .action((file, flags) => withDaemon(streams, (context) => applyFile(file, flags, context)));
 
 export const remove: Subcommand = (command, streams) =>
-  withFlags(command, "take a node out of the cluster, whether it runs or not")
+  withFlags(command, "remove a node from the cluster, whether or not the node is running")
     .argument("<name>")
     .action((name, flags) => withDaemon(streams, (context) => removeNode(name, flags, context)));
 
 export const rotateKey: Subcommand = (command, streams) =>
-  withFlags(command, "give all nodes a new key, while the cluster runs").action((flags) =>
+  withFlags(command, "give all nodes a new key, while the cluster is running").action((flags) =>
     withDaemon(streams, (context) => rotateClusterKey(flags, context)),
   );
 
 function withFlags(command: JsonCommand, summary: string) {
   return command
     .description(summary)
-    .option("-y, --yes", "do not ask", false)
+    .option("-y, --yes", "do not ask for confirmation", false)
     .option("--dry-run", "only show what would change", false)
     .option("--force", "make the change even if it endangers quorum or may undo another change", false);
 }

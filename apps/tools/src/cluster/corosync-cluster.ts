@@ -20,7 +20,7 @@ const SUBCOMMANDS = { init, join, invite, apply, remove, "rotate-key": rotateKey
 export async function runCluster(args: readonly string[], streams: ToolStreams): Promise<number> {
   const program = toolCommand(PROGRAM, streams)
     .helpCommand(false)
-    .description("Sets up a cluster and changes it.")
+    .description("Sets up a cluster, and changes its nodes, its configuration and its key.")
     .hook("preAction", () => {
       if (process.geteuid?.() !== 0) throw new ToolFailure("Run this command as root.", "CS_ERR_ACCESS");
     });

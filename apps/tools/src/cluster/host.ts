@@ -54,7 +54,7 @@ export async function withHostLock<T>(action: () => Promise<T>, directory = runD
     });
     if (code !== 0)
       throw new ToolFailure(
-        `Cannot lock ${directory}/lock. Wait until the other corosync-cluster on this host has ended.`,
+        `Cannot lock ${directory}/lock. Wait until the other corosync-cluster command on this host has finished.`,
         "CS_ERR_BUSY",
       );
     return await action();

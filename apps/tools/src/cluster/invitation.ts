@@ -101,12 +101,12 @@ export class Invitation {
   async #admit(connection: JoinConnection): Promise<void> {
     const request = readRequest(await connection.receive(REQUEST_TIMEOUT_MS));
     if (request === null)
-      throw refused("The request is not valid. Use the same version of corosync-cluster on both hosts.");
+      throw refused("The join request is not valid. Use the same version of corosync-cluster on both hosts.");
     const user = `${request.name} (${request.addresses.join(", ")}), which connected from ${connection.peerAddress}`;
     this.#checkToken(user);
     if (request.keyDigest !== null && request.keyDigest !== keyDigest(this.#key))
       throw new ToolFailure(
-        "This host has an authkey that is not the cluster's. Add --force to replace it; a copy is kept.",
+        "This host has an authkey that differs from the cluster's key. Add --force to replace the file; a copy is kept.",
         "CS_ERR_EXIST",
       );
     const node = { name: request.name, addresses: request.addresses };
@@ -117,12 +117,12 @@ export class Invitation {
       );
     });
     this.#usedBy = user;
-    this.#options.log(`Sending the key to ${user}.`);
+    this.#options.log(`Sending the cluster's key to ${user}.`);
     connection.send({ type: "files", configuration: text, key: this.#key.toString("base64") });
     try {
       // A joining command that was interrupted sends nothing, but may have started its daemon.
       const started = await connection.receive(MESSAGE_TIMEOUT_MS);
-      if (started?.["ok"] === false) throw refused(`The daemon of ${node.name} did not start.`);
+      if (started?.["ok"] === false) throw refused(`The daemon on ${node.name} did not start.`);
       await this.#waitForMembers([...members, node.name]);
     } catch (error) {
       if (!changed) throw error;
@@ -133,12 +133,13 @@ export class Invitation {
 
   #checkToken(user: string): void {
     const refuse = (fault: string) =>
-      new ToolFailure(`${fault} Run "corosync-cluster invite" on a node for a new one.`, "CS_ERR_ACCESS");
+      new ToolFailure(`${fault} Run "corosync-cluster invite" on a node for a new token.`, "CS_ERR_ACCESS");
     // The timer that closes the port stands still while the machine is suspended.
-    if (Date.now() > this.expiresMs) throw refuse("The token has expired.");
+    if (Date.now() > this.expiresMs) throw refuse("The invitation token has expired.");
     if (this.#usedBy !== null && this.#usedBy !== user)
-      throw refuse(`The token was used by ${this.#usedBy}.`);
-    if (!clusterKey(this.#host).equals(this.#key)) throw refuse("The token is older than the cluster's key.");
+      throw refuse(`The invitation token was already used by ${this.#usedBy}.`);
+    if (!clusterKey(this.#host).equals(this.#key))
+      throw refuse("The cluster's key has changed since the invitation token was created.");
   }
 
   /** Adds the node to the file of all members, unless it is listed and absent. Also returns these members. */
@@ -159,7 +160,7 @@ export class Invitation {
       const edit = (text: string) => {
         const { nodes } = summarize(text);
         if (nodes.length !== status?.nodes.length)
-          throw new ChangeError("busy", "The nodelist is being changed. Try again.");
+          throw new ChangeError("busy", "Another command is changing the nodelist. Try again.");
         const isAbsent = nodes.some((one) => isSameNode(one, request)) && !members.includes(name);
         return isAbsent ? text : editNodelist(name, () => addNode(text, { name, addresses }));
       };
@@ -188,8 +189,8 @@ export class Invitation {
     const missing = missingIn(await waitForStatus(this.#host.daemon, isComplete, memberTimeoutMs));
     if (missing.length === 0) return;
     throw refused(
-      `After ${memberTimeoutMs / 1000} s the ring still lacks ${missing.join(", ")}. ` +
-        `Open the cluster's UDP ports between all hosts: by default ${LINK_DEFAULTS.mcastport}, and the next one for each further link.`,
+      `After ${memberTimeoutMs / 1000} s, these nodes are still not in the ring: ${missing.join(", ")}. ` +
+        `Open the cluster's UDP ports between all hosts: by default ${LINK_DEFAULTS.mcastport}, and the next higher port for each additional link.`,
     );
   }
 
@@ -218,7 +219,7 @@ function localNode(status: DaemonStatus | null): NewNode {
   const node = status?.nodes.find(({ isLocal }) => isLocal);
   if (node !== undefined) return node;
   throw new ToolFailure(
-    'No daemon runs on the inviting host. Start it, or create a cluster with "corosync-cluster init".',
+    'No Corosync daemon is running on the inviting host. Start the daemon, or create a cluster with "corosync-cluster init".',
     "CS_ERR_LIBRARY",
   );
 }
@@ -227,7 +228,7 @@ function clusterKey({ configDirectory }: Host): Buffer {
   const files = new NodeFiles(configDirectory);
   const configuration = files.readConfiguration();
   if (configuration === null || configuration.isExample)
-    throw refused('This host is not a node of a cluster. Create one with "corosync-cluster init".');
+    throw refused('This host is not a node of a cluster. Create a cluster with "corosync-cluster init".');
   const { settings } = configuration;
   const cipher = settings.string("totem.crypto_cipher");
   const isEncrypted = cipher === undefined ? settings.string("totem.secauth") === "on" : cipher !== "none";
@@ -236,7 +237,7 @@ function clusterKey({ configDirectory }: Host): Buffer {
   if (key !== null) return key.subarray(0, MAX_AUTHKEY_BYTES);
   throw refused(
     `Hosts can join only a cluster that is encrypted with the key in ${files.keyFile}. ` +
-      'Add nodes to others with "corosync-cluster apply".',
+      'To add a node to any other cluster, use "corosync-cluster apply".',
   );
 }
 
@@ -263,7 +264,9 @@ function checkFamilies({ addresses }: NewNode, local: NewNode): void {
   for (const [link, own] of local.addresses.entries()) {
     const address = addresses[link];
     if (address !== undefined && isIP(address) !== isIP(own))
-      throw refused(`Link ${link} uses IPv${isIP(own)}, so its address cannot be ${address}.`);
+      throw refused(
+        `Link ${link} uses IPv${isIP(own)}, so this host's address on that link cannot be ${address}.`,
+      );
   }
 }
 
@@ -274,7 +277,7 @@ function checkHostNames(request: JoinRequest, ownHostName: string, status: Daemo
   const other = status?.nodes.find(({ name }) => isMistaken(request.hostName, request.name, name));
   if (other !== undefined)
     throw refused(
-      `Because of its host name, this host's daemon would take itself for node ${other.name}. Change the host name.`,
+      `Because of its host name, this host's daemon would wrongly identify itself as node ${other.name}. Change the host name.`,
     );
   if (isMistaken(ownHostName, localNode(status).name, request.name))
     throw refused(

@@ -42,13 +42,13 @@ export const invite: Subcommand = (command, streams) =>
     .description("print a token with which one host can join, and wait for that host in the background")
     .option(
       "--ttl <seconds>",
-      "how long the token is valid",
+      "how long the token is valid, in seconds",
       integer(1, MAX_TTL_SECONDS),
       DEFAULT_TTL_SECONDS,
     )
     .option(
       "--port <port>",
-      `the TCP port (default: the first free one from ${DEFAULT_PORTS[0]})`,
+      `the TCP port on which to wait for the host (default: the first free one from ${DEFAULT_PORTS[0]})`,
       integer(1, 65_535),
     )
     .option("--cancel", "close all invitations of this host instead")
@@ -104,7 +104,13 @@ export async function openInvitation(
   });
   if (child.connected) child.disconnect();
   if (message?.["type"] === "open") return message["invitation"] as OpenInvitation;
-  throw readRefusal(message) ?? new ToolFailure("The process of the invitation has ended.", "CS_ERR_LIBRARY");
+  throw (
+    readRefusal(message) ??
+    new ToolFailure(
+      "The background process that holds the invitation open exited unexpectedly.",
+      "CS_ERR_LIBRARY",
+    )
+  );
 }
 
 async function serveInBackground({ ports, ttlSeconds }: InvitationSettings): Promise<void> {

@@ -31,7 +31,8 @@ export const join: Subcommand = (command, streams) =>
       const node = nodeFromOptions(values, host);
       const operand = file === undefined ? given! : await firstLine(createReadStream(file));
       const token = parseToken(operand === "-" ? await firstLine(process.stdin) : operand);
-      if (token === null) throw usageFailure("The token is not valid. Check that all of it was copied.");
+      if (token === null)
+        throw usageFailure("The invitation token is not valid. Check that the whole token was copied.");
       streams.waitFor("the cluster");
       const result = await withHostLock(() => joinCluster(host, token, node, { force: values.force }));
       await reportSetup(result, values, streams);
@@ -136,10 +137,12 @@ function connectFailure({ address, port }: Token, error: NodeJS.ErrnoException):
   const refuse = (fault: string) => new ToolFailure(`${fault} ${NEW_TOKEN}`, "CS_ERR_ACCESS");
   if (error.code === "ECONNREFUSED")
     return refuse(
-      `The token has been used or cancelled, or has expired, unless a firewall rejects connections to ${where}.`,
+      `The connection to ${where} was refused. The token has been used or cancelled, or has expired, or a firewall rejects the connection.`,
     );
   if (error.name !== "AbortError" && error.syscall !== "connect")
-    return refuse(`The token does not match the invitation at ${where}: it is an older one, or is mistyped.`);
+    return refuse(
+      `The token does not match the invitation at ${where}: the token belongs to an older invitation, or is mistyped.`,
+    );
   const reason = error.name === "AbortError" ? "no answer" : error.code;
   return new ToolFailure(
     `Cannot reach ${where} (${reason}). Check the network, and open that port in the firewall.`,

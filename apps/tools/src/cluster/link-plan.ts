@@ -10,7 +10,7 @@ export interface LinkPlan {
   /** The reasons for which the change is made only by force. */
   readonly hazards: readonly string[];
   readonly warnings: readonly string[];
-  /** How the sentence "A node that is unreachable cannot return" continues, or null if no link is removed. */
+  /** How the sentence "An unreachable node will not be able to rejoin" continues, or null if no link is removed. */
   readonly barrier: string | null;
 }
 
@@ -45,7 +45,7 @@ export function planLinks(
   const kept = links.filter(isKept);
   if (kept.length === 0)
     hazards.push(
-      "None of the present links would remain. Add the new link first, and remove the old one when the new one is connected.",
+      "None of the current links would remain. Add the new link first, and remove the old link once the new link is connected.",
     );
   else {
     for (const one of present) {
@@ -58,12 +58,14 @@ export function planLinks(
     const silent = present.filter((id) => reports.get(id) === undefined);
     if (silent.length > 1)
       warnings.push(
-        `The links between ${names(silent)} are not known. Check ${linkNames(kept)} there with "corosync-cfgtool -s".`,
+        `The state of the links between ${names(silent)} is not known. Check ${linkNames(kept)} on those nodes with "corosync-cfgtool -s".`,
       );
   }
   // The file of a node that is unreachable may be from before the remaining links were added.
   const barrier =
-    kept.length === 0 ? "over its old links" : `unless its own file has ${linkNames(kept)} and that works`;
+    kept.length === 0
+      ? "over its old links"
+      : `unless its own corosync.conf has ${linkNames(kept)} and that link works`;
   return { hazards, warnings, barrier };
 }
 

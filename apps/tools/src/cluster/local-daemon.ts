@@ -112,14 +112,14 @@ export async function connectToDaemon(): Promise<Cluster> {
     if (signal.aborted) throw noAnswer();
     if (!(error instanceof CsError) || error.code !== "CS_ERR_LIBRARY") throw error;
     throw new ToolFailure(
-      "No daemon runs on this host. Run the command on a node of the cluster.",
+      "No Corosync daemon is running on this host. Run the command on a node of the cluster.",
       error.code,
     );
   }
 }
 
 function noAnswer(): ToolFailure {
-  return new ToolFailure("The daemon of this host does not answer. Run corosync-doctor.", "CS_ERR_TIMEOUT");
+  return new ToolFailure("The daemon on this host is not responding. Run corosync-doctor.", "CS_ERR_TIMEOUT");
 }
 
 async function status(): Promise<DaemonStatus | null> {
@@ -158,7 +158,7 @@ async function shutDown(): Promise<void> {
     await cfg.tryShutdown("request", signal).catch((error: unknown) => {
       if (!(error instanceof CsError) || error.code !== "CS_ERR_BUSY") throw error;
       const message =
-        "A program such as Pacemaker does not let the daemon of this host stop. Stop that first.";
+        "A program such as Pacemaker is preventing the daemon on this host from stopping. Stop that program first.";
       throw new ToolFailure(message, error.code);
     });
     return true;

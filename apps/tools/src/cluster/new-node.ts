@@ -34,9 +34,12 @@ export function nodeFromOptions(
   host: Pick<Host, "name" | "addresses">,
 ): NewNode {
   const usable = host.addresses.filter(isReachable);
-  const choice = usable.length === 0 ? "It has no usable address." : `It has ${usable.join(", ")}.`;
+  const choice =
+    usable.length === 0
+      ? "This host has no usable address."
+      : `The usable addresses of this host are: ${usable.join(", ")}.`;
   if (link.length === 0) throw usageFailure(`Give this host's address with --link. ${choice}`);
-  if (link.length > MAX_LINKS) throw usageFailure(`A node has at most ${MAX_LINKS} links.`);
+  if (link.length > MAX_LINKS) throw usageFailure(`A node can have at most ${MAX_LINKS} links.`);
   const links = link.map((text) => {
     const address = parseIpAddress(text)?.text;
     if (address === undefined) throw usageFailure(`--link must be an IP address of this host. ${choice}`);
@@ -46,7 +49,8 @@ export function nodeFromOptions(
       : `Other hosts cannot use ${address} to reach this host.`;
     throw new ToolFailure(`${fault} ${choice}`, "CS_ERR_INVALID_PARAM");
   });
-  if (new Set(links).size < links.length) throw usageFailure("Each --link needs an address of its own.");
+  if (new Set(links).size < links.length)
+    throw usageFailure("Each --link option must have a different address.");
   checkName("node", name ?? host.name);
   return { name: name ?? host.name, addresses: links };
 }

@@ -6,11 +6,12 @@ import { isNode } from "./setting-changes.ts";
 const STATES: Readonly<Record<NodePlan["state"], string>> = {
   accepts: "accepts the file",
   refuses: "cannot use the file",
-  stops: "is removed, and its daemon stops",
-  "by-hand": "runs a daemon that cannot take the file, such as C Corosync; copy it there by hand",
-  away: "is unreachable, and gets the file when it returns, unless something else has written its own",
-  "cut-off": "is unreachable, and may be unable to return with its old file",
-  removed: "is unreachable and is removed; it keeps its old file",
+  stops: "will be removed, and its daemon will stop",
+  "by-hand":
+    "runs a daemon that cannot receive the file, such as C Corosync; copy the file to that node by hand",
+  away: "is unreachable, and gets the file when it returns, unless its corosync.conf was written by something other than corosync-cluster",
+  "cut-off": "is unreachable, and may be unable to rejoin with its old file",
+  removed: "is unreachable and will be removed; it keeps its old file",
 };
 
 /** Formats a plan for a terminal. @param isForced whether to list the hazards, which an error names otherwise */
@@ -51,7 +52,7 @@ function nodeLines(nodes: readonly NodePlan[]): readonly string[] {
     `${name} ${STATES[state]}`,
     ...warnings.filter((warning) => !shared.includes(warning)).map((warning) => `  warning: ${warning}`),
   ]);
-  return [...own, ...shared.map((warning) => `all warn: ${warning}`)];
+  return [...own, ...shared.map((warning) => `warning from all nodes: ${warning}`)];
 }
 
 function quorumLine({ quorate, votes, expected, needed }: QuorumFigures): string {

@@ -39,9 +39,13 @@ export function planQuorum(
     .filter((id) => !situation.members.some(({ nodeId }) => nodeId === id));
 
   if (situation.members.some(({ quorate }) => !quorate))
-    hazards.push("This ring is not quorate, so other nodes may be running a quorate one with the old file.");
+    hazards.push(
+      "This ring is not quorate, so other nodes may have formed a quorate ring that uses the old file.",
+    );
   else if (forecast === null)
-    warnings.push("Quorum cannot be predicted. The nodes roll back if they lose it.");
+    warnings.push(
+      "The effect of this change on quorum cannot be predicted. If the nodes lose quorum, they roll the change back.",
+    );
   else if (!forecast.after.quorate) {
     const { votes, needed } = forecast.after;
     hazards.push(
@@ -49,23 +53,28 @@ export function planQuorum(
     );
   } else if (!forecast.between.quorate)
     warnings.push(
-      "Quorum is lost for a moment, from when a removed node stops until the others have reloaded.",
+      "Quorum will be lost briefly, from when a removed node stops until the remaining nodes have reloaded.",
     );
 
   if (away.length > 0 && allowsQuorum(old, [away], "started"))
-    hazards.push(`With the old file, ${names(away)} could start and be quorate apart from the others.`);
+    hazards.push(
+      `With the old file, ${names(away)} could start and be quorate separately from the other nodes.`,
+    );
   else if (away.length > 0 && !areAbsentNodesDown && allowsQuorum(old, [away], "split")) {
     const risk = `If only the network has failed, ${names(away)} is still quorate`;
     // A listed node rejoins when the network is back. The removal of one would make the split permanent.
     const staysListed = away.every((id) => listedNodes(rules).some(({ nodeId }) => nodeId === id));
-    if (staysListed) warnings.push(`${risk}. Make sure that it is down.`);
-    else hazards.push(`${risk}, and would never learn of its removal. Make sure that it is down.`);
+    if (staysListed) warnings.push(`${risk}. Make sure that every unreachable node is really down.`);
+    else
+      hazards.push(
+        `${risk}, and would never learn of its removal. Make sure that every unreachable node is really down.`,
+      );
   }
   const parts = quorateParts(rules);
   if (parts !== null) {
-    const text = `Two parts could be quorate at once: ${names(parts[0])}; and ${names(parts[1])}.`;
+    const text = `Two parts of the cluster could be quorate at once: ${names(parts[0])}; and ${names(parts[1])}.`;
     if (quorateParts(old) === null) hazards.push(text);
-    else warnings.push(`${text} The present file allows that too.`);
+    else warnings.push(`${text} The current corosync.conf has the same risk.`);
   } else if (isTwoNode(rules) && !isTwoNode(old))
     warnings.push("With two_node each node stays quorate without the other, so the cluster needs fencing.");
   return { figures: forecast && { before: forecast.before, after: forecast.after }, hazards, warnings };

@@ -37,13 +37,13 @@ export function checkReplaceable(
     const name = status?.nodes.find(({ isLocal }) => isLocal)?.name;
     throw new ToolFailure(
       `This host is node ${name} of the running cluster ${status?.clusterName}. ` +
-        `To take it out, run "corosync-cluster remove ${name}" on another node.`,
+        `To remove this host from that cluster, run "corosync-cluster remove ${name}" on another node.`,
       "CS_ERR_EXIST",
     );
   }
   if (present === null || present.isExample || force) return;
   throw new ToolFailure(
-    `${files.configFile} already exists. Add --force to replace it and the key; copies are kept.`,
+    `${files.configFile} already exists. Add --force to replace this file and the authkey; copies are kept.`,
     "CS_ERR_EXIST",
   );
 }
@@ -58,12 +58,12 @@ export async function undoSetup(
   wasRunning: boolean,
   cause: unknown,
 ): Promise<ToolFailure> {
-  let outcome = "This host is as it was before.";
+  let outcome = "This host's files and daemon were restored to their previous state.";
   try {
     files.restore();
     await (wasRunning ? daemon.restart() : daemon.stop());
   } catch (error) {
-    outcome = `This host could not be restored: ${(error as Error).message}`;
+    outcome = `This host could not be restored to its previous state: ${(error as Error).message}`;
   }
   const code = cause instanceof ToolFailure ? cause.code : "CS_ERR_LIBRARY";
   return new ToolFailure(`${(cause as Error).message}\n${outcome}`, code);
@@ -114,7 +114,7 @@ function setupText(result: SetupResult): string {
     lines.push(`The daemon runs without systemd. To start it after a reboot, run: ${startCommand}`);
   if (result.hasQuorumDevice)
     lines.push(
-      "The cluster has a quorum device, so corosync-qdevice must be started on this host. Install it, give it its " +
+      "The cluster has a quorum device, so corosync-qdevice must be started on this host. Install corosync-qdevice, give it its " +
         'certificate if it uses TLS, and run "systemctl enable --now corosync-qdevice".',
     );
   return `${lines.join("\n")}\n`;

@@ -119,7 +119,7 @@ class Cmapctl {
 
   async #set(key: string, typeName: string, given: string | Uint8Array): Promise<void> {
     const type = typeNamed(typeName);
-    if (type === undefined) throw invalid(`There is no type "${typeName}". -h lists the types.`);
+    if (type === undefined) throw invalid(`Unknown value type "${typeName}". Use -h to list the types.`);
     const what = `Cannot set ${key}`;
     if (type === "str") {
       await request(what, () => this.map.set(key, type, given));
@@ -209,7 +209,7 @@ class Cmapctl {
 
   /** Reports that tracking has failed. Without `--json` the exit code is still 0, as in C. */
   #trackingEnded({ code }: CsError): void {
-    const failure = new ToolFailure(`Tracking has ended: ${code}`, code);
+    const failure = new ToolFailure(`Tracking of the keys has ended: ${code}`, code);
     if (this.command.json) throw failure;
     this.io.stderr(`${failure.message}\n`);
   }

@@ -84,7 +84,7 @@ export function readCommand({ options, operands }: CommandLine): CmapctlCommand 
     } else action = ACTIONS[option]!;
   }
   if (operands.length === 0 && !WITHOUT_KEYS.includes(action))
-    throw failed("No key was given. Name at least one after the options.");
+    throw failed("No key was given. Name at least one key after the options.");
   return { action, map, binary: flags.b, quiet: flags.q, json: flags.json, argument, args: operands };
 }
 

@@ -55,7 +55,7 @@ export async function runCpgtool(args: readonly string[], io: CpgtoolIo): Promis
     const connected = await attempt(() => io.connect(), cannotConnect);
     cluster = connected;
     // C connects to cfg at the start, even if no addresses are needed.
-    await request("The daemon's cfg service does not answer", () => connected.cfg.localNodeId());
+    await request("The daemon's cfg service is not responding", () => connected.cfg.localNodeId());
     await print(cluster, options, io);
     return 0;
   } catch (error) {
@@ -91,7 +91,7 @@ function readOptions(found: readonly FoundOption[], json: boolean): CpgtoolOptio
 async function print(cluster: Cluster, options: CpgtoolOptions, io: CpgtoolIo): Promise<void> {
   const groups = cluster.cpg.groups({ namesOnly: options.namesOnly })[Symbol.asyncIterator]();
   // Nothing is printed when the iteration cannot begin.
-  const first = await request("Cannot list the groups", () => groups.next());
+  const first = await request("Cannot list the process groups", () => groups.next());
   const entries = all(first, groups);
   if (options.json) await printJson(cluster, entries, options, io);
   else if (options.namesOnly) await printNames(entries, options, io);
@@ -104,7 +104,7 @@ async function* all(
 ): AsyncGenerator<GroupEntry, void, undefined> {
   for (let step = first; step.done !== true; ) {
     yield step.value;
-    step = await request("Cannot list the remaining groups", () => groups.next());
+    step = await request("Cannot list the remaining process groups", () => groups.next());
   }
 }
 

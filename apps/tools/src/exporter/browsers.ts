@@ -16,7 +16,9 @@ export class Browsers {
   /** @param message the first message for this browser, or null if it is to wait for the next broadcast */
   add(response: ServerResponse, message: unknown): void {
     if (this.count >= BROWSERS_MAX) {
-      response.writeHead(503, { "content-type": "text/plain" }).end("Too many pages are open.\n");
+      response
+        .writeHead(503, { "content-type": "text/plain" })
+        .end("Too many browser tabs have the cluster's web page open.\n");
       return;
     }
     response.writeHead(200, { "content-type": "text/event-stream", "cache-control": "no-store" });

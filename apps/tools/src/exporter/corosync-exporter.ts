@@ -87,7 +87,7 @@ export function createExporter(options: ExporterOptions): Server {
     else if (page && remote === null && path !== "/metrics" && !namesLoopback(request))
       response
         .writeHead(421, TEXT)
-        .end("This page is only served to localhost. Open it with that host name.\n");
+        .end("This page is only served to localhost. Use localhost as the host name in the URL.\n");
     else if (answer === undefined) response.writeHead(404, TEXT).end("Not found.\n");
     else
       try {
@@ -101,7 +101,11 @@ export function createExporter(options: ExporterOptions): Server {
   const server = remote === null ? createHttpServer(serve) : createHttpsServer(remote, serve);
   limitConnections(server);
   server.on("listening", () => {
-    feed?.run().catch((error: Error) => log(`The page is no longer updated: ${error.stack}`));
+    feed
+      ?.run()
+      .catch((error: Error) =>
+        log(`The cluster's web page is no longer being updated because of an error: ${error.stack}`),
+      );
   });
   server.on("close", () => {
     feed?.close();

@@ -27,8 +27,15 @@ export function readExporterOptions(command: Command, args: readonly string[]): 
     tokenFile,
   } = command
     .description("Serves the state of this node's Corosync daemon to Prometheus, at /metrics.")
-    .option("-l, --listen <address:port>", "where to listen; [::]:9665 is all addresses", "127.0.0.1:9665")
-    .option("--ui", "also serve the cluster's web page at /; to other machines only with the next three")
+    .option(
+      "-l, --listen <address:port>",
+      "the address and port to listen on; [::]:9665 means all addresses",
+      "127.0.0.1:9665",
+    )
+    .option(
+      "--ui",
+      "also serve the cluster's web page at /; serving it to other machines requires --tls-cert, --tls-key and --token-file",
+    )
     .option("--tls-cert <file>", "certificate for HTTPS, as PEM")
     .option("--tls-key <file>", "private key for HTTPS, as PEM")
     .option("--token-file <file>", "file with the token that every request must present")
@@ -45,7 +52,7 @@ export function readExporterOptions(command: Command, args: readonly string[]): 
   if (given.length === 0) {
     if (page && !isLoopback(host))
       throw new Error(
-        `${listen} is reachable from other machines, so --ui requires --tls-cert, --tls-key and --token-file. Add them, or listen on 127.0.0.1`,
+        `${listen} is reachable from other machines, so --ui requires --tls-cert, --tls-key and --token-file. Add these options, or listen on 127.0.0.1`,
       );
     return { host, port, page, remote: null };
   }

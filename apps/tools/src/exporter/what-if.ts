@@ -20,8 +20,8 @@ export function readRings({ members }: VoteSituation, texts: readonly string[]):
   );
   const named = rings.flat();
   const nonMember = named.find((id) => !members.some(({ nodeId }) => nodeId === id));
-  if (nonMember !== undefined) throw new WhatIfError(`node ${nonMember} is not a member`);
-  if (new Set(named).size < named.length) throw new WhatIfError("a node is in two rings");
+  if (nonMember !== undefined) throw new WhatIfError(`node ${nonMember} is not a member of the current ring`);
+  if (new Set(named).size < named.length) throw new WhatIfError("the request lists a node more than once");
   return rings;
 }
 

@@ -12,8 +12,8 @@ const USAGE = `Usage: corosync-keygen [OPTION]...
 
 Creates the key that all nodes of a cluster share. See corosync-keygen(8).
 
-  -k, --key-file FILE     where to write it (default: ${DEFAULT_PATHS.keyFile})
-  -s, --size BYTES        its size, ${MIN_AUTHKEY_BYTES} to ${MAX_AUTHKEY_BYTES} (default: ${DEFAULT_AUTHKEY_BYTES})
+  -k, --key-file FILE     where to write the key (default: ${DEFAULT_PATHS.keyFile})
+  -s, --size BYTES        the key's size, ${MIN_AUTHKEY_BYTES} to ${MAX_AUTHKEY_BYTES} (default: ${DEFAULT_AUTHKEY_BYTES})
   -r, --random-file FILE  where to read random bytes (default: ${DEFAULT_RANDOM_FILE})
       --json              print one line of JSON
   -l, --less-secure       accepted and ignored
@@ -126,7 +126,8 @@ function fillFrom(random: number, randomFile: string, bytes: Uint8Array, io: Key
     const count = attempt(1, `Cannot read ${randomFile}`, () => {
       return readSync(random, bytes, filled, bytes.length - filled, null);
     });
-    if (count === 0) throw new ToolFailure(`${randomFile} is too short for the key`, "CS_ERR_LIBRARY");
+    if (count === 0)
+      throw new ToolFailure(`${randomFile} contains too few bytes to generate the key`, "CS_ERR_LIBRARY");
     filled += count;
     if (filled < bytes.length) {
       const neededBits = (bytes.length - filled) * 8;

@@ -92,13 +92,13 @@ async function openServices(
   cluster: QuorumtoolCluster,
 ): Promise<{ readonly provider: string | null; readonly ownNodeId: number }> {
   const [hasProvider, ownNodeId, provider] = await Promise.all([
-    opened("The daemon's quorum service does not answer", cluster.quorum.hasProvider()),
-    opened("The daemon's cfg service does not answer", cluster.cfg.localNodeId()),
+    opened("The daemon's quorum service is not responding", cluster.quorum.hasProvider()),
+    opened("The daemon's cfg service is not responding", cluster.cfg.localNodeId()),
     opened("Cannot initialize CMAP service", cluster.provider()),
   ]);
   if (!hasProvider) return { provider: null, ownNodeId };
   if (provider === VOTEQUORUM)
-    await opened("The daemon's votequorum service does not answer", cluster.votequorum.information());
+    await opened("The daemon's votequorum service is not responding", cluster.votequorum.information());
   return { provider, ownNodeId };
 }
 
@@ -168,7 +168,7 @@ class Tool {
     if (provider === null) return this.#status(null);
     const { signal } = this.io;
     const tracking = this.cluster.quorum.track(signal === undefined ? {} : { signal });
-    const events = await this.#attempt("Cannot track the quorum", tracking);
+    const events = await this.#attempt("Cannot track changes of the quorum state", tracking);
     try {
       for await (const event of events.events(signal === undefined ? {} : { signal })) {
         if (event.type !== "quorum") continue;
@@ -178,7 +178,7 @@ class Tool {
     } catch (error) {
       if (signal?.aborted === true) return 0;
       if (!(error instanceof CsError)) throw error;
-      throw new ToolFailure(`Cannot read the quorum: ${error.code}`, error.code);
+      throw new ToolFailure(`Cannot read the quorum state: ${error.code}`, error.code);
     } finally {
       await events.close();
     }
@@ -186,7 +186,10 @@ class Tool {
   }
 
   async #history(): Promise<number> {
-    const history = await this.#attempt("Cannot read the history", this.cluster.membershipHistory());
+    const history = await this.#attempt(
+      "Cannot read the membership history",
+      this.cluster.membershipHistory(),
+    );
     if (history === null)
       throw new ToolFailure("This daemon does not keep a membership history", "CS_ERR_NOT_SUPPORTED");
     this.#print(historyText(history, await this.cluster.nodelist()), historyJson(history));
@@ -214,7 +217,10 @@ class Tool {
   }
 
   async #show(provider: string | null, present: QuorumChange): Promise<void> {
-    const quarantines = await this.#attempt("Cannot read the quarantines", this.cluster.quarantines());
+    const quarantines = await this.#attempt(
+      "Cannot read which nodes are quarantined",
+      this.cluster.quarantines(),
+    );
     const report = {
       ...(await this.#report(provider, present)),
       ...(quarantines.length > 0 && { quarantines }),
@@ -224,8 +230,11 @@ class Tool {
 
   /** Returns the current quorum state. */
   async #present(): Promise<QuorumChange> {
-    const tracking = await this.#attempt("Cannot track the quorum", this.cluster.quorum.track());
-    return this.#attempt("Cannot read the quorum", presentQuorum(tracking));
+    const tracking = await this.#attempt(
+      "Cannot track changes of the quorum state",
+      this.cluster.quorum.track(),
+    );
+    return this.#attempt("Cannot read the quorum state", presentQuorum(tracking));
   }
 
   async #report(provider: string | null, { quorate, ringId, view }: QuorumChange): Promise<QuorumReport> {

@@ -52,11 +52,11 @@ Shows and changes votes and quorum. See corosync-quorumtool(8).
   -V         print the version
   -h         print this help
 
-These need corosync_votequorum, and can make two partitions quorate at once:
+The following options need corosync_votequorum, and can make two partitions quorate at once:
 
   -e VOTES   set the cluster's expected votes
   -v VOTES   set this node's votes
-  -n NODE    with -v: set those of the node with this id instead
+  -n NODE    with -v: set the votes of the node with this id instead
   -f         unregister the quorum device
 `;
 

@@ -91,22 +91,39 @@ function readInvocation(args: readonly string[], io: SamToolIo): Invocation {
     .argument("<command>")
     .argument("[argument...]")
     .addOption(
-      new Option("-p, --policy <policy>", "what to do on a failure")
+      new Option("-p, --policy <policy>", "what to do when the command fails")
         .choices(Object.keys(POLICIES))
         .default("restart"),
     )
-    .option("-C, --cmap", "show the state in cmap, under resources.process.")
-    .option("-i, --interval <ms>", "longest time without a sign of health", integer(1, MAX_NUMBER), 10_000)
+    .option("-C, --cmap", "show the command's state in cmap, under resources.process.")
+    .option(
+      "-i, --interval <ms>",
+      "how long the command may go without a heartbeat or a successful check",
+      integer(1, MAX_NUMBER),
+      10_000,
+    )
     .option(
       "-c, --check <check>",
-      "exec:COMMAND, http://..., https://..., tcp:HOST:PORT, pipe or sam",
+      "the health check: exec:COMMAND, http://..., https://..., tcp:HOST:PORT, pipe or sam",
       repeated,
     )
-    .option("-s, --start-timeout <ms>", "time for the first sign of health (default: the interval)", number)
+    .option(
+      "-s, --start-timeout <ms>",
+      "timeout for the first heartbeat or successful check (default: the interval)",
+      number,
+    )
     .option("-k, --kill-after <ms>", "time between SIGTERM and SIGKILL (default: the interval)", number)
-    .option("-d, --restart-delay <ms>", "pause before a restart", number, 100)
-    .option("--max-restart-delay <ms>", "double the pause after each failure, up to this limit", number)
-    .option("-n, --max-restarts <n>", "restarts after which a failure is final (default: unlimited)", number)
+    .option("-d, --restart-delay <ms>", "delay before a restart", number, 100)
+    .option(
+      "--max-restart-delay <ms>",
+      "double the restart delay after each failure, up to this limit",
+      number,
+    )
+    .option(
+      "-n, --max-restarts <n>",
+      "give up if the command fails again after this many restarts (default: unlimited)",
+      number,
+    )
     .option("-q, --quiet", "do not report events")
     .option("--json", "report each event as one line of JSON");
   // The help of the only subcommand is the program's.
