@@ -157,7 +157,8 @@ export class AdmissionLog {
     }
     if (this.#reachability.whyKeptOut(id, now) === "leftToC") {
       const others = now.members.filter((member) => this.#reachability.observe(member).kind === "c");
-      const text = `Node ${id} reaches this node but not node ${others.join(", node ")}. Check that node ${id} is in the nodelist of node ${others.join(", node ")}.`;
+      const named = `${others.length === 1 ? "node" : "nodes"} ${others.join(", ")}`;
+      const text = `Node ${id} reaches this node but not ${named}. Check that node ${id} is in the nodelist of ${others.length === 1 ? named : "each of those nodes"}.`;
       return { kind: "leftToC", text, delayMs: now.lifetimeMs };
     }
     if (this.#reachability.isOnProbation(id, now)) {
