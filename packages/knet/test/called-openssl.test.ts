@@ -54,7 +54,7 @@ describe.runIf(openssl !== null)("an envelope that calls OpenSSL directly", () =
     );
     expect(() => openssl!.hmac("sha7", keyBytes, memory)).toThrow("OpenSSL has no hash sha7");
     const cipher = openssl!.cbc("aes-128-cbc", keyBytes, true, memory);
-    expect(() => cipher.update(128, 144)).toThrow("144 bytes at 128 exceed 256");
+    expect(() => cipher.update(128, 144)).toThrow("144 bytes at offset 128 exceed the buffer of 256 bytes");
     cipher.free();
     expect(() => cipher.update(0, 16)).toThrow("its key has been overwritten");
     expect(memory).toEqual(new Uint8Array(256));
