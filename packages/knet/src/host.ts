@@ -30,7 +30,7 @@ export class Host {
   /** The links that currently carry messages. The list is empty while the host is unreachable. */
   active: readonly Link[] = [];
   readonly window = new ReceiveWindow();
-  /** The number of the compression format that this host has been seen to use, or 0 if it uses no compression. */
+  /** The number of the compression format that this host has been seen to use, or 0 if none has been seen. */
   compression = 0;
   /** The counter that the round-robin policy "rr" uses to pick the next link. */
   turn = 0;

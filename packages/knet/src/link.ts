@@ -83,8 +83,9 @@ export class LinkCounters {
   ups = 0;
   downs = 0;
   /**
-   * The lowest value that `latencyMeanUs` has had, in microseconds. As in libknet, this field and `latencyMaxUs` are
-   * the extremes of the mean, and not of individual round trips.
+   * The lowest value that `latencyMeanUs` has had, in microseconds. The value is infinite before the first sample, and
+   * stays 0 after `clear`. As in libknet, this field and `latencyMaxUs` are the extremes of the mean, and not of
+   * individual round trips.
    */
   latencyMinUs = Number.POSITIVE_INFINITY;
   latencyMaxUs = 0;

@@ -1,8 +1,8 @@
 /**
  * Switches for the cases in which this implementation behaves differently from C Corosync 3.1.7 when all nodes work
  * correctly. True selects the behaviour of this implementation. False selects the behaviour of C Corosync, for
- * comparisons in simulations and in replays of captured traffic. The wire protocol is the same with either value. Q1 to
- * Q18 refer to the list of C Corosync's quirks (spec totem section 17).
+ * comparisons in simulations and in replays of captured traffic. The wire protocol is the same with either value.
+ * Labels such as Q7 refer to the list of C Corosync's quirks (spec totem section 17).
  *
  * The following differences have no switch:
  * - Defects of C Corosync that appear in no recorded test vector are not reproduced (Q5, Q8 to Q10, Q12 to Q14).
@@ -63,8 +63,8 @@ export interface TotemBehaviour {
   readonly holdEarly: boolean;
   /**
    * If true, a token or a hold cancel is retransmitted as soon as the token is later than the measured rotation times
-   * predict. C Corosync always waits for `token_retransmit`, regardless of the network. In addition, a commit token
-   * that a member ignores is abandoned after that time (spec totem 10.7).
+   * predict, and a commit token that a member ignores is abandoned after `token_retransmit`. C Corosync always waits
+   * for `token_retransmit` before it retransmits the token, regardless of the network (spec totem 10.7).
    */
   readonly measureRotation: boolean;
   /**

@@ -169,7 +169,8 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
 
   /**
    * Multicasts a message to every member, including this node. The promise resolves when the message is in the send
-   * queue. The queue holds 4 MiB, and the call waits while 3 MiB or more are in use.
+   * queue. The queue holds 4 MiB. Once 3 MiB are in use, further calls wait until some of the queued messages have been
+   * sent.
    *
    * A queued message is delivered unless this node crashes or is closed first; `leave` waits for queued messages. Do
    * not modify `bytes` before the promise has resolved.
@@ -219,11 +220,12 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    * Adds a listener for the event "message", "membership" or "error". Listeners run synchronously during delivery, so
    * they should return quickly.
    *
-   * Events are queued until the first listener is added. All listeners that are added in the same turn of the event
-   * loop as the first listener also receive the queued events. If a ring with listeners fails and has no "error"
-   * listener, the error is thrown as an uncaught exception.
+   * Events are queued until the first "message" or "membership" listener is added. That listener receives the queued
+   * events, and so do the listeners that are added right after it, with no `await` in between. If a ring with listeners
+   * fails and has no "error" listener, the error is thrown as an uncaught exception.
    * @returns a function that removes the listener
-   * @throws RingError if the ring is being iterated; use either listeners or iteration, but not both
+   * @throws RingError if a "message" or "membership" listener is added to a ring that is being iterated; use either
+   *   these listeners or iteration, but not both
    */
   on<T extends keyof RingEvents>(type: T, listener: (event: RingEvents[T]) => void): () => void {
     checkArgument("listener", listener, FUNCTION);
@@ -304,8 +306,8 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    * `undefined` to reset a setting to the default that `createRing` uses.
    *
    * Defaults that are derived from a changed setting are recomputed. For example, the default of `consensusMs` follows
-   * `tokenTimeoutMs`. `netMtuBytes` cannot be changed. A timer that is already running keeps its old timeout until it
-   * is restarted.
+   * `tokenTimeoutMs`. A new value of `netMtuBytes` has no effect. A timer that is already running keeps its old timeout
+   * until it is restarted.
    * @throws RangeError if a setting is invalid; nothing is changed then
    * @throws RingError if this node has left the ring
    */

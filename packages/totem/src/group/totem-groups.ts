@@ -256,7 +256,8 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   }
 
   /**
-   * The number of messages that the next token visit could send. The value is 0 while the services are synchronizing.
+   * The number of messages that are waiting in the normal send queue, or 0 while the services are synchronizing,
+   * because no token visit sends from that queue then.
    */
   get queuedMessages(): number {
     return this.ring.waitingTransAck ? 0 : this.#normal.fifo.count;

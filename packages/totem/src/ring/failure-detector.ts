@@ -88,8 +88,8 @@ export interface DetectorStatus {
   /** The ids of the nodes that have answered every probe, except probes that are too recent to expect an answer. */
   readonly answering: readonly number[];
   /**
-   * The ids of the nodes that have left probes unanswered for a third of the failure timeout. If another node excludes
-   * such a node, this node gives silence as the cause.
+   * The ids of the nodes that have left probes unanswered, and from which no other packet has arrived, for a third of
+   * the failure timeout. If another node excludes such a node, this node gives silence as the cause.
    */
   readonly silent: readonly number[];
   /**

@@ -99,8 +99,8 @@ export class RecoveryState {
   /** True once this node, as the representative, has sent the new ring's first token. */
   originatedOrfToken = false;
   /**
-   * The number of consecutive token visits at which the token's retransmission flag was clear. A clear flag means that
-   * no member has old messages left to resend.
+   * The number of consecutive token visits at which the token's retransmission flag was clear. A flag that is clear at
+   * two visits in a row shows that no member has old messages left to resend.
    */
   retransFlgCount = 0;
   /**

@@ -35,8 +35,10 @@ export interface TotemConfig {
    * How long a node may be silent before it is excluded from the ring, regardless of the ring's size. If the members
    * have different values, the longest applies.
    *
-   * Defaults to 0, which disables this timeout. If the timeout is disabled on any member, a silent node is excluded
-   * only after `tokenTimeoutMs` plus `consensusMs`.
+   * The value 0 disables this timeout. If the timeout is disabled on any member, a silent node is excluded only after
+   * `tokenTimeoutMs` plus `consensusMs`.
+   *
+   * Defaults to 0. On the nodes of `@corosync/embedded`, the default is 800 ms unless `tokenTimeoutMs` is set.
    */
   readonly failureTimeoutMs: number;
   /**
@@ -45,7 +47,8 @@ export interface TotemConfig {
    * - The node does not answer, and its host reports ICMP "port unreachable".
    * - The node is removed from the member list.
    *
-   * The risk is that an excluded node that is still running may keep its quorum for a while. Defaults to false.
+   * The risk is that an excluded node that is still running may keep its quorum for a while. Defaults to false, or to
+   * true on the nodes of `@corosync/embedded`.
    */
   readonly trustPortUnreachable: boolean;
   /**
@@ -90,7 +93,10 @@ export interface TotemConfig {
    * Defaults to 200 ms.
    */
   readonly mergeMs: number;
-  /** The interval at which a node checks whether its missing local IP address has appeared. Defaults to 1000 ms. */
+  /**
+   * The interval at which the udp and udpu transports check whether this node's missing IP address has appeared.
+   * Defaults to 1000 ms.
+   */
   readonly downcheckMs: number;
   /**
    * The number of token rotations for which a node may fail to receive a missing message before the node leaves the
@@ -103,8 +109,8 @@ export interface TotemConfig {
    */
   readonly seqnoUnchangedConst: number;
   /**
-   * The number of token visits during which a packet must be missing before a node requests its retransmission.
-   * Defaults to 5.
+   * The number of token visits at which a packet must be missing before a node requests its retransmission. The node
+   * requests the packet earlier if it has been missing for longer than `maxNetworkDelayMs`. Defaults to 5.
    */
   readonly missCountConst: number;
   /**
@@ -127,10 +133,11 @@ export interface TotemConfig {
    */
   readonly windowScale?: number;
   /**
-   * Enables the heartbeat timeout, which detects a lost token sooner than the token timeout does. The token is declared
-   * lost after `heartbeatFailuresAllowed * tokenRetransmitMs +
-   * maxNetworkDelayMs`, provided that this is less than `tokenTimeoutMs`. Defaults to 0, which disables the heartbeat
-   * timeout.
+   * A value above 0 enables the heartbeat timeout, which detects a lost token sooner than the token timeout does.
+   * Defaults to 0.
+   *
+   * The heartbeat timeout is `heartbeatFailuresAllowed * tokenRetransmitMs + maxNetworkDelayMs`. It has no effect
+   * unless it is shorter than `tokenTimeoutMs`.
    */
   readonly heartbeatFailuresAllowed: number;
   /**
@@ -140,7 +147,10 @@ export interface TotemConfig {
   readonly maxNetworkDelayMs: number;
   /**
    * The maximum packet length in bytes, like `totem.netmtu` in corosync.conf. The room for messages in each packet is
-   * derived from this value (spec totem 2.9). Defaults to 1500.
+   * derived from this value (spec totem 2.9).
+   *
+   * Defaults to 1500, or to 1280 on embedded nodes with `peers`. If the setting is omitted, `createRing` limits the
+   * packets of the knet transport to 1360 bytes, so that each packet fits into one Ethernet frame.
    */
   readonly netMtuBytes: number;
   /** If true, the representative does not hold the token while packets are being retransmitted. Defaults to false. */

@@ -105,8 +105,8 @@ export class KnetTransport implements Transport {
   /** The underlying knet instance, which holds the state and the counters of the links. */
   readonly knet: Knet;
   /**
-   * Called after the member list or the links have changed. Only one observer, such as the daemon's link status, can
-   * assign this callback.
+   * Called after the member list or the links have changed. The property holds a single callback, so it can serve only
+   * one observer, such as the daemon's link status.
    */
   changed: () => void = () => undefined;
   #links: KnetLinks;
