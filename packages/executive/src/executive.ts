@@ -316,9 +316,13 @@ class RunningExecutive implements Executive {
     if (isAllowed) return ACCEPTED;
     const who =
       credentials === null ? "an unidentified peer" : `uid ${credentials.uid}, gid ${credentials.gid}`;
+    const why =
+      credentials === null
+        ? "its uid and gid could not be determined"
+        : "no uidgid section admits this client";
     const line = this.#refusalLimiter.admit(
       who,
-      `Refused a connection from ${who}, because no uidgid section admits this client`,
+      `Refused a connection from ${who}, because ${why}`,
       this.#options.nowMs(),
     );
     if (line !== null) this.#options.log("MAIN", "error", line);

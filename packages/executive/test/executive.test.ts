@@ -65,6 +65,9 @@ describe("executive", () => {
     expect(accept(5, 5)).toBe(-Errno.EACCES);
     expect(handler.accept(null)).toBe(-Errno.EACCES);
     expect(log).toContain(
+      "error Refused a connection from an unidentified peer, because its uid and gid could not be determined",
+    );
+    expect(log).toContain(
       "error Refused a connection from uid 5, gid 5, because no uidgid section admits this client",
     );
     for (; nowMs < 3_600_000; nowMs += 1000) accept(5, 5);

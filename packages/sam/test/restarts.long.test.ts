@@ -14,9 +14,9 @@ it("restarts an instance that fails before start with a growing delay, and logs 
   expect(await run.ended).toBe(4);
   expect(run.errors.lines).toEqual([
     "sam: instance 1 failed (exited with 1); restarting in 0 ms",
-    "sam: instance 2 failed (exited with 2 before calling start); restarting in 100 ms",
-    "sam: instance 3 failed (ended by SIGKILL before calling start); restarting in 200 ms",
-    "sam: instance 4 failed (exited with 4 before calling start); giving up",
+    "sam: instance 2 failed (exited with 2 before a successful call to start); restarting in 100 ms",
+    "sam: instance 3 failed (ended by SIGKILL before a successful call to start); restarting in 200 ms",
+    "sam: instance 4 failed (exited with 4 before a successful call to start); giving up",
   ]);
 });
 

@@ -86,7 +86,7 @@ export function failureText(
   spawnError: Error | null,
 ): string {
   if (exit === null) return `cannot be spawned: ${strerror(spawnError)}`;
-  return reason ?? `${exitText(exit)}${beforeStart ? " before calling start" : ""}`;
+  return reason ?? `${exitText(exit)}${beforeStart ? " before a successful call to start" : ""}`;
 }
 
 /** Returns a name such as `SIGTERM`, or `signal 40` for a signal without one. */
