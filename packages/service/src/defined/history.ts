@@ -12,8 +12,8 @@
  *
  * Example: nodes 1, 2 and 3 apply 5 commands in round A, and then node 3 is cut off. Nodes 1 and 2 apply 2 commands in
  * round B, so their history is [A: 5, B: 2]. Node 3 applies none, so its history is still [A: 5]. When node 3 returns,
- * its state is left out and `merge` is not called. Had node 3 applied a command in its own round C, neither history
- * would contain the other, and the two states would be merged.
+ * its state is left out and `merge` is not called, unless node 3 still has callers (see plan.ts). Had node 3 applied a
+ * command in its own round C, neither history would contain the other, and the two states would be merged.
  *
  * Besides the commands of clients, the following count as commands:
  *

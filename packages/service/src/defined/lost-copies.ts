@@ -6,8 +6,8 @@
  *
  * The approach: a node that has a record but no copy has lost its copy of the recorded round. If all members of that
  * round have lost their copies, the round's state is gone. Those nodes may serve separately before they meet, which
- * overwrites their records. So each new copy carries the evidence in `lostCopies` until another member of the old round
- * is present.
+ * overwrites their records. So each new copy carries the evidence in `lostCopies`, as long as every member of the old
+ * round that may still have the state is absent.
  *
  * Example: nodes 1 and 2 serve round A, and both crash. Node 1 restarts alone, and notes in its new copy that only node
  * 2 may still have the state of A. Node 2 restarts alone, and notes the same about node 1. When the two nodes meet, no

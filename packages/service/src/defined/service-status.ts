@@ -65,7 +65,7 @@ export class ServiceStatus {
     this.host.logRarely("error", this.outline.name, this.#withName(text));
   }
 
-  /** Puts the service's name before a log line, unless the line already begins with that name. */
+  /** Returns the line with the prefix "Service NAME: ", unless the line already begins with "Service NAME ". */
   #withName(line: string): string {
     const subject = `Service ${this.outline.name}`;
     return line.startsWith(`${subject} `) ? line : `${subject}: ${line}`;

@@ -35,11 +35,12 @@ type Ticker =
  * The phase of a round in which all members have the same state. This class multicasts the commands of local clients,
  * and applies all members' commands in the ring's total order.
  *
- * When a ring ends, this node may have received an entry without knowing whether it is safe, that is, whether all
- * members have it. The node must apply the entry, because another member may have found it safe and acknowledged it.
- * But the node must not reveal the result, because the service may continue from a copy that lacks the entry. So the
- * entry's answer and events are withheld until a later round continues from this state. Everything that follows an
- * interrupted entry is withheld too, because the members' states may differ from there on.
+ * With `requireQuorum`, an entry normally waits until it is safe, that is, until all members have it. When a ring ends,
+ * this node may have received an entry without knowing whether it is safe. The node must apply the entry, because
+ * another member may have found it safe and acknowledged it. But the node must not reveal the result, because the
+ * service may continue from a copy that lacks the entry. So the entry's answer and events are withheld until a later
+ * round continues from this state. With or without `requireQuorum`, everything that follows an interrupted entry is
+ * withheld too, because the members' states may differ from there on.
  *
  * Example: node 1 receives its own command, and is cut off before it learns whether nodes 2 and 3 have the command.
  * Node 1 applies the command and withholds the answer. If nodes 2 and 3 never received the command and continue without

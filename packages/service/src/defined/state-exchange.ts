@@ -118,8 +118,8 @@ export class StateExchange {
   }
 
   /**
-   * Adds a node to `heard`, the set of members whose message has arrived. Returns true if this node was the last member
-   * missing.
+   * Adds `nodeId` to `heard`, the set of members whose message has arrived. Returns true if `nodeId` was the last
+   * member missing.
    */
   #addHeard(heard: Set<number>, nodeId: number): boolean {
     if (heard.has(nodeId)) return false;
