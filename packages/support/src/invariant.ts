@@ -8,13 +8,17 @@ export class InvariantError extends Error {
 }
 
 /**
- * Throws an `InvariantError`. Call it after the check, so that the message is built only on failure:
+ * Throws an `InvariantError`. Call it after the check, so that the message is built only on failure. No input from a
+ * peer or a client, however hostile, may be able to make the check fail.
  *
+ * @example
  * ```ts
- * if (next < this.aru) invariantViolated(`aru moves back from ${this.aru} to ${next}`);
- * ```
+ * import { invariantViolated } from "@corosync/support";
  *
- * No input from a peer or a client, however hostile, may be able to make the check fail.
+ * function checkAru(aru: number, next: number): void {
+ *   if (next < aru) invariantViolated(`aru moves back from ${aru} to ${next}`);
+ * }
+ * ```
  */
 export function invariantViolated(message: string): never {
   throw new InvariantError(`invariant violated: ${message}`);
