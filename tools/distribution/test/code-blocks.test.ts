@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { examplesOf } from "./code-blocks.ts";
+import { docstringExamplesOf, examplesOf } from "./code-blocks.ts";
 
 const block = (info: string, code: string) => `\`\`\`${info}\n${code}\n\`\`\`\n`;
 
@@ -17,4 +17,13 @@ it.each([
   [block("ts no-run", "a") + block("ts continued", "b"), "line 4: it continues a block that is not run"],
 ])("refuses marks that would leave a block unchecked", (markdown, message) => {
   expect(() => examplesOf(markdown)).toThrow(message);
+});
+
+it("finds the example of a docstring on its own line, and does not run it", () => {
+  const source = ["  /**", "   * @example", "   * ```ts", "   * a", "   * ```", "   */", "  start();"].join(
+    "\n",
+  );
+  expect(docstringExamplesOf(source)).toEqual([
+    { file: "line-4.ts", line: 4, source: "\n\n\na\n", program: null },
+  ]);
 });

@@ -50,6 +50,14 @@ export function examplesOf(markdown: string): Example[] {
   return [...examples, ...modules];
 }
 
+/**
+ * Returns the examples in the docstrings of a source file. They are only compiled, because many of them need a daemon
+ * or other nodes.
+ */
+export function docstringExamplesOf(source: string): Example[] {
+  return examplesOf(source.replace(/^ *\* ?/gm, "")).map((example) => ({ ...example, program: null }));
+}
+
 /** What the comments `// prints: TEXT` of a program promise, in order. */
 export function promisedOutput(program: string): string[] {
   return [...program.matchAll(/\/\/ prints: (.*)/g)].map(([, text = ""]) => text);

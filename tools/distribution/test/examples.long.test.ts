@@ -1,4 +1,7 @@
-/** Every example of every document, and two of `examples/`, in a project outside the repository that has the packages as they are published. */
+/**
+ * Checks every example of every document and docstring, and two of `examples/`, in a project outside the repository that
+ * has the packages as they are published.
+ */
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,7 +12,7 @@ import { withPublished } from "../src/library-package.ts";
 import { packFolders } from "../src/npm-package.ts";
 import { readManifest } from "../src/package-closure.ts";
 import { root } from "./build-distribution.ts";
-import { examplesOf, promisedOutput } from "./code-blocks.ts";
+import { docstringExamplesOf, examplesOf, promisedOutput } from "./code-blocks.ts";
 import { freePeers } from "./deployment/free-ports.ts";
 import { startDaemon } from "./start-daemon.ts";
 
@@ -18,10 +21,11 @@ function filesOfRepository(pattern: string): string[] {
   return execFileSync("git", args, { cwd: root, encoding: "utf8" }).trim().split("\n");
 }
 
-const documents = filesOfRepository("*.md")
+const documents = [...filesOfRepository("*.md"), ...filesOfRepository("packages/*/src/*.ts")]
   .map((path) => {
     try {
-      return { path, examples: examplesOf(readFileSync(join(root, path), "utf8")) };
+      const text = readFileSync(join(root, path), "utf8");
+      return { path, examples: path.endsWith(".md") ? examplesOf(text) : docstringExamplesOf(text) };
     } catch (cause) {
       throw new Error(`cannot read the examples of ${path}`, { cause });
     }
@@ -130,7 +134,7 @@ function start(path: string, args: string[] = [], variables = {}): LabProcess {
 }
 
 it("has no compiler errors outside the documents", () => {
-  expect(diagnostics.filter((message) => !/^src\/\S+\.md\//.test(message))).toEqual([]);
+  expect(diagnostics.filter((message) => !/^src\/\S+\.(md|ts)\//.test(message))).toEqual([]);
 });
 
 describe.for(documents.map(({ path, examples }) => [path, examples] as const))("%s", ([path, examples]) => {
