@@ -152,7 +152,7 @@ export class AdmissionLog {
       const pathAdvice = this.#isUnheard(now) ? UNHEARD_ADVICE : `Check that ${port} is open there.`;
       const advice = now.isOverloaded ? OVERLOAD_ADVICE : pathAdvice;
       const text = oneWayText(id, advice);
-      const doubt = `  Node ${id} runs C Corosync, which does not report why it excludes a node, so node ${id} may instead be cut off from another member.`;
+      const doubt = ` Node ${id} runs C Corosync, which does not report why it excludes a node, so node ${id} may instead be cut off from another member.`;
       return { kind: "oneWay", text: peer.kind === "c" ? text + doubt : text, delayMs };
     }
     if (this.#reachability.whyKeptOut(id, now) === "leftToC") {
