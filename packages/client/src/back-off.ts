@@ -1,4 +1,7 @@
-/** The delays between attempts to reconnect to the daemon. */
+/**
+ * The delays between attempts to reconnect to the daemon. Each actual delay is chosen at random between half and all of
+ * its nominal length.
+ */
 export interface ReconnectOptions {
   /** The delay in milliseconds before the second attempt. Each failed attempt doubles the delay. Defaults to 100. */
   readonly initialMs?: number;

@@ -85,11 +85,13 @@ export interface Executive {
   readonly synchronizing: boolean;
   /**
    * The send queue to specify when you multicast to a group of the same ring other than the executive's own groups. The
-   * value becomes `normal` once this node has sent its last barrier message of the synchronization.
+   * value is `normal` from this node's last barrier message of a synchronization until that synchronization ends, and
+   * `current` at all other times.
    */
   readonly serviceQueue: "current" | "normal";
   /**
-   * Starts accepting clients through an additional transport. Calls `listen` once for each service that has clients.
+   * Starts accepting clients through an additional transport. Calls `listen` once for each service that clients can
+   * connect to.
    */
   serve(listen: Listen): Promise<void>;
   /** Calls `listener` after each completed synchronization. Returns a function that removes the listener. */

@@ -64,8 +64,8 @@ const OPTIONS: OptionSchemas<ServiceSimulation<unknown, unknown>> = {
  * - The nodes' states differ, or a query changes the state.
  * - The service throws a TypeError or a similar programming error, or returns a promise.
  * - The service uses a clock, a timer or random numbers of its own.
- * - A call is never answered.
- * @throws Error if no call of `operate` succeeds in any run
+ * - After the faults have ended, a node does not resume serving, or a call is never answered.
+ * @throws Error if not a single call of `operate` has succeeded after all runs
  */
 export async function simulateService<State, Client, Told = undefined>(
   service: DefinedService<State, Client>,

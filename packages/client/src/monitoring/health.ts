@@ -15,8 +15,8 @@ export interface Health {
    * The answer for a liveness probe. The value does not depend on other nodes. It is false if restarting the program
    * would help, which is the case when:
    *
-   * - the program's node has stopped, or has not answered any check in the last 10 seconds, unless the option
-   *   `reconnect` is set;
+   * - the option `reconnect` is not set, and the program's node has stopped, or has been failing to answer these checks
+   *   for 10 seconds;
    * - the storage of a replicated state has failed;
    * - the cluster object has been closed.
    */

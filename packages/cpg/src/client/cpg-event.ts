@@ -55,8 +55,9 @@ export interface CpgMembership {
 }
 
 /**
- * An event that reports a new ring, that is, a change of the set of nodes in the cluster. `members` lists the ids of
- * all nodes in the ring, including nodes that have no process in the group.
+ * An event that reports the ring, which is the set of nodes that are currently in contact. The event is sent whenever a
+ * new ring forms, and by default also once after this process's join. `members` lists the ids of all nodes in the ring,
+ * including nodes that have no process in the group.
  */
 export interface CpgConfiguration {
   readonly type: "configuration";

@@ -241,8 +241,8 @@ export class Sam {
   }
 
   /**
-   * Stops the health checks permanently, and ends the use of SAM. The program continues to run. No other method may be
-   * called afterwards.
+   * Stops the health checks permanently, with the same effect as `stop`, and ends the use of SAM. The program continues
+   * to run. No other method may be called afterwards.
    */
   async finalize(): Promise<void> {
     this.#require("sam finalize", ...IN_USE);

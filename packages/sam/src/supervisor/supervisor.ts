@@ -106,7 +106,10 @@ export class Supervisor {
     this.#supervision.begin();
   }
 
-  /** The process id of the program's latest run, or undefined if that process could not be spawned. */
+  /**
+   * The process id of the program's latest run, even if that run has ended. Undefined before the first run, or if the
+   * process could not be spawned.
+   */
   get pid(): number | undefined {
     return this.#instance?.pid;
   }

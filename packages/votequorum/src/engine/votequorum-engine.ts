@@ -67,7 +67,8 @@ export interface VotequorumServiceEngine extends ServiceEngine {
   readNodeList(): void;
   /**
    * Returns true if the given nodes together have the votes that are currently needed for quorum. Returns undefined if
-   * the engine is not running.
+   * the engine is not running. If the nodes are exactly the members of the current ring and its synchronization has
+   * ended, returns whether that ring actually is quorate.
    *
    * The votes of the quorum device count while the device is voting for this node. If `nodeIds` does not include this
    * node, the device's votes also count unless every given node is known to have lacked the device's vote.
