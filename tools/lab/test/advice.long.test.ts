@@ -176,7 +176,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
     links: 0,
     state: [stopThird, unlistThird(1), change(), restart({}, [3])],
     doctor: SAME,
-    log: /not in the nodelist of .* Add it t?here and reload/,
+    log: /not in the nodelist of .* Add node \d+ to .* nodelist and reload/,
     follow: [copyThirdFile, change()],
   },
   "a new address of a node": {
