@@ -1,4 +1,7 @@
 import { fileURLToPath } from "node:url";
 
-/** The daemon's program, to be run by itself or with node: `node ENTRY -f -c corosync.conf`. */
+/**
+ * The absolute path of the daemon's executable script. Run the script directly, or with Node:
+ * `node PATH -f -c corosync.conf`.
+ */
 export const daemonEntryPath: string = fileURLToPath(new URL("../bin/corosync.js", import.meta.url));

@@ -24,30 +24,56 @@ const CONNECTIONS_MAX = 256;
 
 /** The TLS and authentication settings for access from other machines. */
 export interface RemoteAccess {
-  /** Certificate and key, as PEM. */
+  /** The server's TLS certificate, in PEM format. */
   readonly cert: Buffer;
+  /** The private key of the certificate, in PEM format. */
   readonly key: Buffer;
-  /** The secret that every request must have. */
+  /**
+   * The secret that every request must present, either as a bearer token or as the password of HTTP basic
+   * authentication with any user name.
+   */
   readonly token: string;
 }
 
 export interface ExporterOptions {
-  /** Connects to the daemon of this node. */
+  /**
+   * Connects to the Corosync daemon on this host. The exporter calls this function again after it has lost the
+   * connection.
+   */
   readonly connect: (signal: AbortSignal) => Promise<Cluster>;
-  /** Called when the daemon stops answering, and when it answers again. */
+  /**
+   * Called with a line to log when the daemon stops responding, when the daemon responds again, and when the exporter
+   * has an internal error.
+   */
   readonly log: (line: string) => void;
+  /** How long to wait for the daemon to respond, in milliseconds. Defaults to 5000. */
   readonly timeoutMs?: number;
-  /** Whether to serve the cluster's web page as well. */
+  /** Whether to serve the cluster's web page under `/`, in addition to the metrics. Defaults to false. */
   readonly page?: boolean;
-  /** Enables HTTPS and the token. Without it, the page is served only to this machine. */
+  /**
+   * Enables HTTPS, and requires a token in every request. If this option is null or omitted, the exporter uses plain
+   * HTTP, and serves the web page only to requests that are addressed to `localhost` or a loopback address.
+   */
   readonly remote?: RemoteAccess | null;
 }
 
 type Answer = (response: ServerResponse, query: URLSearchParams) => Promise<void> | void;
 
 /**
- * Serves the metrics under `/metrics`, and the page of the cluster under `/`. Requests that come at the same time
- * share one reading of the state. While the daemon does not answer, the metrics say `corosync_up 0`.
+ * Creates an HTTP server that serves this node's Prometheus metrics under `/metrics` and, if `options.page` is set, the
+ * cluster's web page under `/`. The server is not listening yet; call its `listen` method.
+ *
+ * Concurrent requests share one query to the daemon. While the daemon is not responding, the metrics report
+ * `corosync_up 0`.
+ *
+ * @example
+ * ```ts
+ * import { connect } from "@corosync/client";
+ * import { createExporter } from "@corosync/tools";
+ *
+ * const server = createExporter({ connect: (signal) => connect({ signal }), log: console.error });
+ * server.listen(9665, "127.0.0.1");
+ * ```
  */
 export function createExporter(options: ExporterOptions): Server {
   const { connect, log, timeoutMs = DEFAULT_TIMEOUT_MS, page = false, remote = null } = options;
