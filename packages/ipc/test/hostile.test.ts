@@ -126,7 +126,7 @@ describe("a hostile peer", () => {
       /invalid connection request \(id 542393671\)/,
     ],
     [
-      "bytes after the connectionRequest",
+      "bytes after the connection request",
       (peer) => send(peer, Buffer.concat([CONNECTION_REQUEST, CONNECTION_REQUEST])),
       /longer than 24 bytes/,
     ],

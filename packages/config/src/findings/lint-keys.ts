@@ -89,7 +89,7 @@ function unusedKey({ key, kind, meaning }: KnownUnusedKey): KeyLint {
     key,
     mark: "key",
     text,
-    reason: `Purpose of the key: ${meaning}.`,
+    reason: `Meaning: ${meaning}.`,
     suggestion: null,
   };
 }

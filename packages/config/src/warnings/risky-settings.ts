@@ -99,7 +99,7 @@ function lowExpectedVotes(map: ReadonlyConfigMap): readonly RiskySetting[] {
     {
       key,
       text: `${key} is ${expected}, but there are ${total} votes: two parts of the cluster can be quorate at once`,
-      reason: `Nodes that start without contact to the rest of the cluster reach quorum with a vote count of only ${quorum}. Remove expected_votes on all nodes, and reload when all nodes are members.`,
+      reason: `Nodes that start without contact with the rest of the cluster reach quorum with a vote count of only ${quorum}. Remove expected_votes on all nodes, and reload when all nodes are members.`,
     },
   ];
 }
