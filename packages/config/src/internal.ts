@@ -1,5 +1,6 @@
 // For the other packages of this project. Any release may change these.
 export { catalogueKey, filePath } from "./catalogue/key-catalogue.ts";
+export { clusterIdentitiesOf, mayKeepServiceFiles } from "./cluster-identity.ts";
 export { storeConfiguration } from "./config-map.ts";
 export { configVersion, withConfigVersion } from "./editor/edit-configuration.ts";
 export { hasNode, listedHost, nodelistOf, nodeNames, nodesOf } from "./editor/listed-nodes.ts";

@@ -14,6 +14,5 @@ export type {
   StoreHost,
 } from "./node/platform.ts";
 export { machineLoad } from "./system/machine-load.ts";
-export { clusterIdentitiesOf } from "./system/service-file-names.ts";
 export { StateDirectory } from "./system/state-directory.ts";
 export { systemPlatform } from "./system/system-platform.ts";

@@ -194,6 +194,59 @@ describe("the plan of a change", () => {
     expect(plan(old, edit, circumstances).hazards).toContainEqual(expect.stringContaining(hazard));
   });
 
+  describe("of the cluster identity", () => {
+    const hazardsOf = (before: string, after: string, service = "orders") => {
+      const file = (lines: string) =>
+        `${setting("totem", lines)(cluster(3))}service {\n  name: ${service}\n}\n`;
+      return plan(file(before), () => file(after)).hazards;
+    };
+
+    it.each([
+      [
+        "removes the uuid",
+        "cluster_name: shop\ncluster_uuid: u1",
+        "cluster_name: shop",
+        "totem.cluster_uuid",
+        "u1",
+      ],
+      ["replaces the uuid", "cluster_uuid: u1", "cluster_uuid: u2", "totem.cluster_uuid", "u1"],
+      [
+        "renames a cluster without a uuid",
+        "cluster_name: shop",
+        "cluster_name: mall",
+        "totem.cluster_name",
+        "shop",
+      ],
+      [
+        "renames a cluster and adds a uuid",
+        "cluster_name: shop",
+        "cluster_name: mall\ncluster_uuid: u1",
+        "totem.cluster_name",
+        "shop",
+      ],
+    ])("has a hazard if it %s", (_, before, after, key, value) => {
+      expect(hazardsOf(before, after)).toEqual([
+        expect.stringMatching(`named after ${key}, .* Keep "${value}"`),
+      ]);
+    });
+
+    it.each([
+      ["adds a uuid", "cluster_name: shop", "cluster_name: shop\ncluster_uuid: u1"],
+      ["adds a name", "", "cluster_name: shop"],
+      [
+        "renames a cluster that has a uuid",
+        "cluster_name: shop\ncluster_uuid: u1",
+        "cluster_name: mall\ncluster_uuid: u1",
+      ],
+    ])("has no hazard if it %s", (_, before, after) => {
+      expect(hazardsOf(before, after)).toEqual([]);
+    });
+
+    it("has no hazard if no service keeps files", () => {
+      expect(hazardsOf("cluster_uuid: u1", "cluster_uuid: u2", "@corosync/lock")).toEqual([]);
+    });
+  });
+
   it("replaces a file that an earlier change has installed, or that is the new one, without a hazard", () => {
     expect(plan(cluster(3), grow, { vote: running("0", 2) }).hazards).toEqual([]);
     const diskDigest = createHash("sha256").update(cluster(4)).digest("hex");

@@ -4,9 +4,11 @@ import { type NodeVote, type RolloutState, supersedes } from "@corosync/cfg/inte
 import type { ConfigMap } from "@corosync/config";
 import { listNodes } from "@corosync/config";
 import {
+  clusterIdentitiesOf,
   configVersion,
   deviceRestartKeys,
   inlineKey,
+  mayKeepServiceFiles,
   sbdDeviceWarnings,
   timerConflictsInFile,
   withConfigVersion,
@@ -149,6 +151,7 @@ export function planChange(input: PlanInput): ChangePlan {
     ...links.hazards,
     ...quorum.hazards,
     ...lostProtections(old, next),
+    ...abandonedServiceFiles(old, next),
     ...newTimerConflicts(old, next, input),
   ];
   const warnings = [...links.warnings, ...quorum.warnings, ...restartWarnings(changes)];
@@ -261,6 +264,17 @@ function newTimerConflicts(old: ConfigMap, next: ConfigMap, { sbdWatchdogS }: Pl
   return conflicts(next)
     .filter(({ text }) => !known.includes(text))
     .map(({ text, reason }) => `${text}. ${reason}`);
+}
+
+/** A change of the cluster identity takes effect only at a restart, so the trial of a file does not show this hazard. */
+function abandonedServiceFiles(old: ConfigMap, next: ConfigMap): readonly string[] {
+  const [identity] = clusterIdentitiesOf(old);
+  if (!mayKeepServiceFiles(old) || identity === undefined || clusterIdentitiesOf(next).includes(identity))
+    return [];
+  const key = old.string("totem.cluster_uuid") ? "totem.cluster_uuid" : "totem.cluster_name";
+  return [
+    `The files of the services are named after ${key}, so a daemon that restarts with the new file would not use their data. Keep "${identity}" as the value of that key, or rename each node's files while the node is stopped.`,
+  ];
 }
 
 function changesCrypto(old: ConfigMap, next: ConfigMap): boolean {

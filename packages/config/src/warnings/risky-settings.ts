@@ -1,4 +1,5 @@
 import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
+import { mayKeepServiceFiles } from "../cluster-identity.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { isRingAddress, nodeKeys, nodePositions, votesOfAllNodes } from "../evaluation/node-keys.ts";
 import { NO_FAILURE_TIMEOUT } from "../evaluation/totem/totem-timers.ts";
@@ -7,7 +8,6 @@ import { timerConflictsInFile } from "./timer-conflicts.ts";
 
 /** The longest advisable time without a ring. Common watchdogs fire after 60 s, and the new ring needs time too. */
 const STALL_MAX_MS = 45_000;
-const SERVICE_WITHOUT_FILES = "@corosync/lock";
 
 /** A valid setting that takes effect and puts the cluster at risk. */
 export interface RiskySetting {
@@ -33,8 +33,7 @@ export function notableSettings(map: ReadonlyConfigMap): readonly RiskySetting[]
 }
 
 function missingClusterUuid(map: ReadonlyConfigMap): readonly RiskySetting[] {
-  const mayKeepFiles = map.services.some(({ name }) => name !== SERVICE_WITHOUT_FILES);
-  if (!mayKeepFiles || map.string("totem.cluster_uuid")) return [];
+  if (!mayKeepServiceFiles(map) || map.string("totem.cluster_uuid")) return [];
   return [
     {
       key: "service.name",

@@ -7,7 +7,6 @@
  * look exactly like two production hosts next to one from staging.
  */
 import { createHash } from "node:crypto";
-import type { Icmap } from "@corosync/icmap";
 import type { OtherFile } from "@corosync/service";
 
 export const SNAPSHOT_SUFFIX = ".snapshot";
@@ -26,11 +25,6 @@ export interface FileOwner {
    * The list is empty if the cluster has no identity.
    */
   readonly clusterIdentities: readonly string[];
-}
-
-/** Returns `totem.cluster_uuid` and then `totem.cluster_name`, as far as the map has them. */
-export function clusterIdentitiesOf(map: Pick<Icmap, "string">): string[] {
-  return ["totem.cluster_uuid", "totem.cluster_name"].flatMap((key) => map.string(key) || []);
 }
 
 /** The names of one service's files on one node. */

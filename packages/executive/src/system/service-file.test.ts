@@ -3,10 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { promisify } from "node:util";
+import { clusterIdentitiesOf } from "@corosync/config/internal";
 import { Icmap } from "@corosync/icmap";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { serviceFile } from "./service-file.ts";
-import { clusterIdentitiesOf } from "./service-file-names.ts";
 import { StateDirectory } from "./state-directory.ts";
 
 vi.mock("node:fs", async (importOriginal) => {

@@ -1,4 +1,5 @@
 import { mkdir } from "node:fs/promises";
+import { clusterIdentitiesOf } from "@corosync/config/internal";
 import { Icmap, nodeKey } from "@corosync/icmap";
 import { listenStream, serviceAddress } from "@corosync/ipc";
 import { defaultSocketDirectory } from "@corosync/ipc/internal";
@@ -22,7 +23,7 @@ import { createExecutive, type Executive, type ExecutiveOptions, type Listen } f
 import { LEAVE_TIMEOUT_MS, serviceEnvironment, stopServices } from "../node/host-services.ts";
 import type { ExecutiveLog } from "../rare-log.ts";
 import { serviceFile } from "./service-file.ts";
-import { clusterIdentitiesOf, type FileOwner } from "./service-file-names.ts";
+import type { FileOwner } from "./service-file-names.ts";
 import { StateDirectory } from "./state-directory.ts";
 import { SYSTEM_CLOCKS } from "./system-platform.ts";
 
