@@ -23,7 +23,7 @@ export class IcmapCounter {
   #generation = -1;
   #tracked = false;
 
-  /** Only `Icmap.counter` creates instances. */
+  /** Creates a counter for `key`. Use `Icmap.counter` instead of calling this constructor. */
   constructor(key: string, trackers: Trackers) {
     this.#key = key;
     this.#trackers = trackers;

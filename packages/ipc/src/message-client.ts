@@ -32,7 +32,7 @@ export interface MessageClientOptions extends Omit<ConnectStreamOptions, "addres
   readonly socketDirectory?: string;
   /**
    * Called for each event that the server sends, in order. If the callback throws, the connection ends, and `closed`
-   * resolves with an error whose `cause` is the thrown error.
+   * resolves with a `CsError` whose `cause` is the thrown error. A thrown `CsError` is passed on unchanged.
    */
   readonly onEvent?: (event: IpcMessage) => void;
 }

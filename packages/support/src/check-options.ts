@@ -39,7 +39,7 @@ export function expecting(expected: string, isValid: (value: unknown) => boolean
 
 /**
  * Validates an argument or option against a schema.
- * @throws TypeError if the value is invalid. The message includes `name` and the value.
+ * @throws TypeError if the value is invalid. The message includes `name` and the value, or only the kind of an object.
  */
 export function checkArgument(name: string, value: unknown, schema: v.GenericSchema): void {
   const [issue] = v.safeParse(schema, value).issues ?? [];

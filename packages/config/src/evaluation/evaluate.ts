@@ -33,7 +33,8 @@ export interface EvaluationOptions {
   /**
    * If true, relaxes two checks, as the daemon does when it starts:
    *
-   * - The host name of another node need not resolve. That member's `address` is then null.
+   * - The host name of another node need not resolve, provided that the node has a `nodeid` and the transport is not
+   *   udp. That member's `address` is then null.
    * - The local node may be identified by its address on any link, not only on link 0.
    *
    * Defaults to false, which makes both cases errors, as in C Corosync.

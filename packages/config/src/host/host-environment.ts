@@ -30,8 +30,8 @@ export interface HostOptions {
    */
   readonly currentStateDirectory?: string;
   /**
-   * The directory in which the daemon starts. Relative paths of the state directory and of log files are resolved
-   * against it. Defaults to the current directory.
+   * The directory in which the daemon starts. A state directory or log file with a relative path is looked for in this
+   * directory, but the path in the result stays relative. Defaults to the current directory.
    */
   readonly startDirectory?: string;
   readonly hostName?: string;

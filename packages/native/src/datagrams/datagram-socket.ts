@@ -66,7 +66,7 @@ export interface DatagramSocket {
   ): void;
   /**
    * Sends one packet to the destination with this index in `setDestinations`. Returns the system's error if the kernel
-   * refuses the packet, and otherwise null.
+   * refuses the packet immediately. Returns null if the packet was sent, or was queued to be sent later.
    */
   send(destination: number, packet: Uint8Array): Error | null;
   /**

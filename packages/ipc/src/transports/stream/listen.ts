@@ -24,8 +24,8 @@ export interface ListenStreamOptions {
   readonly handler: ConnectionHandler;
   readonly log?: TransportLog;
   /**
-   * Asks the kernel for a client's credentials. Without this function, each client has to prove its user during the
-   * handshake, and its process id remains unknown.
+   * Asks the kernel for a client's credentials. Without this function, a client can prove its user during the
+   * handshake, but its process id remains unknown. A client that offers no proof has null credentials.
    */
   readonly getPeerCredentials?: GetPeerCredentials | null;
   /**
