@@ -17,7 +17,8 @@ export interface Reason<Kind extends string> {
   readonly evidence?: readonly Evidence[] | undefined;
   /**
    * The reason as an English phrase, such as "partial partition: cut off from node 3". The phrase names the nodes in
-   * `by`, but not the nodes that left or joined. Programs should test `kind` instead.
+   * `by`. In a `NodesReason`, the phrase does not name the nodes in `nodeIds`, whose departure or arrival it explains.
+   * Programs should test `kind` instead of this text.
    */
   readonly text: string;
 }

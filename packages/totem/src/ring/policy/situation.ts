@@ -29,8 +29,8 @@ export interface Situation {
    */
   readonly lifetimeMs: number;
   /**
-   * The cutoff time for joins. A candidate from which no packet has arrived since this time counts as having stopped
-   * sending joins.
+   * The cutoff time for joins. A candidate counts as having stopped sending joins if, since this time, it has been
+   * heard neither through a join nor through a packet from another ring.
    */
   readonly joinsSinceMs: number;
   /** Whether GATHER has only just begun, so that a member may not have sent a join yet. */
