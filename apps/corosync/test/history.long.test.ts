@@ -45,7 +45,9 @@ it("does not take the files of the host that it was cloned from for its own, and
 
   const log = readFileSync(sandbox.logPath, "utf8");
   expect(log).toMatch(/does not use these files of other node ids in \S+: membership_history_2, ringid_2\./);
-  expect(log).toMatch(/last_exits is not used, .*node 2, original, 192\.0\.2\.2.* kept as last_exits\.other/);
+  expect(log).toMatch(
+    /last_exits is ignored, .*node 2, original, 192\.0\.2\.2.* renamed to last_exits\.other/,
+  );
   expect(readFileSync(file("last_exits.other"), "utf8")).toBe(original);
   expect(existsSync(file("membership_history_2"))).toBe(true);
   expect(readFileSync(file("last_exits"), "utf8")).toMatch(/^# {"nodeId":1,.*\n\S+ 0 .*\n$/);

@@ -41,7 +41,7 @@ export async function checkReplaceable(path: string): Promise<void> {
       cause.code === "EXDEV"
         ? "is a mount point; mount its directory instead"
         : "is immutable, or cannot be hard-linked";
-    throw new Error(`${path} cannot be replaced, because it ${fault}`, { cause });
+    throw new Error(`the file cannot be replaced, because it ${fault}`, { cause });
   });
   await rm(path + PROBE, { force: true });
 }

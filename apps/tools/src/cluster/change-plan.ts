@@ -158,7 +158,7 @@ export function planChange(input: PlanInput): ChangePlan {
   const away = nodes.filter((node) => node.state === "away").map(({ nodeId }) => nodeId);
   if (away.length > 0 && state.stamp.sequence === 0)
     warnings.push(
-      `The current corosync.conf was not written by corosync-cluster, so an unreachable node will not replace it automatically. Copy the new file to ${names(away)}.`,
+      `The current corosync.conf was written outside a corosync-cluster rollout, so an unreachable node will not replace it automatically. Copy the new file to ${names(away)}.`,
     );
   for (const { name } of nodes.filter((node) => node.state === "cut-off"))
     hazards.push(
@@ -310,7 +310,7 @@ function voteOf(vote: NodeVote, input: PlanInput): Pick<NodePlan, "state" | "err
   const { path } = input.state;
   const kept = hasOtherFile(vote, input)
     ? [
-        `this node's corosync.conf differs from the file shown, and a copy will be kept in the same directory as ${path}`,
+        `the node's corosync.conf differs from the file shown, and a copy will be kept in the same directory as ${path}`,
       ]
     : [];
   const accepts = nodeIds === null ? "stops" : "accepts";

@@ -160,7 +160,7 @@ export class Invitation {
       const edit = (text: string) => {
         const { nodes } = summarize(text);
         if (nodes.length !== status?.nodes.length)
-          throw new ChangeError("busy", "Another command is changing the nodelist. Try again.");
+          throw new ChangeError("busy", "The cluster's nodelist is being changed. Try again.");
         const isAbsent = nodes.some((one) => isSameNode(one, request)) && !members.includes(name);
         return isAbsent ? text : editNodelist(name, () => addNode(text, { name, addresses }));
       };

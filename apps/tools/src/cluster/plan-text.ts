@@ -9,7 +9,7 @@ const STATES: Readonly<Record<NodePlan["state"], string>> = {
   stops: "will be removed, and its daemon will stop",
   "by-hand":
     "runs a daemon that cannot receive the file, such as C Corosync; copy the file to that node by hand",
-  away: "is unreachable, and gets the file when it returns, unless its corosync.conf was written by something other than corosync-cluster",
+  away: "is unreachable, and gets the file when it returns, unless its corosync.conf was written outside a corosync-cluster rollout",
   "cut-off": "is unreachable, and may be unable to rejoin with its old file",
   removed: "is unreachable and will be removed; it keeps its old file",
 };

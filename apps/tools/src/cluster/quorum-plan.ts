@@ -61,13 +61,13 @@ export function planQuorum(
       `With the old file, ${names(away)} could start and be quorate separately from the other nodes.`,
     );
   else if (away.length > 0 && !areAbsentNodesDown && allowsQuorum(old, [away], "split")) {
-    const risk = `If only the network has failed, ${names(away)} is still quorate`;
+    const risk = `If only the network has failed, ${names(away)} ${away.length > 1 ? "are" : "is"} still quorate`;
     // A listed node rejoins when the network is back. The removal of one would make the split permanent.
     const staysListed = away.every((id) => listedNodes(rules).some(({ nodeId }) => nodeId === id));
     if (staysListed) warnings.push(`${risk}. Make sure that every unreachable node is really down.`);
     else
       hazards.push(
-        `${risk}, and would never learn of its removal. Make sure that every unreachable node is really down.`,
+        `${risk}, and would never learn of the removal. Make sure that every unreachable node is really down.`,
       );
   }
   const parts = quorateParts(rules);

@@ -42,7 +42,7 @@ export function diagnose(evidence: Evidence): Diagnosis {
       "The daemon is running, but denies this user access.",
       [
         daemon.reason,
-        "The daemon accepts connections only from root, and from the users and groups in the uidgid sections of its configuration.",
+        "The daemon accepts connections from root, and from the users and groups in the uidgid sections of its configuration.",
       ],
       here("sudo corosync-doctor"),
     );

@@ -7,7 +7,7 @@ import { reportsOf } from "./peer-link.ts";
 import { distinct, nodeName, nodeNames } from "./wording.ts";
 
 const OWN_PACKETS =
-  "The packets that the daemon sends cannot be decrypted with the key, cipher and hash on disk";
+  "The packets that the daemon sends cannot be decrypted or authenticated with the key, cipher and hash on disk";
 
 /** The keys that only a restart loads, and on which all nodes of a ring must agree. */
 const NEEDS_FULL_RESTART = /^totem\.(transport|interface\.\d+\.(mcastport|mcastaddr|broadcast))$/;
@@ -235,12 +235,12 @@ function conflict(evidence: Evidence): readonly Cause[] {
     const having = files.filter((one) => one.digest === digest);
     const provenance = having.some(({ isCommitted }) => isCommitted)
       ? "by corosync-cluster"
-      : "by something other than corosync-cluster";
+      : "outside a corosync-cluster rollout";
     const nodeIds = having.map(({ nodeId }) => nodeId);
     return `The corosync.conf of ${nodeNames(evidence, nodeIds)} was written ${provenance}. The file's SHA-256 begins with ${digest}.`;
   });
   const text =
-    "The nodes have different corosync.conf files. A daemon does not replace a file that was written by something other than corosync-cluster, so you must choose which file to keep.";
+    "The nodes have different corosync.conf files. A daemon does not replace a file that was written outside a corosync-cluster rollout, so you must choose which file to keep.";
   return [problem("file-conflict", text, lines)];
 }
 
