@@ -10,13 +10,14 @@ const IMAGE = /\.(png|svg)$/;
 export const MANUAL_PAGE = /\/man\/[^/]+\.[1-9]\.md$/;
 
 /**
- * Lists every Markdown file of the repository, whether it is committed yet or not.
+ * Lists every Markdown file of the repository, whether it is committed yet or not. The introduction of the API reference
+ * is left out, because TypeDoc renders that page.
  *
  * @param {string} root
  * @returns {string[]} paths relative to `root`
  */
 export function listDocuments(root) {
-  const args = ["ls-files", "--cached", "--others", "--exclude-standard", "*.md"];
+  const args = ["ls-files", "--cached", "--others", "--exclude-standard", "*.md", ":!tools/api-docs"];
   const paths = execFileSync("git", args, { cwd: root, encoding: "utf8" }).split("\n");
   return [...new Set(paths)].filter((path) => isFile(join(root, path))).sort();
 }
