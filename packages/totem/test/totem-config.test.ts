@@ -42,8 +42,7 @@ it("prefers explicit settings and derives the other values from them", () => {
 
 it("the docstrings state the defaults that are in effect", () => {
   const source = readFileSync(new URL("../src/ring/totem-config.ts", import.meta.url), "utf8");
-  const stated = [...source.matchAll(/Default ([\d,]+)\.\s*\*\/\s*readonly (\w+)/g)];
+  const stated = [...source.matchAll(/Defaults to (\d+)(?: ms)?\.\s*\*\/\s*readonly (\w+):/g)];
   expect(stated).not.toEqual([]);
-  for (const [, value, name] of stated)
-    expect(totemConfig(3)).toHaveProperty(name!, Number(value!.replaceAll(",", "")));
+  for (const [, value, name] of stated) expect(totemConfig(3)).toHaveProperty(name!, Number(value));
 });
