@@ -36,10 +36,10 @@ export function readCommandLine(args: readonly string[], print: (text: string) =
 
 function positive(text: string): number {
   if (Number(text) > 0) return Number(text);
-  throw new InvalidArgumentError("It must be a positive number.");
+  throw new InvalidArgumentError("The value must be a positive number.");
 }
 
 function readSeed(text: string): number {
   if (/^\d+$/.test(text) && Number(text) < 2 ** 32) return Number(text);
-  throw new InvalidArgumentError("It must be an integer between 0 and 4294967295.");
+  throw new InvalidArgumentError("The value must be an integer between 0 and 4294967295.");
 }

@@ -24,7 +24,7 @@ export function isValidName(name: string): boolean {
 export function checkName(kind: "node" | "cluster", name: string): void {
   if (isValidName(name)) return;
   throw usageFailure(
-    `"${name}" is not a valid ${kind} name. Use up to 64 letters, digits, ".", "_" and "-".`,
+    `"${name}" is not a valid ${kind} name. Use up to 64 letters, digits, ".", "_" and "-", and begin with a letter or digit.`,
   );
 }
 

@@ -383,7 +383,7 @@ const RESOURCES = section("resources", [
   },
   { name: "system.load_15min.max", type: "str", meaning: "limit for the 15-minute load average" },
   { name: "system.load_15min.recovery", type: "str", meaning: RECOVERY },
-  { name: "system.memory_used.max", type: "str", meaning: "limit for the host's memory use" },
+  { name: "system.memory_used.max", type: "str", meaning: "limit for the host's memory use, in percent" },
   { name: "system.memory_used.recovery", type: "str", meaning: RECOVERY },
   {
     name: "system.load_15min.poll_period",

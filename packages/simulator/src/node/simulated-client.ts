@@ -65,7 +65,9 @@ export class SimulatedClient {
     this.#join(connection).catch((error: unknown) => {
       // The end of a process or of its node explains any error.
       if (this.#gone) return;
-      this.context.failed(new Violation("CPG", `${this.log.name} is not in ${this.groupName}: ${error}`));
+      this.context.failed(
+        new Violation("CPG", `client ${this.log.name} could not join the group ${this.groupName}: ${error}`),
+      );
     });
   }
 
