@@ -20,7 +20,8 @@ export function isLinkLocal(address: string): boolean {
  *
  * The routing table does not show policy routing rules, which usually choose the interface that has the source address.
  * The result is therefore the smaller of two MTUs: the MTU of the interface that the routing table names, and the MTU
- * of the interface that has the source address.
+ * of the interface that has the source address. Loopback and dummy interfaces are left out of that comparison. For a
+ * link-local or local destination, only the interface that has the source address counts.
  */
 export function routeMtuBytes(from: string, to: string, kernel: Kernel = SYSTEM_KERNEL): number | null {
   const read = (name?: string | null) => (name ? readInterface(name, kernel) : null);

@@ -122,7 +122,7 @@ export class KnetCore {
   /**
    * Sends a message of 1 to 65536 bytes to one host. Returns true if the host is reachable.
    * @param fragmentCopies the number of copies to send of each datagram if the message needs several datagrams, all of
-   *   which must arrive. Use more than 1 for a message that keeps getting lost. Doing so also suspends UDP segmentation
+   *   which must arrive. Use more than 1 for a message that keeps getting lost. Sending such copies also suspends UDP segmentation
    *   offload for ten minutes.
    * @throws RangeError if the message is empty or too long
    */

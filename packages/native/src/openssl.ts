@@ -11,7 +11,7 @@ export interface ChainedCipher {
   free(): void;
 }
 
-/** A keyed HMAC that works on a buffer at a fixed address. */
+/** Computes HMACs with one key, over ranges of the buffer that was passed to `Openssl.hmac`. */
 export interface KeyedDigest {
   /** Computes the HMAC of `length` bytes at offset `at` of the buffer, and writes it to the start of `digest`. */
   digest(at: number, length: number, digest: Uint8Array): void;

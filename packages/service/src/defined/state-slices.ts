@@ -148,7 +148,8 @@ export class SliceReader {
   readonly #restrictions: (() => void)[] = [];
 
   /**
-   * Adds the contents of the next slice to the value.
+   * Parses the next slice, which is one piece of a serialized value, and adds its contents to the value that is being
+   * restored. Pass the slices in the order in which they were written.
    *
    * @throws Error if the slice is malformed
    */

@@ -105,7 +105,10 @@ export class FailureDetector {
   #ownTimeoutMs: number;
   #timeout = new FailureTimeout(NO_FAILURE_TIMEOUT, []);
 
-  /** @param timeoutMs this node's failure timeout, or `NO_FAILURE_TIMEOUT` */
+  /**
+   * @param timeoutMs this node's setting for how long a member may be silent before it counts as failed, or
+   *   `NO_FAILURE_TIMEOUT`
+   */
   constructor(timeoutMs: number) {
     this.#ownTimeoutMs = timeoutMs;
   }

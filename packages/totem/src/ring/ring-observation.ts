@@ -27,8 +27,8 @@ export interface RingObservation {
 /** The sizes of a ring member's data structures. Each has a fixed upper bound. */
 export interface RingSizes {
   /**
-   * The number of slots in the regular sort queue, which stores the ring's packets. This count and `recoverySlots` are
-   * each at most 16384 (spec totem 3.2).
+   * The number of allocated slots, used or not, in the regular sort queue, which stores the ring's packets. This count
+   * and `recoverySlots` are each at most 16384 (spec totem 3.2).
    */
   readonly regularSlots: number;
   readonly recoverySlots: number;

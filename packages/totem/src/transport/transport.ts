@@ -118,7 +118,10 @@ export interface TransportReceiver {
 export interface LinkStatus {
   readonly enabled: boolean;
   readonly connected: boolean;
-  /** True if the remote node's address was learned from its packets instead of being configured. */
+  /**
+   * True if the remote node's address was learned from its packets instead of being configured. The built-in transports
+   * always report false.
+   */
   readonly dynamicallyConnected: boolean;
   /** The maximum number of payload bytes that one datagram carries on this link. */
   readonly mtuBytes: number;

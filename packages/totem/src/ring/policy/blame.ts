@@ -87,8 +87,9 @@ export class Blame {
   }
 
   /**
-   * Returns the peers to charge for the current stall. Only candidates are considered that miss far more probes than
-   * the majority, and have missed at least one of the last five.
+   * Returns the peers that are to blame for the current stall of message delivery. The stall time is charged to their
+   * penalties. Only candidates are considered that miss far more probes than the majority, and have missed at least one
+   * of the last five.
    *
    * If some of these suspects are down (five misses in a row), only they are charged, because a node that is down fully
    * explains the stall. Otherwise, every suspect is charged that has at least half as many misses as the worst suspect.

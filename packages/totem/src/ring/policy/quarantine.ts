@@ -363,9 +363,10 @@ export class Quarantine {
 }
 
 /**
- * Returns true if two sets of opinions differ in a way that can change which nodes are quarantined. Missed probes and
- * suspicions are not compared, because they change often and cause no quarantine by themselves. For an accusation or a
- * quarantine, only its presence is compared, and not the kind of harm.
+ * Returns true if two sets of opinions differ in a way that can change which nodes are quarantined. For each node, the
+ * function compares whether the node is accused, opposed, quarantined and ignored. The kind of harm is not compared.
+ * Missed probes and suspicions are not compared either, because they change often and cause no quarantine by
+ * themselves.
  */
 function differ(one: Opinions, other: Opinions): boolean {
   const fields = ["accusation", "isOpposed", "quarantine", "isIgnored"] as const;
