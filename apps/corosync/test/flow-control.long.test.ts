@@ -73,7 +73,7 @@ describe("a ring of two daemons keeps running with bounded memory", () => {
     // This allows for a backlog of 80 MiB, the ring's queues and garbage, but not the 450 MB that were sent.
     for (const daemon of daemons) expect(residentMegabytes(daemon)).toBeLessThan(600);
     await daemons[0]!.logged(
-      "is 83886080. If the program works as intended, raise system.ipc_backlog_limit.",
+      "is 83886080 bytes. If the program works as intended, raise system.ipc_backlog_limit.",
     );
     await Promise.all(sleepers.map((sleeper) => sleeper.close()));
     await sender.close();

@@ -88,7 +88,7 @@ describe("a setuid or setgid daemon", () => {
       return;
     }
     expect([status, stdout]).toEqual([1, ""]);
-    const differ = stderr.match(/(?<=by |of )[ug]id \d+/g)!.map((id) => Number(id.slice(4)));
+    const differ = stderr.match(/(?<=by |effective )[ug]id \d+/g)!.map((id) => Number(id.slice(4)));
     expect(stderr).toMatch(new RegExp(`^corosync refuses to run ${what}: .*\\n$`));
     expect(differ.sort((a, b) => a - b)).toEqual([0, NOBODY]);
     expect(existsSync(sandbox.pidPath)).toBe(false);
