@@ -21,7 +21,7 @@
  * docs/protocol/replica.md describes the rules, and section 8 says why they are safe.
  */
 
-import type { Mode, TermEntry } from "./log.ts";
+import { type Mode, originOf, type TermEntry } from "./log.ts";
 import type { Status } from "./messages.ts";
 import { because, type ReadOnlyCause } from "./read-only-reason.ts";
 import { allVotes, firstVoters, isQuorum, type Voters, type Votes } from "./voters.ts";
@@ -103,7 +103,7 @@ export function elect(input: ElectionInput): Plan | Blocked {
 function areOfDifferentClusters(logs: readonly Report[]): boolean {
   const origins = logs
     .filter(({ hasWrites, lastTerm }) => hasWrites && lastTerm!.mode === "disk")
-    .map(({ lastTerm }) => lastTerm!.origin);
+    .map(({ lastTerm }) => originOf(lastTerm!));
   return new Set(origins).size > 1;
 }
 
@@ -136,7 +136,7 @@ function termOf({ lastTerm }: Status): number {
  * host that moves from a one-node cluster into a three-node cluster brings a log for which its own vote is a quorum.
  */
 function givesWay(log: Report, other: Report, input: ElectionInput): boolean {
-  if (log.lastTerm!.origin === other.lastTerm!.origin || !other.hasWrites) return false;
+  if (originOf(log.lastTerm!) === originOf(other.lastTerm!) || !other.hasWrites) return false;
   const votes = possibleVotes(other, input);
   const mayHaveQuorum = isQuorum(other.lastTerm!.voters, (id) => votes.some((vote) => vote[1] === id));
   const nodeCount = (some: Votes) => new Set(some.map(([nodeId]) => nodeId)).size;
@@ -286,7 +286,7 @@ function termEntry(input: ElectionInput, base: Report, epoch: number, mode: Mode
   const limitBytes = base.lastTerm?.limitBytes ?? Math.min(...founders.map((report) => report.limitBytes));
   const timeMs = startTimeMs(reports, base);
   const format = formatOf(input, base, voters);
-  const origin = base.lastTerm === null ? epoch : base.lastTerm.origin;
+  const origin = base.lastTerm === null ? epoch : originOf(base.lastTerm);
   return { kind: "term", term, id: base.nonce, epoch, origin, mode, voters, limitBytes, format, timeMs };
 }
 

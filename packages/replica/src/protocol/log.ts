@@ -23,9 +23,9 @@ export interface TermEntry {
   readonly epoch: number;
   /**
    * The id of the term that created the store. Unlike `epoch`, the origin never changes, so it distinguishes the stores
-   * of different clusters.
+   * of different clusters. The earliest terms of format 2 lack this field, so read it with `originOf`.
    */
-  readonly origin: number;
+  readonly origin?: number | undefined;
   readonly mode: Mode;
   readonly voters: Voters;
   /**
@@ -36,6 +36,16 @@ export interface TermEntry {
   /** The format version of the term's messages and commands. A later term never has a lower version. */
   readonly format: number;
   readonly timeMs: number;
+}
+
+/**
+ * The origin of every store that was created before terms had an origin. The members of such a store may remember
+ * different terms and epochs, so only a constant gives all of them the same origin.
+ */
+const UNRECORDED_ORIGIN = 0;
+
+export function originOf(term: TermEntry): number {
+  return term.origin ?? UNRECORDED_ORIGIN;
 }
 
 /** A log entry that holds the commands from one `commands` message. */

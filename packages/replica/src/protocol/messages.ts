@@ -27,7 +27,7 @@ const TERM = v.object({
   term: COUNT,
   id: COUNT,
   epoch: COUNT,
-  origin: COUNT,
+  origin: v.optional(COUNT),
   mode: MODE,
   voters: VOTERS,
   limitBytes: COUNT,
@@ -79,8 +79,11 @@ const STATUS = v.object({
   lastTerm: v.nullable<v.GenericSchema<unknown, TermEntry>>(TERM),
   /** True if the sender knows that a quorum has the entry `lastTerm`. */
   isEstablished: FLAG,
-  /** True if the sender has been in sync with a quorum at some time since its program started. */
-  hasServed: FLAG,
+  /**
+   * True if the sender has been in sync with a quorum at some time since its program started. The earliest members of
+   * format 2 omit this field, which counts as false.
+   */
+  hasServed: v.optional(FLAG),
   hasWrites: FLAG,
   lastIndex: COUNT,
   /** The running hash of the sender's log at each index from its `certainIndex` to `lastIndex`, inclusive. */

@@ -112,8 +112,22 @@ describe("the base", () => {
       expect(entry.origin).toBe(entry.id);
     });
 
+    it("is the log of the others if the terms of only one side have an origin", () => {
+      expect(baseOf(...local("ab", {}, { origin: undefined }), moved())).toBe("a");
+      expect(baseOf(...local("ab"), moved({ origin: undefined }))).toBe("a");
+    });
+
+    it("gets the origin 0 if its terms have none, whatever its epoch is", () => {
+      const origins = [8, 9].map((epoch) => planOf([moved({ epoch, origin: undefined })]).entry.origin);
+      expect(origins).toEqual([0, 0]);
+    });
+
     it.each<[string, Report[]]>([
       ["has the origin of the others'", [...local("ab"), moved({ origin: 7 })]],
+      [
+        "has no origin, and the others' has 0",
+        [...local("ab", {}, { origin: 0 }), moved({ origin: undefined })],
+      ],
       ["alone has writes", [...local("ab", { hasWrites: false }), moved()]],
       [
         "is in use, and meets one that has just started",
@@ -152,6 +166,12 @@ describe("the base", () => {
       ["has the same origin", reports({ origin: 7 }), "x"],
     ])("is recovered if its log %s", (_, all, base) => {
       expect(planOf(all, FORCED).base.id).toBe(base);
+    });
+
+    it("is recovered if one log has no origin, and the other has 0", () => {
+      const [own, ...others] = reports({ origin: 0 });
+      const earlier = { ...own!, lastTerm: term(5, { origin: undefined }) };
+      expect(planOf([earlier, ...others], FORCED).base.id).toBe("x");
     });
 
     it("is recovered if the logs are in memory", () => {

@@ -45,10 +45,20 @@ it.each(MESSAGES)("reads a message of the kind $kind as it was written", (messag
   expect(decodeMessage(encodeMessage(message))).toEqual(message);
 });
 
-it("refuses a message that lacks a field, or has one of another type", () => {
+it("reads the status, the term and the snapshot head of a member that knows neither origin nor hasServed", () => {
+  const { origin: _origin, ...lastTerm } = term(1);
+  const { hasServed: _hasServed, ...status } = { ...STATUS, lastTerm };
+  const head = { index: 1, digest: 2, terms: [{ ...lastTerm, index: 1 }], timeMs: 3, lastWrite: null };
+  const json = (value: object) => Buffer.from(JSON.stringify(value));
+  expect(decodeMessage(json(status))).toEqual(status);
+  expect(decodeEntry(json(lastTerm))).toEqual(lastTerm);
+  expect(parseSnapshotHead(json(head))).toEqual(head);
+});
+
+it("refuses a message that lacks a required field, or has a field of another type", () => {
   for (const message of MESSAGES.slice(4))
     for (const field of Object.keys(message))
-      for (const value of [undefined, -1, {}, [[]]])
+      for (const value of [...(field === "hasServed" ? [] : [undefined]), -1, {}, [[]]])
         expect(decodeMessage(Buffer.from(JSON.stringify({ ...message, [field]: value }))), field).toBeNull();
 });
 
