@@ -93,6 +93,7 @@ it.each<[incident: string, alpha: Records, gamma: Records, cause: RegExp]>([
     /^paused: .* gamma.* 28.0 s/,
   ],
   ["it is fenced before it has a new ring", alpha(), [pausing(15_000, 1007), REBOOTED], /^paused/],
+  ["an earlier version is suspended", alpha(), fenced({ kind: "paused", ms: 9000 }), /^paused/],
   ["a long pause was over long before a cut", alpha(), fenced(undefined, pausing(5000, 900)), /^network/],
   [
     "a machine is paused with its clocks",
@@ -137,6 +138,7 @@ it.each<[incident: string, alpha: Records, gamma: Records, cause: RegExp]>([
     /^host-down/,
   ],
   ["a cut ends just before the node has its own ring", alpha(), resumed(27_000), /^network/],
+  ["an earlier version has not measured that time", alpha(), resumed(0), /^unknown: no cause was recorded/],
   [
     "a node hears the others for longer than they hear it",
     alpha(),
@@ -163,6 +165,12 @@ it.each<[incident: string, alpha: Records, gamma: Records, cause: RegExp]>([
   ],
   ["its host is then fenced", alpha({ seen: PORT_CLOSED }), [FIRST, REBOOTED], /^killed/],
   ["it is replaced at once", [FIRST, ring(1000, [1, 2, 3], { otherRing: [3] })], [FIRST, KILLED], /^killed/],
+  [
+    "a daemon is killed, and an earlier version has not measured how long its port was closed",
+    alpha({ seen: { kind: "portClosed", nodeIds: [3] } }),
+    [FIRST, KILLED],
+    /^killed/,
+  ],
   ["a daemon hangs", alpha(), [FIRST, KILLED], /^hung: .* its host kept running/],
   ["a host loses power", alpha(), [FIRST, REBOOTED], /^host-down: the host of gamma/],
   ["the host has no boot id that tells which", alpha(), [FIRST, start(1012, 3)], /^unknown/],

@@ -12,7 +12,7 @@ import { byId, seconds } from "./describe-reason.ts";
  * | `carrierLost` | The interface `device` had lost its carrier about `ms` milliseconds earlier, and the carrier had returned. |
  * | `delayed` | Round trips to `nodeIds` on a knet `link` took `ms` milliseconds, because of the link or of a host. |
  * | `lossy` | At least `percent` of the recent pings to `nodeIds` on a knet `link` were lost. |
- * | `portClosed` | The addresses of `nodeIds` had answered "port unreachable" for `ms` milliseconds. |
+ * | `portClosed` | The addresses of `nodeIds` had answered "port unreachable" for `ms` milliseconds. Older records lack `ms`. |
  * | `undecryptable` | `nodeIds` were outside the ring, and kept sending packets that the node could not decrypt. |
  * | `diskStalled` | The node could not store a ring id in time, so the other members may have continued without it. |
  * | `quorumExpired` | The candidates for the next ring, `nodeIds`, lacked the votes for quorum, and no ring had decided on quorum `ms` milliseconds later. |
@@ -47,7 +47,7 @@ export type MembershipObservation =
       readonly link: number;
       readonly ms: number;
     }
-  | { readonly kind: "portClosed"; readonly nodeIds: readonly number[]; readonly ms: number }
+  | { readonly kind: "portClosed"; readonly nodeIds: readonly number[]; readonly ms?: number }
   | { readonly kind: "undecryptable"; readonly nodeIds: readonly number[] }
   | { readonly kind: "quorumExpired"; readonly nodeIds: readonly number[]; readonly ms: number }
   | { readonly kind: "quorumLost"; readonly withoutDeviceVote?: true }

@@ -256,7 +256,7 @@ function wasRefused({ observedByOthers, lostByOthers }: NodeFacts): boolean {
 /** With a long token timeout, a host that has crashed can boot, and then refuse packets, before it is excluded. */
 function wasRefusedAtOnce(node: NodeFacts): boolean {
   const isLate = (one: Observation) =>
-    one.kind === "portClosed" && silenceMs(node.lostByOthers) - one.ms > SHORTLY_MS;
+    one.kind === "portClosed" && one.ms !== undefined && silenceMs(node.lostByOthers) - one.ms > SHORTLY_MS;
   return wasRefused(node) && (node.exit?.boot?.hasEnded === false || !node.observedByOthers.some(isLate));
 }
 

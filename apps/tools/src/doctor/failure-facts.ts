@@ -8,6 +8,8 @@ import { SLACK_MS } from "./history.ts";
 const LEAD_MS = 120_000;
 /** A machine that runs again is back in the ring within this time, even if it first forms one of its own. */
 const REJOIN_MS = 5000;
+/** Times that differ by less than this were noted together. */
+const TOGETHER_MS = 100;
 
 export type Observation = NonNullable<MembershipRecord["observations"]>[number];
 
@@ -104,11 +106,14 @@ function notedBy(account: Account, survivor: Account | undefined, leadMs: number
   const endsMs = possibleEndsMs(account, survivor);
   const agoMs = ({ time }: Observation) =>
     Math.min(...endsMs.map((endMs) => Math.abs(endMs - time.getTime())));
-  // What was noted before an earlier change of the members explains that change.
+  // What was noted with an earlier change of the members explains that change.
   const sameMembers = before.slice(Math.max(0, before.findLastIndex(changesMembers)));
-  const warnings = sameMembers
-    .flatMap(observationsOf)
-    .filter((one) => ["paused", "diskStalled"].includes(one.kind) && agoMs(one) <= leadMs);
+  const warnings = sameMembers.flatMap((record) =>
+    observationsOf(record).filter(
+      (one) =>
+        ["paused", "diskStalled"].includes(one.kind) && !isNotedWith(record, one) && agoMs(one) <= leadMs,
+    ),
+  );
   // A watchdog may have reset the host before it had a new ring.
   const expiry = lasting("quorumExpired", before.slice(-1));
   const withLosses = losses.flatMap((loss) => observationsOf(loss).filter((one) => explainsLoss(loss, one)));
@@ -133,10 +138,12 @@ function possibleEndsMs({ losses, restart, before }: Account, survivor: Account 
 
 function explainsLoss(loss: MembershipRecord, one: Observation): boolean {
   switch (one.kind) {
+    // Earlier versions noted a pause only with the loss that followed it.
+    case "paused":
+      return isNotedWith(loss, one);
     case "undecryptable":
       return Math.abs(one.time.getTime() - loss.time.getTime()) <= SAME_FAILURE_MS;
     // These belong to the end of the next ring.
-    case "paused":
     case "diskStalled":
     case "quorumExpired":
       return false;
@@ -187,13 +194,17 @@ function absence({ losses, after }: Account, nodeId: number) {
   return { left, ms: left.ms + reunion.time.getTime() - loss.time.getTime(), ring: reunion.ringId.sequence };
 }
 
-/** Whether a node was lost after a silence of known length. */
-export function isMeasuredSilence({ kind }: NodesReason<LeftKind>): boolean {
-  return kind === "silent" || kind === "otherRing";
+/** Whether a node was lost after a silence of known length. Earlier versions did not measure it for `otherRing`. */
+export function isMeasuredSilence({ kind, ms }: NodesReason<LeftKind>): boolean {
+  return (kind === "silent" || kind === "otherRing") && ms > 0;
 }
 
 function changesMembers({ reason }: MembershipRecord): boolean {
   return reason.left.length + reason.joined.length > 0;
+}
+
+function isNotedWith(record: MembershipRecord, { time }: Observation): boolean {
+  return Math.abs(time.getTime() - record.time.getTime()) < TOGETHER_MS;
 }
 
 function observationsOf({ observations = [] }: MembershipRecord): readonly Observation[] {

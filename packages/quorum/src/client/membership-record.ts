@@ -68,7 +68,7 @@ const OBSERVATION = v.variant("kind", [
   v.object({ time, kind: v.literal("delayed"), nodeIds: IDS, link: number, ms: number }),
   v.object({ time, kind: v.literal("carrierLost"), link: number, device: v.string(), ms: number }),
   v.object({ time, kind: v.literal("lossy"), nodeIds: IDS, link: number, percent: number }),
-  v.object({ time, kind: v.literal("portClosed"), nodeIds: IDS, ms: number }),
+  v.object({ time, kind: v.literal("portClosed"), nodeIds: IDS, ms: v.exactOptional(number) }),
   v.object({ time, kind: v.literal("undecryptable"), nodeIds: IDS }),
   v.object({ time, kind: v.literal("quorumExpired"), nodeIds: IDS, ms: number }),
   v.object({ time, kind: v.literal("quorumLost"), withoutDeviceVote: v.exactOptional(v.literal(true)) }),
