@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { createLab, type Host, type LabProcess } from "../src/index.ts";
 
 /** The commit that stands in for the previous release until there is one; see docs/administrators/upgrades.md. */
-const PINNED_COMMIT = "1db88b8e08b499ccd90a60786e11a5b660718de1";
+const PINNED_COMMIT = "f70de4bc6eb7e272a70112c633606db7ec71e384";
 const PRESENT = join(import.meta.dirname, "../../..");
 const MEMBER = join(import.meta.dirname, "upgrade-member.mjs");
 
