@@ -8,13 +8,13 @@ export const ADDRESS_PREFIX = "address ";
 /** The name of the records' map. No program can open it, and it can be written even when the store is full. */
 const NODE_MAP = "";
 const NO_TTL = null;
-const REQUEST = v.object({ epoch: COUNT, names: NAMES });
+export const VOTERS_RECORD = v.object({ epoch: COUNT, names: NAMES });
 
 /** The last list that was asked for. A recovery begins another epoch, and so cancels it. */
 export function requestedVoters({ records, lastTerm }: MemberState): Names | null {
   const record = records.find(({ key }) => key === VOTERS_KEY);
   if (record === undefined) return null;
-  const request = readJson(REQUEST, Buffer.from(record.value));
+  const request = readJson(VOTERS_RECORD, Buffer.from(record.value));
   return request !== null && request.epoch === lastTerm?.epoch ? request.names : null;
 }
 

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { FORMATS } from "@corosync/service";
 import { expect, it } from "vitest";
 import { EVENT, type Format, MESSAGE, REQUEST, STATUS_ANSWER } from "../src/protocol.ts";
@@ -19,7 +20,7 @@ const FIELDS = {
   ...{ isIntact: false, leaseMs: 13, knownForMs: 14, leftMs: 15 },
 };
 
-it("writes and reads the recorded messages of format 1, which must not be recorded again", async () => {
+it("writes and reads the recorded messages of format 1, which must not be recorded again", () => {
   const lines = Object.entries({ REQUEST, EVENT, MESSAGE, ANSWER: { status: STATUS_ANSWER } }).flatMap(
     ([group, kinds]) =>
       Object.entries(kinds as Record<string, Format<object>>).map(([kind, format]) => {
@@ -30,5 +31,5 @@ it("writes and reads the recorded messages of format 1, which must not be record
         return `${group}.${kind} ${Buffer.from(bytes).toString("hex")}\n`;
       }),
   );
-  await expect(lines.join("")).toMatchFileSnapshot("format-1.txt");
+  expect(lines.join("")).toBe(readFileSync(new URL("format-1.txt", import.meta.url), "utf8"));
 });

@@ -227,6 +227,12 @@ const MESSAGE_FORMS: readonly Form[] = [
 const ENTRY_FORMS: readonly Form[] = [["commands", "session", "sequence", "timeMs", "writes"]];
 const NUMBER_BYTES = 6;
 
+/** Everything that a test pins to the store's format number. Add each new schema here. */
+export const MESSAGE_LAYOUTS = {
+  schemas: { JSON_MESSAGE, TERM, TRANSFER_HEAD, SNAPSHOT_HEAD },
+  forms: { MESSAGE_FORMS, ENTRY_FORMS },
+} as const;
+
 /** Encodes a message or log entry in its binary form, or as JSON if `forms` has no form for its kind. */
 function encode(
   forms: readonly Form[],

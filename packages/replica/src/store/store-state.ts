@@ -75,6 +75,8 @@ const CONTEXT = v.optional(
     lock: v.optional(v.strictTuple([TEXT, v.pipe(TEXT, v.digits()), NUMBER])),
   }),
 );
+/** The schemas of the commands, which a test pins to the store's format number. */
+export const COMMAND_LAYOUTS = { ...ARGUMENTS, CONTEXT } as const;
 type Verb = keyof typeof ARGUMENTS;
 export type Ttl = v.InferOutput<typeof TTL>;
 export type Operation = {

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { joinFields, splitFields } from "../../src/protocol/fields.ts";
@@ -36,9 +37,9 @@ const MESSAGES: readonly Message[] = [
   { kind: "recover", view: "a" },
 ];
 
-it("writes the recorded messages of format 1, which must not be recorded again", async () => {
+it("writes the recorded messages of format 1, which must not be recorded again", () => {
   const lines = MESSAGES.map((message) => `${message.kind} ${encodeMessage(message).toString("base64")}\n`);
-  await expect(lines.join("")).toMatchFileSnapshot("../format-1/messages.txt");
+  expect(lines.join("")).toBe(readFileSync(new URL("../format-1/messages.txt", import.meta.url), "utf8"));
 });
 
 it.each(MESSAGES)("reads a message of the kind $kind as it was written", (message) => {
