@@ -57,6 +57,13 @@ export interface ExecutiveOptions {
   readonly interfaces?: (nodeId: number) => string;
   /** An observer that is notified when clients connect and disconnect. */
   readonly clients?: ClientObserver;
+  /** Carries the services' datagrams between nodes. By default, services cannot send datagrams. */
+  readonly datagrams?: {
+    /** Sends a datagram to a node. Returns false if that is not possible. */
+    send(nodeId: number, bytes: Uint8Array): boolean;
+    /** Sets the function that handles the datagrams from other nodes. */
+    onReceive(handler: (nodeId: number, bytes: Uint8Array) => void): void;
+  };
 }
 
 /**
@@ -202,6 +209,10 @@ class RunningExecutive implements Executive {
     }
     this.#engines.sort((a, b) => a.id - b.id);
     for (const { id, sync } of this.#engines) if (sync !== null) callbacks.set(id, sync);
+    // The first byte of a datagram is the id of its service.
+    options.datagrams?.onReceive((nodeId, bytes) =>
+      this.#engines.find(({ id }) => id === bytes[0])?.datagram?.(nodeId, bytes.subarray(1)),
+    );
     totem.onQueueLevel(() => this.#flow.update());
     this.#flow.update();
   }
@@ -296,6 +307,8 @@ class RunningExecutive implements Executive {
       },
       maxMessageBytes: totem.maxMessageBytes,
       multicast: (fn, header, payload) => this.#router.multicast(engine.id, fn, header, payload),
+      sendDatagram: (nodeId, bytes) =>
+        this.#options.datagrams?.send(nodeId, Uint8Array.of(engine.id, ...bytes)) ?? false,
       afterToken: (work) => totem.afterToken(work),
       whenSafe: (done) => totem.whenSafe(done),
       storage: storage(engine.name),

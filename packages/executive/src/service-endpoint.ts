@@ -66,7 +66,7 @@ export class ServiceEndpoint implements ConnectionHandler {
   }
 
   request(connection: ServerConnection, request: ByteSpan): RequestOutcome {
-    const { formats } = this.engine;
+    const formats = this.engine.requestFormats ?? this.engine.formats;
     const id = request.i32(requestHeader.at.id);
     const handler = this.engine.requests[id];
     if (handler && formats && unreadableFormat(request.bytes[request.offset + STAMP_AT], formats)) {

@@ -45,8 +45,8 @@ const OPTIONS = [
  * apply the commands in the same order, and so have the same state. The daemon, `openCluster` and the simulator can
  * load the service.
  *
- * The state is kept in memory. A node that has a state directory saves the state there when it stops cleanly. With
- * such nodes, changes are lost only if all nodes that have them crash.
+ * The state is kept in memory. A node that has a state directory also writes each command to disk before the command is
+ * acknowledged, so the state survives a crash of all nodes.
  *
  * @example
  * ```ts

@@ -94,6 +94,8 @@ export interface ServiceEngine {
    * CS_ERR_VERSION.
    */
   readonly formats?: Formats;
+  /** The range of format versions of the clients' requests, if that range differs from `formats`. */
+  readonly requestFormats?: Formats;
   readonly requests: readonly RequestHandler[];
   readonly messages: readonly MessageHandler[];
   readonly sync: SyncCallbacks | null;
@@ -128,6 +130,8 @@ export interface ServiceEngine {
    * outside `formats`. `reason` is a sentence that describes the mismatch.
    */
   messageUnreadable?(nodeId: number, reason: string): void;
+  /** Called with a datagram that node `nodeId` has passed to `sendDatagram`. The bytes are valid only during the call. */
+  datagram?(nodeId: number, bytes: Uint8Array): void;
   /** Called when all services have finished their synchronization, and normal multicasts are delivered again. */
   synchronized?(): void;
 }
@@ -151,6 +155,11 @@ export interface ServiceHost {
    * @throws RangeError when the message is longer than `maxMessageBytes`
    */
   multicast(fn: number, header: ByteSpan, payload?: ByteSpan): boolean;
+  /**
+   * Sends up to 500 bytes directly to this service on another node, without waiting for the token. The datagram may be
+   * lost, duplicated or delayed. Returns false, and sends nothing, if this node cannot send datagrams to that node.
+   */
+  sendDatagram(nodeId: number, bytes: Uint8Array): boolean;
   /**
    * Calls `work` each time this node has passed on the token, until `work` returns true. Use it to retry a multicast
    * that found the send queue full. Returns a function that cancels the calls.

@@ -58,6 +58,7 @@ export type {
   SyncStart,
 } from "./engine.ts";
 export { messageHandler, type RequestResult, requestHandler, sendEvent, sendResponse } from "./handlers.ts";
+export type { JournalFile } from "./journal-file.ts";
 export { messageId, requestHeader, responseHeader, stampRequest } from "./message-header.ts";
 export { multicastAll, Outbox, type OutgoingMessage } from "./outbox.ts";
 export { QuorumState } from "./quorum-state.ts";

@@ -1,13 +1,16 @@
 /** The process of one service. It imports the author's module, and runs the tasks that its node sends. */
+import { writeSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { getPriority, setPriority } from "node:os";
 import { Worker } from "node:worker_threads";
 import { disableDebugSignal } from "@corosync/support/system";
 import { outlineOf, type ServiceDefinition } from "./defined/definition.ts";
 import { describeThrown, describeWithStack } from "./defined/protocol.ts";
-import type { Task, TaskResult } from "./defined/tasks.ts";
-import { BATCH_MS, GuardedMachine } from "./process/guarded-machine.ts";
+import type { Activity, Task, TaskResult } from "./defined/tasks.ts";
+import { GuardedMachine } from "./process/guarded-machine.ts";
 import {
+  ACTIVITY_FD,
+  BATCH_MS,
   type FromProcess,
   isLongTask,
   LIFELINE_FD,
@@ -36,6 +39,21 @@ function send(message: FromProcess): Promise<unknown> {
 }
 
 let lastProgressMs = 0;
+let lastActivity: Activity | null = null;
+
+/** Tells the node which function is about to run. Repeated calls of the same command or query are named only once. */
+function reportActivity(activity: Activity | null): void {
+  if (activity === null) reportProgress();
+  if (isSameCall(activity, lastActivity)) return;
+  lastActivity = activity;
+  writeSync(ACTIVITY_FD, `${JSON.stringify(activity)}\n`);
+}
+
+function isSameCall(one: Activity | null, other: Activity | null): boolean {
+  if (one === null || other === null) return one === other;
+  const isCall = one.type === "command" || one.type === "query";
+  return isCall && other.type === one.type && other.name === one.name;
+}
 
 /** Restarts the node's time limit, so that it applies to each timer and not to all that are due together. */
 function reportProgress(): void {
@@ -51,7 +69,7 @@ async function load({ url, settings, commandTimeoutMs }: Load): Promise<void> {
   const definition: ServiceDefinition | undefined = service?.definition;
   try {
     if (definition !== undefined)
-      serve(new GuardedMachine(definition, new Map(settings), commandTimeoutMs, reportProgress));
+      serve(new GuardedMachine(definition, new Map(settings), commandTimeoutMs, reportActivity));
   } catch (error) {
     // `initial` or an upgrade has thrown, and the node gets only a message.
     throw new Error(describeWithStack(error));
@@ -61,7 +79,7 @@ async function load({ url, settings, commandTimeoutMs }: Load): Promise<void> {
 
 function serve(machine: GuardedMachine): void {
   let running = Promise.resolve();
-  // Tasks that arrive while others run are joined, so that they share a time limit and a report.
+  // Tasks that arrive while others run are joined, so that they share a report.
   const waiting: Task[] = [];
   process.on("message", (message: ToProcess) => {
     if (message.type !== "tasks") return;
@@ -75,7 +93,7 @@ async function runTasks(machine: GuardedMachine, tasks: readonly Task[]): Promis
   let turnStartMs = performance.now();
   for (let next = 0; next < tasks.length; ) {
     const batch = machine.run(tasks, next);
-    results = results.concat(batch);
+    for (const result of batch) results.push(result);
     next += batch.length;
     // The node applies the time limit of the oldest task without a result, so results are sent before and after a long one.
     const isNearLongTask = tasks.slice(next - 1, next + 1).some(isLongTask);
@@ -95,7 +113,7 @@ async function fail(error: unknown): Promise<void> {
   process.exit(1);
 }
 
-// A command runs on all nodes, so exiting on its unhandled error would lose every copy of the state.
+// A command runs on all nodes, so exiting on its unhandled error would stop the service on all nodes.
 process.on("uncaughtException", report);
 process.on("unhandledRejection", report);
 // Signals are ignored: a terminal or service manager sends them to the whole group, but the node ends this process.

@@ -4,9 +4,10 @@ import { waitFor } from "@corosync/lab-process";
 import * as v from "valibot";
 import { onTestFinished } from "vitest";
 import { decodeMessage, encodeMessage, type Message, type ProtocolMessage } from "../src/defined/messages.ts";
-import type { RunnerListener } from "../src/defined/tasks.ts";
+import type { RunnerListener, Suspect } from "../src/defined/tasks.ts";
 import { defineService, type ServiceDefinition, type ServiceHost } from "../src/index.ts";
 import {
+  type Activity,
   createDefinedClient,
   DefinedEngine,
   InlineRunner,
@@ -22,6 +23,7 @@ import {
   TestNode,
   TestRing,
 } from "../src/testing/index.ts";
+import { TestDisk } from "./test-disk.ts";
 
 export interface Journal {
   lines: unknown[];
@@ -120,6 +122,8 @@ interface StartOptions {
   readonly service?: Pick<JournalService, "definition">;
   readonly settings?: ReadonlyMap<string, string>;
   readonly hasLostDisk?: boolean;
+  /** The disk with which the node starts. By default, the node keeps its storage. */
+  readonly disk?: TestDisk;
   readonly timeOfDayMs?: number;
 }
 
@@ -150,10 +154,10 @@ class StallingRunner extends InlineRunner {
     for (const task of this.#held.splice(0)) super.run(task);
   }
 
-  override fail(reason: string): void {
+  override fail(reason: string, suspect?: Suspect): void {
     this.stallsAt = null;
     this.#held.length = 0;
-    super.fail(reason);
+    super.fail(reason, suspect);
   }
 }
 
@@ -161,10 +165,14 @@ class StallingRunner extends InlineRunner {
 export class JournalRing extends TestRing<TestNode> {
   /** Whether multicasts are delivered as soon as they are requested. */
   flows = true;
+  /** Whether nodes can send datagrams. These collect in `datagrams`, and the test delivers them. */
+  sendsDatagrams = false;
+  readonly datagrams: { from: number; to: number; bytes: Uint8Array }[] = [];
   /** The verdict of the quorum provider. */
   isQuorate = (members: readonly number[]) => 2 * members.length > this.nodeIds.length;
-  /** By node, the text in a command at which that node's state machine is interrupted before it changes anything. */
-  readonly interruptsAt = new Map<number, string>();
+  /** Decides whether a function hangs on a node. The node's state machine is then killed, as by `command_timeout`. */
+  hangs: (nodeId: number, activity: Activity) => boolean = () => false;
+  readonly #disks = new Map<number, TestDisk>();
   readonly #runners = new Map<number, StallingRunner>();
   readonly #machines = new Map<number, StateMachine>();
   readonly #connectors = new Map<number, TestConnector>();
@@ -191,7 +199,14 @@ export class JournalRing extends TestRing<TestNode> {
     const { service = this.service, settings = new Map(), hasLostDisk = false, timeOfDayMs = 0 } = options;
     const before = this.nodes.get(nodeId);
     const node = this.add(new TestNode(nodeId));
-    if (before !== undefined && !hasLostDisk) node.storage = before.storage;
+    this.#disks.get(nodeId)?.dropWrites();
+    const disk = options.disk ?? (hasLostDisk || !this.#disks.has(nodeId) ? new TestDisk() : undefined);
+    if (disk !== undefined) this.#disks.set(nodeId, disk);
+    node.storage = disk?.storage ?? before?.storage ?? this.disk(nodeId).storage;
+    node.sendDatagram = (to, bytes) => {
+      if (this.sendsDatagrams) this.datagrams.push({ from: nodeId, to, bytes });
+      return this.sendsDatagrams;
+    };
     node.random = ++this.#incarnations;
     node.startedAtMs = timeOfDayMs;
     node.quorum.provide();
@@ -200,18 +215,21 @@ export class JournalRing extends TestRing<TestNode> {
     this.#runners.set(nodeId, runner);
     node.start(new DefinedEngine(outlineOf(service.definition), runner));
     this.#connectors.delete(nodeId);
+    // Let the node read its files.
+    node.pass(0);
+  }
+
+  disk(nodeId: number): TestDisk {
+    return this.#disks.get(nodeId)!;
   }
 
   #machine(nodeId: number, definition: ServiceDefinition, settings: ReadonlyMap<string, string>): Machine {
-    const machine = new StateMachine(definition, settings);
+    const machine = new StateMachine(definition, settings, (activity) => {
+      if (activity !== null && this.hangs(nodeId, activity))
+        this.#runners.get(nodeId)!.fail("A function has hung.", { activity, hasHung: true });
+    });
     this.#machines.set(nodeId, machine);
-    return {
-      run: (task) => {
-        const text = this.interruptsAt.get(nodeId);
-        const isInterrupted = text !== undefined && task.type === "command" && task.text.includes(text);
-        return isInterrupted ? { interrupted: "It was interrupted." } : machine.run(task);
-      },
-    };
+    return machine;
   }
 
   /** Makes a node's state machine pause before its next task of this type. */
@@ -263,7 +281,7 @@ export class JournalRing extends TestRing<TestNode> {
     return await promise;
   }
 
-  /** Like `settle`, and lets the nodes read their saved copies, which takes promises. */
+  /** Like `settle`, and lets the nodes read snapshots of format 3, which takes promises. */
   async settleWithDisks(): Promise<void> {
     const isBusy = ({ sent, timers, nowMs }: TestNode) =>
       sent.length > 0 || timers.some(({ atMs }) => atMs <= nowMs);
@@ -281,10 +299,6 @@ export class JournalRing extends TestRing<TestNode> {
   /** What the last state machine of a node holds, whether or not it serves. */
   linesOf(nodeId: number): unknown[] {
     return (this.#machines.get(nodeId)!.snapshot.state as Journal).lines;
-  }
-
-  hasSavedCopy(nodeId: number): boolean {
-    return this.node(nodeId).storage("journal").inspect().snapshotHeader !== null;
   }
 
   /** Settles until something is true that depends on promises, as the storage of snapshots does. */
@@ -352,17 +366,6 @@ export class JournalRing extends TestRing<TestNode> {
     const { fn, bytes } = encodeMessage({ ring, round, ...tag }, message);
     this.node(sender).sent.push({ fn, bytes: bytes.subarray() });
     this.settle();
-  }
-
-  /** Restarts a node whose records are written only when the test calls the functions in the returned list. */
-  startWithSlowDisk(nodeId: number): ((error?: Error) => void)[] {
-    const real = this.node(nodeId).storage("journal");
-    const writes: ((error?: Error) => void)[] = [];
-    const save: typeof real.save = (text, done) =>
-      writes.push((error) => (error === undefined ? real.save(text, done) : done(error)));
-    this.node(nodeId).storage = () => ({ ...real, save });
-    this.start(nodeId);
-    return writes;
   }
 
   /** The state of the service on each node. */

@@ -11,6 +11,7 @@ const DATAGRAM_KINDS = {
   offer: { code: 3, isAnswered: true, isFromAnyone: false },
   decline: { code: 4, isAnswered: false, isFromAnyone: false },
   announcement: { code: 5, isAnswered: false, isFromAnyone: true },
+  service: { code: 9, isAnswered: false, isFromAnyone: false },
 } as const;
 const BLOB_KINDS = {
   report: { code: 6, chunksMax: 60 },
@@ -22,7 +23,7 @@ const BLOB_KINDS = {
 export const ANNOUNCEMENT_CODE = DATAGRAM_KINDS.announcement.code;
 
 /** The kinds of out-of-band message that fit into one packet. Such a message is not retransmitted, and may be lost. */
-export type DatagramKind = "echo" | "echoReply" | "offer" | "decline" | "announcement";
+export type DatagramKind = "echo" | "echoReply" | "offer" | "decline" | "announcement" | "service";
 /**
  * The kinds of large data (blobs) that a node can fetch from another node outside the ring. A blob is transferred in
  * chunks, with retries.
@@ -138,6 +139,13 @@ export class OutOfBandChannel {
     datagram[0] = DATAGRAM_KINDS[kind].code;
     datagram.set(payload, 1);
     if (!this.#closed) this.#host.send(nodeId, datagram);
+  }
+
+  /** Sends a datagram to a node of the nodelist. Returns false, and sends nothing, for any other node. */
+  sendToPeer(nodeId: number, kind: DatagramKind, payload: Uint8Array): boolean {
+    const isPeer = this.#host.isPeer(nodeId);
+    if (isPeer) this.send(nodeId, kind, payload);
+    return isPeer;
   }
 
   /**

@@ -310,6 +310,7 @@ class RunningNode implements ClusterNode {
   #createExecutive(services: readonly ServiceEngine[]): Executive {
     const { access, observeGroups, processName } = this.#platform;
     const { groups } = this.ring.totem;
+    const { channel } = this.ring;
     const clients = new ClientStatistics(this.#statistics, processName);
     return createExecutive({
       totem: observeGroups?.(groups) ?? groups,
@@ -319,6 +320,10 @@ class RunningNode implements ClusterNode {
       clients: {
         opened: ({ id }, connection) => clients.opened(id, connection),
         closed: (_service, connection) => clients.closed(connection),
+      },
+      datagrams: {
+        send: (nodeId, bytes) => channel.sendToPeer(nodeId, "service", bytes),
+        onReceive: (handler) => channel.on("service", handler),
       },
       ...serviceEnvironment(this.#platform),
       ...(access && { access }),

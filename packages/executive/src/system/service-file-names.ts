@@ -1,6 +1,6 @@
 /**
- * The names of a service's files. A service has a record, `service_NAME_NODEID@CLUSTER`, and a snapshot, whose name
- * adds `.snapshot`. CLUSTER stands for the cluster identity. A node without an identity omits `@CLUSTER`.
+ * The names of a service's files. A service has a record, `service_NAME_NODEID@CLUSTER`, and a journal or a snapshot,
+ * whose names add `.journal` and `.snapshot`. CLUSTER stands for the cluster identity. A node without an identity omits `@CLUSTER`.
  *
  * The identity keeps the data of two clusters apart when a host moves from one to the other. It comes from the
  * configuration, because the files cannot show which cluster is meant: two retired hosts next to one production host
@@ -9,13 +9,14 @@
 import { createHash } from "node:crypto";
 import type { OtherFile } from "@corosync/service";
 
+export const JOURNAL_SUFFIX = ".journal";
 export const SNAPSHOT_SUFFIX = ".snapshot";
 /** An identity that is used in a file name as it is. Its length keeps the longest name far below 255 bytes. */
 const PLAIN_IDENTITY = /^[\w-]{1,48}$/;
 const SHORTENED_CHARACTERS = 32;
 const DIGEST_CHARACTERS = 16;
 /** The part of a file name that follows `service_NAME_`. */
-const NAME_END = /^(?<nodeId>\d+)(?<cluster>@[^.]+)?(?<snapshot>\.snapshot)?$/;
+const NAME_END = /^(?<nodeId>\d+)(?<cluster>@[^.]+)?(?<snapshot>\.snapshot|\.journal)?$/;
 
 /** The node whose files these are. */
 export interface FileOwner {
@@ -44,10 +45,10 @@ export class ServiceFileNames {
     this.formerRecords = formerClusters.map((former) => this.#prefix + nodeId + former);
   }
 
-  /** Picks the records and snapshots of this service that have another node id or cluster identity. */
+  /** Picks the files of this service that have another node id or cluster identity. */
   otherFilesAmong(names: readonly string[]): OtherFile[] {
     return names.flatMap((name) => {
-      const isOwn = name === this.record || name === this.record + SNAPSHOT_SUFFIX;
+      const isOwn = ["", JOURNAL_SUFFIX, SNAPSHOT_SUFFIX].some((suffix) => name === this.record + suffix);
       if (isOwn || !name.startsWith(this.#prefix)) return [];
       const { nodeId, cluster = "", snapshot } = NAME_END.exec(name.slice(this.#prefix.length))?.groups ?? {};
       if (nodeId === undefined) return [];

@@ -7,7 +7,7 @@ import {
   MAX_BYTES,
   REPLY_CODES,
   REQUEST,
-  SERVICE_FORMATS,
+  REQUEST_FORMATS,
   type ThrownError,
 } from "../defined/protocol.ts";
 import { deserialize } from "../defined/state-slices.ts";
@@ -252,7 +252,7 @@ export function encodeCall(id: number, text: string, operation: string): Uint8Ar
     throw new TooLargeError(operation, advice);
   }
   writeRequestHeader(request, id);
-  return stampRequest(request, SERVICE_FORMATS);
+  return stampRequest(request, REQUEST_FORMATS);
 }
 
 function textOf(response: Uint8Array): string {

@@ -2,14 +2,14 @@ import type { ServiceHost } from "../engine.ts";
 
 const FIRST_DELAY_MS = 250;
 /**
- * The longest delay between two attempts to rejoin. It is long because each attempt may pause the other members for a
- * state transfer.
+ * The longest delay between two attempts to rejoin. It is long because each attempt may cause a state
+ * transfer.
  */
 const LONGEST_DELAY_MS = 120_000;
 /** If the service has served for this long before it fails again, the back-off starts again from the shortest delay. */
 const RECOVERED_AFTER_MS = 60_000;
 
-/** Exponential back-off for a node's attempts to rejoin a service after a failure. */
+/** Exponential back-off for a node's attempts to rejoin a service, or to write a file, after a failure. */
 export class BackOff {
   #nextDelayMs = FIRST_DELAY_MS;
   /**
@@ -32,6 +32,11 @@ export class BackOff {
     this.#nextDelayMs = Math.min(2 * delayMs, LONGEST_DELAY_MS);
     this.cancel();
     this.#cancelTimer = this.host.setTimer(delayMs, attempt);
+  }
+
+  /** Makes the next delay the shortest one. */
+  reset(): void {
+    this.#nextDelayMs = FIRST_DELAY_MS;
   }
 
   cancel(): void {

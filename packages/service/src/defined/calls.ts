@@ -85,12 +85,26 @@ export class Calls {
   #count = 0;
   #bytes = 0;
   #queries = 0;
+  #finished: (() => void) | null = null;
 
   /** @param roomFreed called when `isFull` becomes false */
   constructor(readonly roomFreed: () => void) {}
 
   get isFull(): boolean {
     return this.#count >= MAX_CALLS || this.#bytes >= MAX_CALL_BYTES || this.#queries >= MAX_QUERIES;
+  }
+
+  /** Calls `finished` as soon as no command or query is waiting for its answer. */
+  whenFinished(finished: () => void): void {
+    this.#finished = finished;
+    this.#checkFinished();
+  }
+
+  #checkFinished(): void {
+    const finished = this.#finished;
+    if (finished === null || this.commands.size + this.#queries > 0) return;
+    this.#finished = null;
+    finished();
   }
 
   ensureClient(connection: ServerConnection): Client {
@@ -143,7 +157,11 @@ export class Calls {
    * to the first call that has no reply yet.
    */
   answer(call: Call, reply: Reply): void {
-    if (call.reply !== null) return;
+    if (call.reply === null) this.#setReply(call, reply);
+    this.#checkFinished();
+  }
+
+  #setReply(call: Call, reply: Reply): void {
     const { client } = call;
     const wasFull = this.isFull;
     call.reply = reply;
@@ -187,6 +205,7 @@ export class Calls {
       for (let call = client.first; call !== null; call = call.next)
         if (call.id !== REQUEST.wait) this.answer(call, { kind: "deferred", text: reason });
     }
+    this.#checkFinished();
   }
 
   /**

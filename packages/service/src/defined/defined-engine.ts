@@ -4,8 +4,8 @@ import { invariantViolated } from "@corosync/support";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost, SyncCallbacks } from "../engine.ts";
 import type { ServiceOutline } from "./definition.ts";
 import { MESSAGE } from "./messages.ts";
-import { FORCE_PREFIX } from "./plan.ts";
-import { REQUEST, SERVICE_FORMATS } from "./protocol.ts";
+import { FORCE_PREFIX } from "./newest-copy.ts";
+import { REQUEST, REQUEST_FORMATS, SERVICE_FORMATS } from "./protocol.ts";
 import { ServiceMember } from "./service-member.ts";
 import type { Runner } from "./tasks.ts";
 
@@ -25,6 +25,7 @@ export class DefinedEngine implements ServiceEngine {
   readonly unloadPriority = 0;
   readonly needsGrowingRingSequence: boolean;
   readonly formats = SERVICE_FORMATS;
+  readonly requestFormats = REQUEST_FORMATS;
   readonly requests: readonly RequestHandler[] = Object.values(REQUEST).map((id) => ({
     flowControl: id === REQUEST.command,
     handle: (connection, request) => this.#member.request(connection, id, request),
@@ -97,7 +98,11 @@ export class DefinedEngine implements ServiceEngine {
   }
 
   messageUnreadable(nodeId: number, reason: string): void {
-    this.#member.noteConflict(nodeId, reason);
+    this.#member.noteOtherFormat(nodeId, reason);
+  }
+
+  datagram(nodeId: number, bytes: Uint8Array): void {
+    this.#member.receiveDatagram(nodeId, bytes);
   }
 
   connectionClosed(connection: ServerConnection): void {

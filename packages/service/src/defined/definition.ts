@@ -174,16 +174,16 @@ export interface ServiceDefinition<
   >;
   /**
    * If true, the service prefers consistency to availability. It serves only in a quorate partition that has the newest
-   * state, and acknowledges a command only when all members have received the command. If false, every partition
+   * state, and acknowledges a command only when a majority has the command on disk. If false, every partition
    * serves, and `merge` is required. Defaults to false.
    */
   readonly requireQuorum?: boolean;
   /**
-   * What a service with `requireQuorum` does when acknowledged commands may have been lost, for example after a power
-   * cut on all nodes. Defaults to `"continue"`.
+   * What a service with `requireQuorum` does when acknowledged commands may have been lost, because the files of a majority
+   * of the nodes are missing, damaged or restored from backups. Defaults to `"wait"`.
    *
-   * - `"continue"`: report the loss, and continue with the newest remaining state, or else with the initial state.
    * - `"wait"`: do not serve until an administrator accepts the loss.
+   * - `"continue"`: report the loss, and continue with the newest remaining state, or else with the initial state.
    */
   readonly onLoss?: "continue" | "wait";
   /**
@@ -303,7 +303,7 @@ export interface ServiceOutline {
 
 export function outlineOf(definition: ServiceDefinition): ServiceOutline {
   const { name, id, version = FIRST_VERSION, requireQuorum = false, commands, queries } = definition;
-  const waitsAfterLoss = definition.onLoss === "wait";
+  const waitsAfterLoss = requireQuorum && definition.onLoss !== "continue";
   const operations = Object.keys({ ...commands, ...definition.timerCommands, ...queries });
   if (definition.membersChanged !== undefined) operations.push(MEMBERS_CHANGED);
   return {

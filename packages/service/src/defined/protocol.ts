@@ -1,11 +1,12 @@
 /** The protocol between a client and a defined service on its node. See docs/protocol/defined-services.md. */
 import { ByteSpan } from "@corosync/codec";
 
-/**
- * The range of format versions that this release supports for a defined service's requests, ring messages, record and
- * saved copy.
- */
-export const SERVICE_FORMATS = { oldest: 3, newest: 3 } as const;
+/** The format of a defined service's messages between nodes, and of its journal. */
+export const SERVICE_FORMATS = { oldest: 4, newest: 4 } as const;
+/** The formats of the record that a node can read. format-3.ts converts the older files. */
+export const RECORD_FORMATS = { oldest: 3, newest: SERVICE_FORMATS.newest } as const;
+/** The format of a client's requests. It changes separately, so that a node can be upgraded before its clients. */
+export const REQUEST_FORMATS = { oldest: 3, newest: 3 } as const;
 
 export const REQUEST = { command: 0, query: 1, subscribe: 2, wait: 3 } as const;
 

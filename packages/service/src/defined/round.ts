@@ -6,12 +6,14 @@ import type { LocalReplica } from "./local-replica.ts";
 import type { ProtocolMessage, RoundTag } from "./messages.ts";
 import type { ServiceStatus } from "./service-status.ts";
 import type { Subscribers } from "./subscribers.ts";
+import type { TaskQueue } from "./task-queue.ts";
 
 /** The components of a service on one node that outlast its rounds. They exist until the node stops. */
 export interface ServiceParts {
   readonly outline: ServiceOutline;
   readonly host: ServiceHost;
   readonly self: Member;
+  readonly tasks: TaskQueue;
   readonly replica: LocalReplica;
   readonly calls: Calls;
   readonly subscribers: Subscribers;

@@ -20,7 +20,7 @@ export type Availability =
  */
 type Text = string | readonly string[];
 
-type ProblemKind = "conflict" | "difference" | "postponement" | "serialization" | "upgrade" | IncidentKind;
+type ProblemKind = "conflict" | "difference" | "serialization" | "size" | "upgrade" | IncidentKind;
 
 const HOUR_MS = 3_600_000;
 /**
@@ -31,8 +31,8 @@ const INCIDENT_MS = {
   loss: 24 * HOUR_MS,
   restart: HOUR_MS,
   lag: HOUR_MS,
-  interruption: HOUR_MS,
-  snapshot: HOUR_MS,
+  damage: HOUR_MS,
+  backup: HOUR_MS,
   files: HOUR_MS,
 };
 type IncidentKind = keyof typeof INCIDENT_MS;
@@ -80,8 +80,12 @@ export class ServiceStatus {
     this.#setText("state", availability.state);
   }
 
-  hasProblem(kind: ProblemKind): boolean {
-    return this.#problems.has(kind);
+  /** Logs that a file has been renamed instead of overwritten. */
+  reportKeptFile(name: string): void {
+    this.log(
+      "warning",
+      `An earlier copy of the state is kept as ${name}. Delete that file if you do not need its data.`,
+    );
   }
 
   /**

@@ -3,12 +3,22 @@ import { invariantViolated } from "@corosync/support";
 import { requestHeader } from "../message-header.ts";
 import { callerOf, isCallerOn, type Member } from "./caller.ts";
 import type { Call, Client, SentCommand } from "./calls.ts";
+import { Commit, START_POSITION } from "./commit.ts";
 import type { Caller } from "./definition.ts";
 import { dropEarlierStates, noteCommand } from "./history.ts";
-import { type CommandMessage, type Copy, encodeCommandHeader, MESSAGE, type Message } from "./messages.ts";
+import {
+  type CommandMessage,
+  type Copy,
+  encodeCommandHeader,
+  MESSAGE,
+  type Message,
+  type Voters,
+} from "./messages.ts";
 import type { Plan } from "./plan.ts";
 import { decodeText, REQUEST } from "./protocol.ts";
 import type { Round } from "./round.ts";
+import { SizeWatch } from "./size-watch.ts";
+import { SnapshotTurns } from "./snapshot-turns.ts";
 import { StateComparison } from "./state-comparison.ts";
 import type { Effects, Entry } from "./tasks.ts";
 import { namesAllNodes } from "./voters.ts";
@@ -31,26 +41,49 @@ type Ticker =
   /** A `tick` has been multicast, and has not been applied yet. */
   | { readonly state: "sent" };
 
+/** Where a command comes from. `own` is set if a client of this node is waiting for the command's answer. */
+interface DeliveredCommand {
+  readonly sender: Member;
+  readonly number: number;
+  readonly own: SentCommand | undefined;
+}
+
+export interface ServingListener {
+  /** Called when this node has the round's state and its record on disk. */
+  recorded(): void;
+  /** Called when the entry that starts the round is committed. */
+  established(): void;
+  /** Called when the members' states have differed, so that another round must begin. */
+  differed(): void;
+}
+
 /**
  * The phase of a round in which all members have the same state. This class multicasts the commands of local clients,
  * and applies all members' commands in the ring's total order.
  *
- * With `requireQuorum`, an entry normally waits until it is safe, that is, until all members have it. When a ring ends,
- * this node may have received an entry without knowing whether it is safe. The node must apply the entry, because
- * another member may have found it safe and acknowledged it. But the node must not reveal the result, because the
- * service may continue from a copy that lacks the entry. So the entry's answer and events are withheld until a later
- * round continues from this state. With or without `requireQuorum`, everything that follows an interrupted entry is
- * withheld too, because the members' states may differ from there on.
+ * A node applies each entry when the entry is delivered, and then stores it. The entry's answer and events wait until
+ * the entry is committed (commit.ts). If the round ends first, the node must not reveal them, because the service may
+ * continue from a copy that lacks the entry. So they are withheld until a later round continues from this state.
  *
  * Example: node 1 receives its own command, and is cut off before it learns whether nodes 2 and 3 have the command.
  * Node 1 applies the command and withholds the answer. If nodes 2 and 3 never received the command and continue without
  * it, node 1 later takes their state and discards the answer.
  */
 export class Serving {
+  /** True once the entry that starts the round is committed. Only then does this node accept calls. */
+  isEstablished = false;
+  readonly #commit: Commit;
   readonly #comparison: StateComparison;
+  readonly #snapshots: SnapshotTurns;
+  readonly #size: SizeWatch;
   #ticker: Ticker;
   /** True if every node of the cluster is a member of this round, so that no node can have a different state. */
-  #hasAllNodes = false;
+  readonly #hasAllNodes: boolean;
+  /** The number of entries that have been delivered in this round. */
+  #delivered = 0;
+  /** The length of the history at the start of the round, or null once all members have stored the round's state. */
+  #earlierHistoryLength: number | null;
+  #hasEnded = false;
 
   /**
    * @param copy the description of this node's copy, shared with the replica. This class updates it as entries are
@@ -59,28 +92,36 @@ export class Serving {
   constructor(
     readonly round: Round,
     readonly copy: Copy,
-    beginNextRound: () => void,
+    readonly plan: Plan,
+    readonly listener: ServingListener,
   ) {
-    this.#comparison = new StateComparison(round, beginNextRound);
+    this.#commit = new Commit(round, plan);
+    this.#comparison = new StateComparison(round, listener.differed);
+    this.#snapshots = new SnapshotTurns(round, this.#commit);
+    this.#size = new SizeWatch(round);
     const isLowestMember = copy.members[0] === round.self.nodeId;
     this.#ticker = isLowestMember ? { state: "idle" } : { state: "off" };
+    this.#hasAllNodes =
+      namesAllNodes(plan.voters) && plan.voters.every(({ nodeId }) => round.members.has(nodeId));
+    this.#earlierHistoryLength = copy.history.length;
   }
 
-  start({ nowMs, voters }: Plan, isSafe: boolean): void {
+  start(): void {
     const { epoch, release } = this.copy;
-    this.#hasAllNodes = namesAllNodes(voters) && voters.every(({ nodeId }) => this.round.members.has(nodeId));
-    this.copy.history = dropEarlierStates(this.copy.history, this.copy.members);
-    if (isSafe) this.#concludeEarlierCalls();
     const view = {
       epochId: epoch.id,
       members: [...this.round.members.values()],
       operations: release.operations,
     };
-    this.#apply({ type: "start", view, nowMs }, isSafe);
+    this.#apply({ type: "start", view, culprits: this.plan.culprits, nowMs: this.plan.nowMs });
   }
 
   end(): void {
+    this.#hasEnded = true;
+    this.#commit.end();
     this.#comparison.end();
+    this.#snapshots.end();
+    this.#size.end();
     if (this.#ticker.state === "armed") this.#ticker.cancel();
     this.#ticker = { state: "off" };
   }
@@ -108,33 +149,34 @@ export class Serving {
   }
 
   /**
-   * Registers the query in a client's request, without running it yet.
-   *
-   * @returns a function that runs the query after the same client's earlier commands. Its argument says whether the
-   *   last entry before the query was safe.
+   * Runs the query in a client's request, after all commands that this node has received and after the same client's
+   * earlier commands. With `requireQuorum`, every member has received a command before any member acknowledges it.
    */
-  acceptQuery(client: Client, request: ByteSpan): (isSafe: boolean) => void {
+  runQuery(client: Client, request: ByteSpan): void {
     const call = this.round.calls.add(client, REQUEST.query, request.length);
     const text = decodeText(request.subarray(requestHeader.size));
-    const { awaited } = client;
-    return (isSafe) => {
-      if (awaited === null || awaited.isOrdered) this.#runQuery(call, text, isSafe);
-      else awaited.queries.push({ call, text });
-    };
+    if (client.awaited === null) this.#runQuery(call, text);
+    else client.awaited.queries.push({ call, text });
   }
 
   clientLeft({ connection }: Client): void {
     this.#sendCallerLeft(callerOf(this.round.self, connection.id));
   }
 
-  deliver(sender: Member, message: Message, isSafe: boolean): void {
+  deliver(sender: Member, message: Message): void {
     switch (message.type) {
       case "command":
-        this.#applyCommand(sender, message, isSafe);
+        this.#applyCommand(sender, message);
         break;
       case "callerLeft":
       case "tick":
-        this.#apply(message, isSafe);
+        this.#apply(message);
+        break;
+      case "stored":
+        this.noteStored(sender.nodeId, message.position);
+        break;
+      case "snapshot":
+        this.#snapshots.deliver(sender.nodeId, message.isDone);
         break;
       case "compare":
         this.#comparison.compare(message.number);
@@ -143,6 +185,57 @@ export class Serving {
         this.#comparison.receiveDigest(sender.nodeId, message.digest);
         break;
     }
+  }
+
+  /** Called when a member has reported that it has the entries up to `position` on disk. */
+  noteStored(nodeId: number, position: number): void {
+    this.#commit.noteStored(nodeId, position);
+    this.#trimHistory();
+  }
+
+  #storedHere(position: number): void {
+    this.#commit.storedHere(position);
+    if (this.#hasEnded) return;
+    this.#trimHistory();
+    this.#snapshots.check();
+  }
+
+  /** Drops the members' earlier states from the history, once no member can return to such a state by a crash. */
+  #trimHistory(): void {
+    if (this.#earlierHistoryLength === null || this.#commit.stored.size < this.round.members.size) return;
+    const { history, members } = this.copy;
+    history.unshift(...dropEarlierStates(history.splice(0, this.#earlierHistoryLength), members));
+    this.#earlierHistoryLength = null;
+  }
+
+  /** Stores the entry that starts the round. The entry counts as stored only together with the record. */
+  #storeStart(entry: Entry): void {
+    const { replica } = this.round;
+    const { voters, formerVoters, isIdRecorded } = this.plan;
+    replica.store(entry, this.copy, () => undefined);
+    this.#saveRecord([voters, ...formerVoters], isIdRecorded);
+    replica.journal.afterWrites(() => {
+      this.listener.recorded();
+      this.#storedHere(START_POSITION);
+    });
+  }
+
+  #saveRecord(lists: readonly Voters[], hasId: boolean): void {
+    const { epoch, applied, release, clusterId } = this.copy;
+    const voterLists = lists.filter(namesAllNodes);
+    this.round.replica.saveRecord({ epoch, applied, release, voterLists, ...(hasId && { clusterId }) });
+  }
+
+  #establish(): void {
+    const { voters, formerVoters, isIdRecorded } = this.plan;
+    if (this.#hasEnded) return;
+    // A majority of each nodelist has stored the round, so the former lists are obsolete and the cluster id is final.
+    const lists = namesAllNodes(voters) ? [voters] : formerVoters;
+    if (formerVoters.length > 0 || (!isIdRecorded && this.copy.clusterId !== undefined))
+      this.#saveRecord(lists, true);
+    this.#concludeEarlierCalls();
+    this.isEstablished = true;
+    this.listener.established();
   }
 
   /**
@@ -162,17 +255,18 @@ export class Serving {
     calls.abandon(mayBeApplied, "The membership changed before this node had the result.");
   }
 
-  #applyCommand(sender: Member, { number, nowMs, connection, text }: CommandMessage, isSafe: boolean): void {
+  #applyCommand(sender: Member, { number, nowMs, connection, text }: CommandMessage): void {
     const { self, calls } = this.round;
-    this.#noteLastCommand(sender, number);
-
     const own = sender.nodeId === self.nodeId ? calls.commands.get(number) : undefined;
     const caller = callerOf(sender, connection);
-    this.#apply({ type: "command", text, caller, nowMs, needsReply: own !== undefined }, isSafe, own);
+    this.#apply(
+      { type: "command", text, caller, nowMs, needsReply: own !== undefined },
+      { sender, number, own },
+    );
     if (own === undefined) return;
     const { client } = own.call;
     if (client.awaited === own) client.awaited = null;
-    for (const query of own.queries) this.#runQuery(query.call, query.text, isSafe);
+    for (const query of own.queries) this.#runQuery(query.call, query.text);
   }
 
   #noteLastCommand({ nodeId, incarnation }: Member, number: number): void {
@@ -183,38 +277,58 @@ export class Serving {
     else lastCommands[index] = last;
   }
 
-  #runQuery(call: Call, text: string, isSafe: boolean): void {
-    const { replica } = this.round;
+  #runQuery(call: Call, text: string): void {
     this.#comparison.stateUsed();
-    replica.run({ type: "query", text }, (effects) => this.#output(effects, this.#isFinal(isSafe), call));
+    this.round.tasks.run({ type: "query", text }, (effects) =>
+      this.#commit.after(this.copy.applied, () => this.#output(effects, call)),
+    );
   }
 
-  #apply(entry: Entry, isSafe: boolean, own?: SentCommand): void {
-    const { replica, calls } = this.round;
+  #apply(entry: Entry, command?: DeliveredCommand): void {
+    const { replica, tasks, calls, outline } = this.round;
     if (replica.copy !== this.copy)
       invariantViolated(`an entry of epoch ${this.copy.epoch.id} is applied to another copy of the state`);
-    const position = ++this.copy.applied;
+    const position = ++this.#delivered;
+    const own = command?.own;
+    this.#commit.received(position);
     this.#comparison.stateUsed();
+    this.#size.stateChanged();
     replica.observeTime(entry.nowMs);
-    const canWait = entry.type === "command" && isSafe && own === undefined && !this.#watchesAllCommands();
+    const isUnwatched = command !== undefined && own === undefined && !this.#watchesAllCommands();
     const applied = (effects: Effects) => {
       // There were no subscribers when this command was delivered. A client that has subscribed since must not get its
       // events.
-      if (canWait) delete effects.events;
-      if (entry.type === "command") this.copy.isRestored = false;
-      if (effects.hasRunMembersChanged) this.copy.hasTimers = true;
-      if (entry.type === "command" || this.#countsAsCommand(effects))
-        noteCommand(this.copy.history, this.copy.epoch.id, this.copy.members);
-      if (effects.interrupted !== undefined) this.#interrupted(position, effects.interrupted, own);
-      if (this.copy.interruption === null) replica.completedEntries = position;
-      const isFinal = this.#isFinal(isSafe);
-      if (own !== undefined && isFinal) calls.commands.delete(own.number);
+      if (isUnwatched) delete effects.events;
+      this.#describeApplied(entry, position, effects);
+      if (command !== undefined) this.#noteLastCommand(command.sender, command.number);
       if (entry.type === "tick" && this.#ticker.state === "sent") this.#ticker = { state: "idle" };
       if (effects.nextTimerMs !== undefined) this.#tickAt(effects.nextTimerMs);
       if (effects.callers !== undefined) this.#reportClosedClients(effects.callers);
-      this.#output(effects, isFinal, own?.call);
+      if (entry.type === "start") this.#commit.after(position, () => this.#establish());
+      if (own !== undefined || effects.events || effects.lostEvent || effects.mistakes)
+        this.#commit.after(position, () => {
+          if (own !== undefined) calls.commands.delete(own.number);
+          this.#output(effects, own?.call);
+        });
+      if (entry.type === "start") this.#storeStart(entry);
+      else replica.store(entry, this.copy, () => this.#storedHere(position));
     };
-    replica.run(entry, applied, canWait);
+    // With `requireQuorum`, the caller is waiting for this node's disk too.
+    tasks.run(entry, applied, isUnwatched && !outline.requireQuorum);
+  }
+
+  /** Updates the description of the copy after an entry has been applied. */
+  #describeApplied(entry: Entry, position: number, effects: Effects): void {
+    const { copy } = this;
+    copy.applied = position;
+    copy.timeMs = Math.max(copy.timeMs, entry.nowMs);
+    if (entry.type === "command") {
+      copy.isRestored = false;
+      copy.isOutdated = false;
+    }
+    if (effects.hasRunMembersChanged) copy.hasTimers = true;
+    if (entry.type === "command" || this.#countsAsCommand(effects))
+      noteCommand(copy.history, copy.epoch.id, copy.members);
   }
 
   /**
@@ -235,34 +349,8 @@ export class Serving {
     return !this.round.subscribers.isEmpty || (this.copy.hasTimers && this.#ticker.state !== "off");
   }
 
-  /**
-   * Returns true if the answer and events of the task that has just finished may be sent. They must be valid for every
-   * state from which the service may continue.
-   */
-  #isFinal(isSafe: boolean): boolean {
-    return isSafe && this.copy.interruption === null;
-  }
-
-  /**
-   * Called when the entry at `position` was interrupted by `command_timeout`. Marks this node's copy as possibly
-   * different from all others, and requests a new round, which chooses one copy for all members.
-   */
-  #interrupted(position: number, cause: string, own: SentCommand | undefined): void {
-    const { self, calls, status, send } = this.round;
-    const text = `${cause} The changes that the function had already made may remain in the state.`;
-    status.reportIncident("interruption", `${text} Correct the service, or raise command_timeout.`);
-    if (own !== undefined) calls.answer(own.call, { kind: "outcomeUnknown", text });
-    if (this.copy.interruption !== null) return;
-    this.copy.interruption = { at: position, nodeId: self.nodeId };
-    send({ type: "nextRound" });
-  }
-
-  #output(effects: Effects, isFinal: boolean, call: Call | undefined): void {
-    const { replica, calls, subscribers, status } = this.round;
-    if (!isFinal) {
-      replica.withhold(() => this.#output(effects, true, call));
-      return;
-    }
+  #output(effects: Effects, call: Call | undefined): void {
+    const { calls, subscribers, status } = this.round;
     if (effects.events !== undefined) subscribers.emit(effects.events);
     if (effects.lostEvent !== undefined) subscribers.lose(effects.lostEvent);
     for (const mistake of effects.mistakes ?? []) status.logRarely(mistake);

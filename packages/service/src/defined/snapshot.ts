@@ -1,9 +1,17 @@
+/**
+ * The form in which a state is transferred between nodes: lines of text, which are split into pieces. The first lines
+ * are the compressed slices of a snapshot. Each further line holds compressed batches from the sender's journal, whose
+ * entries the receiver applies to the snapshot.
+ */
+
 import { compress, decompress } from "../compression.ts";
+import { STRING_CHARACTERS_MAX } from "../node-library.ts";
 import type { Caller } from "./definition.ts";
 import type { KnownMembers } from "./known-members.ts";
-import type { Piece } from "./messages.ts";
+import type { Head, Piece } from "./messages.ts";
 import { describeThrown } from "./protocol.ts";
 import { SliceReader, writeSlices } from "./state-slices.ts";
+import type { Entry } from "./tasks.ts";
 import type { TimerQueue } from "./timer-queue.ts";
 
 /**
@@ -20,81 +28,111 @@ export interface Snapshot {
   knownMembers?: KnownMembers;
 }
 
+/** One write to a journal: some entries of one round, and the description of the copy after the last of them. */
+export interface Batch extends Head {
+  readonly entries: readonly Entry[];
+}
+
+/** Begins a line that holds batches. This character does not occur in base64. */
+const BATCHES = "!";
 /**
- * The maximum length of one message of a state transfer. Longer slices are split, so that queued pieces do not delay
+ * The maximum length of one message of a state transfer. Longer lines are split, so that queued pieces do not delay
  * other programs' messages for long.
  */
 const PIECE_CHARACTERS = 80 * 1024;
-/** The maximum length of a serialized snapshot. */
-const MAX_CHARACTERS = 256 * 1024 * 1024;
-const UTF8_BYTES_PER_CHARACTER = 3;
 
 export const LAST_PIECE: Piece = { type: "piece", text: "" };
 
 /**
- * Checks the length of a serialized state against the size limit.
+ * Serializes a snapshot, and yields one line at a time. The slices are compressed, because the ring takes longer to
+ * carry a state than the nodes take to write and read it.
  *
- * @throws RangeError if the state is too large
+ * @throws TypeError for a value that cannot be serialized
  */
-export function checkLength(characters: number): void {
-  if (characters > MAX_CHARACTERS)
-    throw new RangeError(`The serialized state is larger than ${MAX_CHARACTERS / 2 ** 20} MiB`);
+export function* writeLines(snapshot: Snapshot): Generator<string, undefined, undefined> {
+  for (const slice of writeSlices(snapshot)) yield compress(slice);
 }
 
-/**
- * Serializes a snapshot, and yields the pieces for a state transfer or a saved copy. The slices are compressed, because
- * the ring takes longer to carry a state than the nodes take to write and read it.
- *
- * @throws TypeError for a value that cannot be serialized; RangeError for a state that is too large
- */
-export function* writePieces(snapshot: Snapshot): Generator<Piece, undefined, undefined> {
-  let characters = 0;
-  for (const slice of writeSlices(snapshot)) {
-    characters += slice.length;
-    checkLength(characters);
-    const line = `${compress(slice)}\n`;
-    for (let at = 0; at < line.length; at += PIECE_CHARACTERS)
-      yield { type: "piece", text: line.slice(at, at + PIECE_CHARACTERS) };
+/** Returns the line for some batches, which are given as JSON. */
+export function packBatches(batches: readonly string[]): string {
+  return BATCHES + compress(batches.join("\n"));
+}
+
+export function isPackedBatches(line: string): boolean {
+  return line.startsWith(BATCHES);
+}
+
+export function piecesOf(line: string): Piece[] {
+  const text = `${line}\n`;
+  const pieces: Piece[] = [];
+  for (let at = 0; at < text.length; at += PIECE_CHARACTERS)
+    pieces.push({ type: "piece", text: text.slice(at, at + PIECE_CHARACTERS) });
+  return pieces;
+}
+
+/** Joins the texts of pieces to lines again. */
+export function linesOf(texts: readonly string[]): string[] {
+  const lines: string[] = [];
+  let line = "";
+  for (const text of texts) {
+    line += text;
+    if (!text.endsWith("\n")) continue;
+    lines.push(line.slice(0, -1));
+    line = "";
   }
+  return lines;
 }
 
 /** Builds a snapshot from its pieces. */
 export class PieceReader {
   readonly #slices = new SliceReader();
-  #compressed = "";
+  /** The snapshot, once all its slices have been read. */
+  #snapshot: Snapshot | null = null;
+  #line = "";
   #failure: string | null = null;
+
+  /** @param replay applies a batch to the snapshot */
+  constructor(readonly replay: (snapshot: Snapshot, batch: Batch) => void) {}
 
   read({ text }: Piece): void {
     if (this.#failure !== null) return;
+    this.#line += text;
+    if (!text.endsWith("\n")) return;
+    const hasBatches = isPackedBatches(this.#line);
     try {
-      this.#compressed += text;
-      if (!text.endsWith("\n")) return;
-      this.#slices.read(decompress(this.#compressed, UTF8_BYTES_PER_CHARACTER * MAX_CHARACTERS));
-      this.#compressed = "";
+      const json = decompress(this.#line.slice(hasBatches ? BATCHES.length : 0), STRING_CHARACTERS_MAX);
+      this.#line = "";
+      if (!hasBatches) this.#slices.read(json);
+      else for (const batch of json.split("\n")) this.replay(this.#finishSlices(), JSON.parse(batch));
     } catch (error) {
       this.#failure = describeThrown(error).message;
     }
   }
 
   /**
-   * Returns the snapshot, after the last piece has been read.
+   * Returns the snapshot with all batches applied, after the last piece has been read.
    *
    * @throws Error if the pieces were malformed or incomplete
    */
   finish(): Snapshot {
-    const snapshot = this.#slices.finish() as Snapshot | undefined;
-    if (this.#failure === null && snapshot?.callers instanceof Set) return snapshot;
-    throw new Error(`a state cannot be read: ${this.#failure ?? "the data is incomplete"}`);
+    if (this.#failure !== null) throw new Error(`a state cannot be read: ${this.#failure}`);
+    return this.#finishSlices();
+  }
+
+  #finishSlices(): Snapshot {
+    this.#snapshot ??= this.#slices.finish() as Snapshot;
+    if (this.#snapshot?.callers instanceof Set) return this.#snapshot;
+    throw new Error("a state cannot be read: the data is incomplete");
   }
 }
 
 /**
  * Returns a deep copy of a snapshot, made by serializing it and reading it back.
  *
- * @throws TypeError for a value that cannot be serialized; RangeError for a state that is too large
+ * @throws TypeError for a value that cannot be serialized
  */
 export function cloneSnapshot(snapshot: Snapshot): Snapshot {
-  const reader = new PieceReader();
-  for (const piece of writePieces(snapshot)) reader.read(piece);
-  return reader.finish();
+  const reader = new SliceReader();
+  for (const slice of writeSlices(snapshot)) reader.read(slice);
+  return reader.finish() as Snapshot;
 }

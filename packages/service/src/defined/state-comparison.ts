@@ -12,11 +12,10 @@ const STEP_PAUSE_MS = 300;
  * A nondeterministic command makes the copies diverge silently, but hashing a large state at once would block calls. So
  * the members walk over the state in short steps, and exchange a digest after each step. Commands may change the state
  * between steps. The digests still match, because each member takes its step at the point of the total order where the
- * `compare` message is delivered. The walk also measures the size of the state, and shows whether the state could be
- * sent to a joining node.
+ * `compare` message is delivered. The walk also shows whether the state could be serialized.
  *
- * Example: after one step, nodes 1 and 3 report the same digest, and node 2 reports another. Node 2 discards its copy,
- * and a new round sends it the state of nodes 1 and 3.
+ * Example: after one step, nodes 1 and 3 report the same digest, and node 2 reports another. Node 2 marks its copy as
+ * diverged, and a new round sends it the state of nodes 1 and 3.
  */
 export class StateComparison {
   /**
@@ -36,8 +35,7 @@ export class StateComparison {
   #cancelTimer: (() => void) | null = null;
 
   /**
-   * @param differed called when the states differed, so that some members have discarded their copies and need a state
-   *   transfer
+   * @param differed called when the states differed, so that some members need a state transfer
    */
   constructor(
     readonly round: Round,
@@ -57,26 +55,20 @@ export class StateComparison {
 
   compare(number: number): void {
     if (number !== this.#count) return;
-    const { replica, status, send } = this.round;
+    const { tasks, status, send } = this.round;
     this.#count++;
     this.#digests = new Map();
     if (!this.#isWalking) this.#isStateUsed = false;
     this.#cancelTimer?.();
-    replica.run({ type: "digest" }, (result) => {
+    tasks.run({ type: "digest" }, (result) => {
       this.#isWalking = "isLast" in result && !result.isLast;
       if ("failure" in result) {
-        const advice = "Correct the state with a command before you restart any node.";
-        status.setProblem(
-          "serialization",
-          `The state cannot be sent to a joining node. ${result.failure}. ${advice}`,
-        );
+        const advice = "Correct the state with a command. Until then, the journal keeps growing.";
+        status.setProblem("serialization", `The state cannot be serialized. ${result.failure}. ${advice}`);
         send({ type: "digest", digest: null });
         return;
       }
-      if (result.isLast) {
-        status.setProblem("serialization", null);
-        status.setNumber("bytes", result.bytes);
-      }
+      if (result.isLast) status.setProblem("serialization", null);
       send({ type: "digest", digest: result.digest });
     });
   }
@@ -99,7 +91,7 @@ export class StateComparison {
 
   /**
    * Called when the members' digests differ. Keeps the state that the largest group of members shares, among the states
-   * that can be serialized. A tie goes to the group with the lowest node id. All other members discard their copies.
+   * that can be serialized. A tie goes to the group with the lowest node id. The other members replace their copies.
    */
   #resolveDifference(digests: ReadonlyMap<number, number | null>): void {
     const { members, status, replica, self } = this.round;
@@ -114,7 +106,9 @@ export class StateComparison {
       "difference",
       `The state on ${describeNodes(replaced)} differed from that on ${describeNodes(kept)}, which replaced it. Callers may have received wrong answers. Possible causes: a query changes the state; a command depends on more than its arguments, or stores a large module constant; the nodes run different code under one version. Correct the service, and restart the nodes one by one.`,
     );
-    if (replaced.includes(self.nodeId)) replica.copy = null;
+    // A replay of the journal could give yet another state, so the members that keep their state take a snapshot.
+    if (!replaced.includes(self.nodeId)) replica.saveSnapshot("optional");
+    else if (replica.copy !== null) replica.copy.divergedOn = self.nodeId;
     this.differed();
   }
 }

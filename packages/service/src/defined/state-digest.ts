@@ -14,7 +14,6 @@
  * might otherwise never end.
  */
 import { VALUES } from "../serializer.ts";
-import { checkLength } from "./snapshot.ts";
 import { assertOnlyValue, containerKindOf, contentsOf, integrityOf, isJsonPrimitive } from "./value-kinds.ts";
 
 /**
@@ -39,8 +38,6 @@ const FNV_PRIME = 0x01000193;
 export interface DigestStep {
   /** The hash so far of the object in which the step ended. The digest of the last step covers the whole state. */
   readonly digest: number;
-  /** The estimated serialized size of the part of the state that has been hashed so far. */
-  readonly bytes: number;
   readonly isLast: boolean;
 }
 
@@ -60,14 +57,13 @@ interface Summary {
 /**
  * Walks over a state, and yields a digest after each step.
  *
- * @throws TypeError for a value that cannot be serialized; RangeError for a state that is too large
+ * @throws TypeError for a value that cannot be serialized
  */
 export function* digestSteps(state: object): Generator<DigestStep, undefined, undefined> {
   const summaries = new Map<object, Summary>();
   const root: Summary = { hash: FNV_OFFSET, length: 0 };
   const path = [{ summary: root, contents: [state] as unknown[], next: 0, start: 0 }];
   let position = 0;
-  let repeated = 0;
   let stepEnd = STEP_CHARACTERS;
   const addText = (summary: Summary, text: string) => {
     let hash = mix(summary.hash, text.length);
@@ -76,10 +72,9 @@ export function* digestSteps(state: object): Generator<DigestStep, undefined, un
     position += text.length + 1;
   };
   const step = ({ hash }: Summary, isLast: boolean): DigestStep => {
-    checkLength(position - repeated);
     stepEnd = position + STEP_CHARACTERS;
     // Include `isLast` in the digest, so that members with equal digests agree on whether the walk is over.
-    return { digest: mix(hash, Number(isLast)) >>> 0, bytes: position - repeated, isLast };
+    return { digest: mix(hash, Number(isLast)) >>> 0, isLast };
   };
 
   for (let open = path.at(-1); open !== undefined; open = path.at(-1)) {
@@ -103,7 +98,6 @@ export function* digestSteps(state: object): Generator<DigestStep, undefined, un
     if (known !== undefined) {
       summary.hash = mix(summary.hash, known.hash);
       position += known.length;
-      repeated += known.length;
       continue;
     }
     const found: Summary = { hash: FNV_OFFSET, length: 0 };
@@ -119,7 +113,7 @@ export function* digestSteps(state: object): Generator<DigestStep, undefined, un
 /**
  * Returns the digest of a whole state, computed without pauses.
  *
- * @throws TypeError for a value that cannot be serialized; RangeError for a state that is too large
+ * @throws TypeError for a value that cannot be serialized
  */
 export function digestOf(state: object): number {
   return Array.from(digestSteps(state)).at(-1)!.digest;

@@ -1,112 +1,99 @@
-import { invariantViolated } from "@corosync/support";
 import { estimateTimeMs } from "./agreed-time.ts";
+import type { Member } from "./caller.ts";
 import { FIRST_VERSION } from "./definition.ts";
-import type { Copy, Message, Piece } from "./messages.ts";
-import { commonRelease, compareEpochs, isSavedCopyCurrent, type Part, type Plan } from "./plan.ts";
-import { describeThrown } from "./protocol.ts";
+import { hasFormat3 } from "./format-3.ts";
+import type { LocalFiles } from "./local-files.ts";
+import { type Copy, compareEpochs, type Message, type Piece } from "./messages.ts";
+import { PartSender } from "./part-sender.ts";
+import { commonRelease, type Part, type Plan } from "./plan.ts";
 import type { Round } from "./round.ts";
-import { compareWithSavedCopy, ignoreSavedCopy, savedPieces } from "./saved-copy.ts";
-import { LAST_PIECE } from "./snapshot.ts";
-import { namesAllNodes } from "./voters.ts";
+import { LAST_PIECE, linesOf } from "./snapshot.ts";
+import { backlogBytesOf } from "./task-queue.ts";
 
-/**
- * The maximum number of state transfer messages that this node has queued or in transit. The limit is small, because
- * these messages delay other programs' messages.
- */
-const PIECES_IN_FLIGHT = 3;
-/**
- * How long this node may take to write its record before it withdraws from the round. All members wait for the write,
- * so the limit is well below the timeout of their clients' calls.
- */
-const RECORD_TIMEOUT_MS = 15_000;
+/** A message from a member that is already serving, which this node handles once it has the state. */
+type HeldMessage = readonly [sender: Member, message: Message];
 
 export interface ExchangeListener {
   /**
-   * Called when all members have accepted the state and recorded its epoch.
+   * Called when this node has the round's state. Other members may still be receiving the state.
    *
-   * @param isSafe true if all members are certain to learn this too; false if the ring ended first
+   * @param held the messages of the round that have arrived meanwhile, in order
    */
-  completed(copy: Copy, isSafe: boolean): void;
-  /**
-   * Called when this node cannot take part in the round, for example because it cannot load the state or write its
-   * record.
-   */
+  completed(copy: Copy, held: readonly HeldMessage[]): void;
+  /** Called when this node cannot take part in the round, because it cannot get or load the state. */
   failed(reason: string): void;
 }
 
 /**
- * Carries out the plan of a round, so that all members end up with the same state. The ring and all other services keep
- * running meanwhile.
+ * Carries out the plan of a round, so that all members end up with the same state. Each part that a member lacks is
+ * multicast in pieces. For a merge, all parts are multicast.
  *
- * 1. Each part that a member lacks is multicast in pieces. For a merge, all parts are multicast.
- * 2. Each member builds the new state from the parts, and sends `accepted`.
- * 3. When all members have accepted, each member writes the epoch to its record on disk, and sends `recorded`.
+ * No member waits for another member. A member that has the state starts to serve at once, even if it is the sender.
  *
- * Step 3 must wait for step 2. Suppose that node 1 recorded epoch 5 as soon as it had the state, and then crashed
- * before nodes 2 and 3 had accepted that state. Node 1's record would name an epoch of which no node has a copy, and
- * later rounds would wait for that copy.
+ * Example: node 3 joins nodes 1 and 2. Node 1 multicasts its journal, while nodes 1 and 2 commit new commands. Node 3
+ * holds those commands. When the last piece has arrived, node 3 writes the pieces to its own journal, and applies the
+ * held commands.
  */
 export class StateExchange {
-  /**
-   * The parts whose last piece has not arrived yet. A member that must send two parts sends them in the order of this
-   * list.
-   */
+  /** The parts whose last piece has not arrived yet. */
   readonly #awaited: Part[];
-  /**
-   * The pieces of this node's saved copy. The generator is lazy, so the file is read only if this node has to send it.
-   */
-  readonly #savedPieces: AsyncGenerator<Piece, void>;
-  readonly #accepted = new Set<number>();
-  readonly #recorded = new Set<number>();
+  readonly #sender: PartSender | null;
   /** The agreed time minus this node's monotonic clock. */
   readonly #clockOffsetMs: number;
-  /** The description of the new state, or null until this node has accepted that state. */
-  #copy: Copy | null = null;
-  #hasWrittenAll = false;
+  /** The texts of the pieces that become this node's journal. They are not needed for a merge. */
+  readonly #received: string[] = [];
+  readonly #held: HeldMessage[] = [];
   #hasEnded = false;
-  #cancelRecordTimer: (() => void) | null = null;
 
   constructor(
     readonly round: Round,
     readonly plan: Plan,
+    files: LocalFiles,
     readonly listener: ExchangeListener,
   ) {
+    const { host, beganAtMs, members, self } = round;
     this.#awaited = plan.parts.filter(
-      ({ holders }) => holders.length < round.members.size || plan.parts.length > 1,
+      ({ holders }) => holders.length < members.size || plan.parts.length > 1,
     );
-    this.#savedPieces = savedPieces(round);
-    const { host, beganAtMs } = round;
     const agreedMs = estimateTimeMs(plan.nowMs, host.nowMs() - beganAtMs, host.timeOfDayMs());
     this.#clockOffsetMs = agreedMs - host.nowMs();
-    if (this.#awaited.length === 0) this.#prepare();
-    else this.#sendPieces(PIECES_IN_FLIGHT);
+    const own = this.#awaited.find(({ sender }) => sender === self.nodeId);
+    this.#sender = own === undefined ? null : new PartSender(round, files, own, plan.nowMs);
+    if (this.#awaited.length === 0 || this.#keepsJournal) this.#prepare();
   }
 
   end(): void {
     this.#hasEnded = true;
-    this.#savedPieces.return().catch(() => undefined);
-    this.#cancelRecordTimer?.();
+    this.#sender?.end();
+    this.#takeHeld();
   }
 
-  deliver(nodeId: number, message: Message, isSafe: boolean): void {
-    switch (message.type) {
-      case "piece":
-        this.#receivePiece(nodeId, message);
-        break;
-      case "failure":
-        this.#receiveFailure(message.reason);
-        break;
-      case "accepted": {
-        const isLast = this.#addHeard(this.#accepted, nodeId);
-        if (isLast && this.#copy !== null) this.#record(this.#copy);
-        break;
-      }
-      case "recorded": {
-        const isLast = this.#addHeard(this.#recorded, nodeId);
-        if (isLast && this.#copy !== null) this.#complete(this.#copy, isSafe);
-        break;
-      }
+  /** Keeps a message for the phase `serving`. The backlog limit bounds these messages. */
+  hold(sender: Member, message: Message): void {
+    this.#held.push([sender, message]);
+    this.round.tasks.addBacklog(backlogBytesOf(message));
+  }
+
+  receivePiece(sender: number, piece: Piece): void {
+    const part = this.#awaited.find((each) => each.sender === sender);
+    if (part === undefined) return;
+    const isLast = piece.text === LAST_PIECE.text;
+    if (isLast) this.#awaited.splice(this.#awaited.indexOf(part), 1);
+    if (sender === this.round.self.nodeId) this.#sender?.delivered();
+    if (this.#keepsJournal) return;
+    if (this.#awaited.length === 0) this.#prepare();
+    else if (!isLast && !this.#keepsOwnState) {
+      if (this.plan.parts.length === 1) this.#received.push(piece.text);
+      this.round.tasks.run({ type: "read", source: this.plan.parts.indexOf(part), piece });
     }
+  }
+
+  /**
+   * Handles a member's report that a state cannot be sent or merged. The members that lack the first part withdraw. The
+   * members that have the first part continue in the next round, without the other parts.
+   */
+  receiveFailure(reason: string): void {
+    if (!this.holdsFirstPart) this.listener.failed(reason);
   }
 
   get holdsFirstPart(): boolean {
@@ -117,91 +104,26 @@ export class StateExchange {
     return this.plan.parts.length === 1 && this.holdsFirstPart;
   }
 
-  /**
-   * Adds `nodeId` to `heard`, the set of members whose message has arrived. Returns true if `nodeId` was the last
-   * member missing.
-   */
-  #addHeard(heard: Set<number>, nodeId: number): boolean {
-    if (heard.has(nodeId)) return false;
-    heard.add(nodeId);
-    return heard.size === this.round.members.size;
+  /** An upgrade may replace the journal with a snapshot, so an upgrade has to wait until the journal has been sent. */
+  get #keepsJournal(): boolean {
+    return this.#keepsOwnState && this.plan.parts[0].copy?.release.version === this.plan.copy.release.version;
   }
 
-  get #ownSavedPart(): Part | undefined {
-    const { nodeId } = this.round.self;
-    return this.plan.parts.find(
-      ({ sender, copy, holders }) => sender === nodeId && copy !== null && holders.length === 0,
-    );
-  }
-
-  #sendPieces(count: number): void {
-    const part = this.#awaited.find(({ sender }) => sender === this.round.self.nodeId);
-    if (part === undefined) return;
-    for (let i = 0; i < count; i++) {
-      if (part === this.#ownSavedPart) this.#sendSavedPiece();
-      else this.#sendPiece();
-    }
-  }
-
-  #sendSavedPiece(): void {
-    this.#savedPieces.next().then(
-      ({ value }) => value && this.round.send(value),
-      (error) => this.#continueWithoutSavedCopy(`${describeThrown(error).message}.`),
-    );
-  }
-
-  #continueWithoutSavedCopy(reason: string): void {
-    if (this.#hasEnded || this.round.replica.saved === undefined) return;
-    ignoreSavedCopy(this.round, reason);
-    this.round.send({ type: "nextRound" });
-  }
-
-  #sendPiece(): void {
-    if (this.#hasWrittenAll) return;
-    const { replica, send, self } = this.round;
-    const { parts, nowMs } = this.plan;
-    replica.run({ type: "write", ...(parts[0].copy === null && { initialAtMs: nowMs }) }, (piece) => {
-      if (this.#hasWrittenAll) return;
-      this.#hasWrittenAll = "failure" in piece || piece.text === LAST_PIECE.text;
-      if ("failure" in piece)
-        send({ type: "failure", reason: `Node ${self.nodeId} cannot send its state. ${piece.failure}.` });
-      else send(piece);
-    });
-  }
-
-  #receivePiece(sender: number, piece: Piece): void {
-    const part = this.#awaited.find((each) => each.sender === sender);
-    if (part === undefined) return;
-    const isLast = piece.text === LAST_PIECE.text;
-    if (isLast) this.#awaited.splice(this.#awaited.indexOf(part), 1);
-    if (sender === this.round.self.nodeId) this.#sendPieces(isLast ? PIECES_IN_FLIGHT : 1);
-    if (this.#awaited.length === 0) this.#prepare();
-    else if (!isLast && !this.#keepsOwnState)
-      this.round.replica.run({ type: "read", source: this.plan.parts.indexOf(part), piece });
-  }
-
-  /**
-   * Handles a member's report that a state cannot be sent or merged. The members that lack the first part withdraw. The
-   * members that have the first part continue in the next round, without the other parts. A node that was contributing
-   * an outdated saved copy gives up that copy instead of withdrawing.
-   */
-  #receiveFailure(reason: string): void {
-    const saved = this.#ownSavedPart;
-    if (saved === this.plan.parts[0]) return;
-    if (saved !== undefined && !isSavedCopyCurrent(this.round.replica))
-      this.#continueWithoutSavedCopy(reason);
-    else if (!this.holdsFirstPart) this.listener.failed(reason);
+  #takeHeld(): HeldMessage[] {
+    const held = this.#held.splice(0);
+    this.round.tasks.addBacklog(-held.reduce((sum, [, message]) => sum + backlogBytesOf(message), 0));
+    return held;
   }
 
   #prepare(): void {
-    const { replica, send, members, status } = this.round;
+    const { tasks, send, members, status } = this.round;
     const { epoch, release } = this.plan.copy;
     const parts = this.plan.parts.map(({ copy }, index) => ({
       source: this.#keepsOwnState ? null : index,
       members: copy?.members ?? [],
     }));
     const view = { epochId: epoch.id, members: [...members.values()], operations: release.operations };
-    replica.run(
+    tasks.run(
       { type: "prepare", parts, version: release.version, view, startMs: this.plan.nowMs },
       (result) => {
         if (result.withStack !== undefined)
@@ -210,18 +132,17 @@ export class StateExchange {
             `${parts.length > 1 ? "Merging the partitions' states" : "Upgrading the state"} failed: ${result.withStack}`,
           );
         if (this.#hasEnded) return;
-        if (!("failure" in result)) this.#accept(result.upgradeFailure);
+        if (!("failure" in result)) this.#accept(this.#describe(result.upgradeFailure), result.isChanged);
         else if (parts.length > 1)
           send({ type: "failure", reason: `The partitions' states cannot be merged: ${result.failure}.` });
-        else if (this.#ownSavedPart)
-          this.#continueWithoutSavedCopy(`The saved copy is invalid: ${result.failure}.`);
         else this.listener.failed(`This node cannot load the service's state: ${result.failure}.`);
       },
     );
   }
 
-  #accept(upgradeFailure: string | null): void {
-    const { replica, status, send, outline } = this.round;
+  /** Returns the description of the prepared state, and reports what is new about that state. */
+  #describe(upgradeFailure: string | null): Copy {
+    const { status, outline } = this.round;
     const { parts } = this.plan;
     const copy = { ...this.plan.copy };
     const before = parts[0].copy?.release ?? { ...copy.release, version: FIRST_VERSION };
@@ -242,11 +163,35 @@ export class StateExchange {
     else if (copy.release.version > before.version)
       status.log("notice", `Service ${outline.name} is now running at version ${copy.release.version}.`);
     status.setNumber("version", copy.release.version);
-    status.setProblem("postponement", this.plan.postponement);
-    compareWithSavedCopy(this.round, copy);
+    return copy;
+  }
+
+  /** @param isChanged true if `merge` or an upgrade has produced the state, so that no journal holds the state yet */
+  #accept(copy: Copy, isChanged: boolean): void {
+    const { replica, tasks } = this.round;
+    if (!this.holdsFirstPart) this.#keepPassedOverJournal();
     replica.accept(copy, this.#clockOffsetMs);
-    this.#copy = copy;
-    send({ type: "accepted" });
+    if (isChanged)
+      replica.saveSnapshot("required", (failure) => {
+        if (failure !== null) tasks.runner.fail(`The state cannot be serialized: ${failure}.`);
+      });
+    else if (!this.#keepsOwnState) replica.replaceJournal(linesOf(this.#received.splice(0)), copy);
+    this.listener.completed(copy, this.#takeHeld());
+  }
+
+  /** Keeps this node's journal under another name if the journal may have commands that the new state lacks. */
+  #keepPassedOverJournal(): void {
+    const { replica, status, outline, self } = this.round;
+    const isPassedOver = this.plan.passedOver.includes(self.nodeId);
+    // The files of format 3 are kept in any case.
+    if (hasFormat3(replica.record)) return;
+    if (isPassedOver || (replica.copy !== null && this.#newLoss() !== null)) replica.mustKeepJournal = true;
+    // With `requireQuorum`, the new state descends from the backup, or else a loss is reported.
+    if (isPassedOver && !outline.requireQuorum)
+      status.reportIncident(
+        "backup",
+        `Service ${outline.name} is not using this node's files, which are outdated or restored from a backup, because other nodes have a current state. To return to a backup, stop all nodes, and move the service's files away on the nodes that do not get the backup.`,
+      );
   }
 
   /**
@@ -259,34 +204,5 @@ export class StateExchange {
     const known = this.round.replica.copy ?? this.round.replica.record;
     const isNew = known === null ? loss.epoch.id === epoch.id : compareEpochs(loss.epoch, known.epoch) > 0;
     return isNew ? loss.text : null;
-  }
-
-  #record(copy: Copy): void {
-    const { host, replica, send, members } = this.round;
-    if (this.#accepted.size < members.size)
-      invariantViolated(
-        `an epoch is recorded when ${this.#accepted.size} of ${members.size} have accepted it`,
-      );
-    const fail = (cause: string) =>
-      this.listener.failed(`This node cannot write to the state directory: ${cause}.`);
-    if (members.size > 1)
-      this.#cancelRecordTimer = host.setTimer(RECORD_TIMEOUT_MS, () =>
-        fail(`the write has not finished after ${RECORD_TIMEOUT_MS / 1000} s`),
-      );
-    replica.saveRecord(copy, [this.plan.voters, ...this.plan.formerVoters], (error) => {
-      this.#cancelRecordTimer?.();
-      if (this.#hasEnded) return;
-      if (error === null) send({ type: "recorded" });
-      else fail(error.message);
-    });
-  }
-
-  #complete(copy: Copy, isSafe: boolean): void {
-    const { voters, formerVoters } = this.plan;
-    // All members have recorded the new nodelist, so drop the former lists from the record. If this write fails, the
-    // former lists stay on disk, which is safe.
-    if (formerVoters.length > 0 && namesAllNodes(voters))
-      this.round.replica.saveRecord(copy, [voters], () => undefined);
-    this.listener.completed(copy, isSafe);
   }
 }

@@ -1,5 +1,6 @@
 import { invariantViolated } from "@corosync/support";
 import type { TypedEvent } from "../client/listeners.ts";
+import { crc32 } from "../node-library.ts";
 import type { ServiceSettings } from "../service-package.ts";
 import { isCallerOn, NO_CALLER, nodeOfCaller } from "./caller.ts";
 import {
@@ -12,13 +13,14 @@ import {
   type Timers,
 } from "./definition.ts";
 import { changeOf, mergeKnownMembers } from "./known-members.ts";
-import type { Piece } from "./messages.ts";
+import type { Culprit } from "./messages.ts";
 import { describeThrown, describeWithStack, MAX_BYTES, operationOf, type Reply } from "./protocol.ts";
-import { cloneSnapshot, LAST_PIECE, PieceReader, type Snapshot, writePieces } from "./snapshot.ts";
-import { type DigestStep, digestSteps } from "./state-digest.ts";
-import { deserialize, serialize } from "./state-slices.ts";
-import type { Effects, Entry, Failure, Prepare, RoundView, Task, TaskResult } from "./tasks.ts";
-import { cancelTimer, setTimer, takeDueTimer } from "./timer-queue.ts";
+import { type Batch, cloneSnapshot, PieceReader, type Snapshot, writeLines } from "./snapshot.ts";
+import { digestSteps } from "./state-digest.ts";
+import { sizeSteps } from "./state-size.ts";
+import { deserialize, serialize, writeSlices } from "./state-slices.ts";
+import type { Activity, Effects, Entry, Failure, Prepare, RoundView, Task, TaskResult } from "./tasks.ts";
+import { cancelTimer, setTimer, type Timer, takeDueTimer } from "./timer-queue.ts";
 
 /**
  * The maximum number of timers that one entry runs, which bounds the entry's duration. Any further due timers run in
@@ -26,8 +28,6 @@ import { cancelTimer, setTimer, takeDueTimer } from "./timer-queue.ts";
  */
 const TIMERS_PER_ENTRY = 1000;
 const BEFORE_FIRST_ROUND: RoundView = { epochId: "", members: [], operations: [] };
-
-const INTERRUPTED: Outcome = { thrown: "the command was interrupted" };
 
 type Outcome = { readonly result: unknown } | { readonly thrown: unknown } | Reply;
 
@@ -40,23 +40,25 @@ export class StateMachine {
   snapshot: Snapshot;
   #view = BEFORE_FIRST_ROUND;
   #memberIds: readonly number[] = [];
-  #writer: Iterator<Piece, undefined> | null = null;
+  #writer: Iterator<string, undefined> | null = null;
   readonly #readers = new Map<number, PieceReader>();
   #prepared: Snapshot | null = null;
-  #walk: Iterator<DigestStep> | null = null;
+  readonly #digests = new Walk(digestSteps);
+  readonly #sizes = new Walk(sizeSteps);
+  #isReplaying = false;
   /** The commands that timers can run: the service's `commands` and its `timerCommands`. */
   readonly #allCommands: ServiceDefinition["commands"];
 
   /**
-   * @param guard wraps each call of a command, `callerLeft` or `membersChanged`, and may interrupt that call. One task
-   *   may make many such calls.
+   * @param running called before each command, query, timer or callback, and with null after each timer or callback.
+   *   One task may call many functions. During a replay, it is always called with null.
    * @throws any error from `initial` or `upgrades`; TypeError if the state that they return could never be sent to
    *   another node
    */
   constructor(
     readonly definition: ServiceDefinition,
     readonly settings: ServiceSettings,
-    readonly guard: (name: string, work: () => void) => void = (_name, work) => work(),
+    readonly running: (activity: Activity | null) => void = () => undefined,
   ) {
     this.#allCommands = { ...definition.commands, ...definition.timerCommands };
     const initial = cloneSnapshot(this.#initial(0));
@@ -64,20 +66,24 @@ export class StateMachine {
   }
 
   run(task: Task): TaskResult {
+    if (task.type !== "write") this.#writer = null;
     switch (task.type) {
       case "query": {
+        this.running({ type: "query", name: operationOf(task.text) });
         const { state, version } = this.snapshot;
         const outcome = this.#call(this.definition.queries ?? {}, task.text, state, { version });
         return { reply: replyOf(outcome) };
       }
       case "digest":
-        return orFailure(() => this.#digestStep());
+        return orFailure(() => this.#digests.step(this.snapshot));
+      case "measure":
+        return orFailure(() => this.#sizes.step(this.snapshot));
       case "write":
         return orFailure(() => {
-          this.#writer ??= writePieces(
+          this.#writer ??= writeLines(
             task.initialAtMs === undefined ? this.snapshot : this.#initial(task.initialAtMs),
           );
-          return this.#writer.next().value ?? LAST_PIECE;
+          return { line: this.#writer.next().value ?? null };
         });
       case "read":
         this.#ensureReader(task.source).read(task.piece);
@@ -90,8 +96,8 @@ export class StateMachine {
       case "ping":
         return null;
       case "reset":
-        this.#writer = null;
-        this.#walk = null;
+        this.#digests.reset();
+        this.#sizes.reset();
         this.#readers.clear();
         this.#prepared = null;
         return null;
@@ -100,29 +106,23 @@ export class StateMachine {
     }
   }
 
-  #digestStep(): DigestStep {
-    const walk = this.#walk ?? digestSteps(this.snapshot);
-    // Clear the walk first, so that a walk that throws is not resumed.
-    this.#walk = null;
-    const step: DigestStep = walk.next().value;
-    if (!step.isLast) this.#walk = walk;
-    return step;
-  }
-
   #apply(entry: Entry): Effects {
-    if (this.#writer !== null) invariantViolated(`a ${entry.type} changes a state that is being written`);
     const { snapshot } = this;
     const effects: Effects = {};
     if (entry.type === "start") this.#enter(entry.view);
     snapshot.nowMs = Math.max(snapshot.nowMs, entry.nowMs);
     // Run `membersChanged` before the timers, so that it can cancel an overdue timer for a node that has returned.
-    if (entry.type === "start") this.#tellMembers(effects);
+    if (entry.type === "start") {
+      this.#dropCulprits(entry.culprits);
+      this.#tellMembers(entry.culprits, effects);
+    }
     this.#runDueTimers(effects);
 
     if (entry.type === "command") {
       snapshot.callers.add(entry.caller);
+      this.#announce({ type: "command", name: operationOf(entry.text) });
       const outcome = this.#command(this.definition.commands, entry, effects);
-      if (entry.needsReply) effects.reply = replyOf(outcome);
+      if (entry.needsReply && !this.#isReplaying) effects.reply = replyOf(outcome);
     } else if (entry.type === "callerLeft") {
       this.#removeCaller(snapshot, entry.caller, effects);
     } else if (entry.type === "start") {
@@ -145,11 +145,24 @@ export class StateMachine {
     effects: Effects,
   ): Outcome {
     const { snapshot } = this;
-    let outcome = INTERRUPTED;
-    this.guard(operationOf(text), () => {
-      outcome = this.#call(commands, text, snapshot.state, this.#context(snapshot, caller, effects));
-    });
-    return outcome;
+    return this.#call(commands, text, snapshot.state, this.#context(snapshot, caller, effects));
+  }
+
+  #announce(activity: Activity | null): void {
+    this.running(this.#isReplaying ? null : activity);
+  }
+
+  /** Removes the causes of the timers and of the calls of `callerLeft` that have hung; see culprits.ts. */
+  #dropCulprits(culprits: readonly Culprit[]): void {
+    const { timers, callers } = this.snapshot;
+    for (const culprit of culprits) {
+      if (culprit.type === "callerLeft") callers.delete(culprit.caller);
+      if (culprit.type !== "timer") continue;
+      const timer = timers.inOrder.find(
+        ({ atMs, key }) => atMs === culprit.atMs && crc32(key) === culprit.keyHash,
+      );
+      if (timer !== undefined) cancelTimer(timers, timer.key);
+    }
   }
 
   #call<Context>(
@@ -161,6 +174,12 @@ export class StateMachine {
     const name = operationOf(text);
     const operation = this.#view.operations.includes(name) ? operations[name] : undefined;
     if (operation === undefined) {
+      if (
+        this.#isReplaying &&
+        this.#view.operations.includes(name) &&
+        !Object.hasOwn(this.#allCommands, name)
+      )
+        this.#refuseReplay(name);
       if (operations !== this.#allCommands && Object.hasOwn(this.definition.timerCommands ?? {}, name))
         return { kind: "unsupported", text: "Only a timer can run this command." };
       const cause = `Not all nodes have this operation: the service is running at version ${this.snapshot.version}.`;
@@ -215,7 +234,9 @@ export class StateMachine {
       const timer = takeDueTimer(this.snapshot.timers, this.snapshot.nowMs);
       if (timer === null) return;
       effects.hasRunCallback = true;
+      this.#announce(activityOf(timer));
       const outcome = this.#command(this.#allCommands, timer, effects);
+      this.#announce(null);
       if ("result" in outcome) continue;
       const cause = "thrown" in outcome ? outcome.thrown : outcome.text;
       noteMistake(effects, `The command ${operationOf(timer.text)} of a timer`, cause);
@@ -231,10 +252,10 @@ export class StateMachine {
 
   #removeCaller(snapshot: Snapshot, caller: Caller, effects: Effects): void {
     const wasKnown = snapshot.callers.delete(caller);
-    if (!wasKnown) return;
-    if (this.definition.callerLeft !== undefined) effects.hasRunCallback = true;
+    if (!wasKnown || this.definition.callerLeft === undefined) return;
+    effects.hasRunCallback = true;
     const context = this.#context(snapshot, caller, effects);
-    this.#runCallback("callerLeft", effects, () =>
+    this.#runCallback({ type: "callerLeft", caller }, effects, () =>
       this.definition.callerLeft?.(snapshot.state, caller, context),
     );
   }
@@ -247,30 +268,63 @@ export class StateMachine {
     return this.#view.operations.includes(MEMBERS_CHANGED);
   }
 
-  #tellMembers(effects: Effects): void {
+  #tellMembers(culprits: readonly Culprit[], effects: Effects): void {
     if (!this.#tellsMembers) return;
     const { snapshot } = this;
     const { members } = this.#view;
+    const hung = culprits.findLast((culprit) => culprit.type === "membersChanged");
+    if (hung !== undefined) {
+      // The call that has hung counts as made. No further call is made until its members have returned.
+      snapshot.knownMembers = { toSomePart: hung.members, toAllParts: hung.members };
+      if (hung.members.some(({ nodeId }) => !this.#memberIds.includes(nodeId))) return;
+    }
     const change = changeOf(snapshot.knownMembers, members);
     if (change === null) return;
-    // Update the list before the call. Otherwise an interrupted call would be repeated in the round that follows, and
-    // be interrupted again.
+    if (this.definition.membersChanged === undefined) this.#refuseReplay("membersChanged");
     snapshot.knownMembers = { toSomePart: members, toAllParts: members };
     effects.hasRunMembersChanged = true;
     const context = this.#context(snapshot, NO_CALLER, effects);
-    this.#runCallback("membersChanged", effects, () =>
+    this.#runCallback({ type: "membersChanged", members: [...members] }, effects, () =>
       this.definition.membersChanged?.(snapshot.state, change, context),
     );
   }
 
-  #runCallback(name: string, effects: Effects, callback: () => unknown): void {
-    this.guard(name, () => {
-      try {
-        requireSynchronous(callback());
-      } catch (thrown) {
-        noteMistake(effects, name, thrown);
-      }
-    });
+  #runCallback(activity: Culprit, effects: Effects, callback: () => unknown): void {
+    this.#announce(activity);
+    try {
+      requireSynchronous(callback());
+    } catch (thrown) {
+      noteMistake(effects, activity.type, thrown);
+    }
+    this.#announce(null);
+  }
+
+  /** Applies a batch from a journal to a snapshot that is being read. The current state is not changed. */
+  #replay(snapshot: Snapshot, { copy, entries }: Batch): void {
+    const { version, operations } = copy.release;
+    snapshot.version = version;
+    // Older code cannot run these entries. Its node never serves this state; see `versionConflict` in plan.ts.
+    if (version > (this.definition.version ?? FIRST_VERSION)) return;
+    const current = { snapshot: this.snapshot, view: this.#view };
+    // Only a start entry needs the members' incarnations, and that entry has its own view.
+    const members = copy.members.map((nodeId) => ({ nodeId, incarnation: 0 }));
+    this.#enter({ epochId: copy.epoch.id, members, operations });
+    this.snapshot = snapshot;
+    this.#isReplaying = true;
+    try {
+      for (const entry of entries) this.#apply(entry);
+    } finally {
+      this.#isReplaying = false;
+      this.snapshot = current.snapshot;
+      this.#enter(current.view);
+    }
+  }
+
+  /** Ends a replay that needs a function which this code lacks. Skipping the entry would lose its effect. */
+  #refuseReplay(name: string): never {
+    throw new Error(
+      `the journal has a call of ${name}, which the service's code no longer has. Start the node with the previous code, and stop it cleanly before you upgrade it`,
+    );
   }
 
   #initial(nowMs: number): Snapshot {
@@ -286,7 +340,8 @@ export class StateMachine {
   }
 
   #ensureReader(source: number): PieceReader {
-    const reader = this.#readers.get(source) ?? new PieceReader();
+    const reader =
+      this.#readers.get(source) ?? new PieceReader((snapshot, batch) => this.#replay(snapshot, batch));
     this.#readers.set(source, reader);
     return reader;
   }
@@ -303,13 +358,13 @@ export class StateMachine {
       this.#prepared = isMerge
         ? this.#merged(first, others, version, startMs)
         : this.#upgraded(first.snapshot, version, startMs);
-      return { upgradeFailure: null };
+      return { upgradeFailure: null, isChanged: isMerge || this.#prepared.state !== first.snapshot.state };
     } catch (error) {
       const { message } = describeThrown(error);
       const withStack = describeWithStack(error);
       if (isMerge) return { failure: message, withStack };
       this.#prepared = first.snapshot;
-      return { upgradeFailure: message, withStack };
+      return { upgradeFailure: message, isChanged: false, withStack };
     }
   }
 
@@ -325,9 +380,7 @@ export class StateMachine {
     const snapshot = { ...cloneSnapshot(old), version, nowMs: Math.max(old.nowMs, startMs) };
     for (const [to, upgrade] of steps)
       snapshot.state = requireObject(upgrade(snapshot.state, this.#setupContext(snapshot)), `upgrades.${to}`);
-    // This throws if the converted state could not be sent to another node.
-    Array.from(writePieces(snapshot));
-    return snapshot;
+    return requireSerializable(snapshot);
   }
 
   /**
@@ -356,13 +409,43 @@ export class StateMachine {
       for (const timer of timers.inOrder)
         if (!merged.timers.byKey.has(timer.key)) setTimer(merged.timers, timer);
     }
-    return merged;
+    return requireSerializable(merged);
   }
 }
 
 interface ReceivedPart {
   readonly snapshot: Snapshot;
   readonly members: readonly number[];
+}
+
+/** A walk over the state that takes one step for each task, and begins again after its last step. */
+class Walk<Step extends { readonly isLast: boolean }> {
+  #steps: Iterator<Step> | null = null;
+
+  constructor(readonly begin: (state: object) => Iterator<Step>) {}
+
+  step(state: object): Step {
+    const steps = this.#steps ?? this.begin(state);
+    // Clear the walk first, so that a walk that throws is not resumed.
+    this.#steps = null;
+    const step: Step = steps.next().value;
+    if (!step.isLast) this.#steps = steps;
+    return step;
+  }
+
+  reset(): void {
+    this.#steps = null;
+  }
+}
+
+function activityOf({ text, atMs, key }: Timer): Activity {
+  return { type: "timer", name: operationOf(text), atMs, keyHash: crc32(key) };
+}
+
+/** @throws TypeError if a snapshot of this state could not be written */
+function requireSerializable(snapshot: Snapshot): Snapshot {
+  for (const _slice of writeSlices(snapshot));
+  return snapshot;
 }
 
 function orFailure<Result>(work: () => Result): Result | Failure {

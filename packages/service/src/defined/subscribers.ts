@@ -1,8 +1,7 @@
 import type { ServerConnection } from "@corosync/ipc";
 import { encodeReply } from "./calls.ts";
 import type { Synchronized, Unavailable } from "./definition.ts";
-import type { Copy } from "./messages.ts";
-import { compareEpochs } from "./plan.ts";
+import { type Copy, compareEpochs } from "./messages.ts";
 import {
   ENTRY_EVENT_BYTES_MAX,
   eventBytesOf,

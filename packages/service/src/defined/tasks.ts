@@ -5,9 +5,10 @@
 import type { ServiceHost } from "../engine.ts";
 import type { Member } from "./caller.ts";
 import type { Caller } from "./definition.ts";
-import type { Piece } from "./messages.ts";
+import type { Culprit, Piece } from "./messages.ts";
 import type { Reply } from "./protocol.ts";
 import type { DigestStep } from "./state-digest.ts";
+import type { SizeStep } from "./state-size.ts";
 
 export const DEFAULT_COMMAND_TIMEOUT_MS = 10_000;
 
@@ -24,7 +25,7 @@ export interface RoundView {
  * agreed time that the entry proposes.
  */
 export type Entry = { readonly nowMs: number } & (
-  | { readonly type: "start"; readonly view: RoundView }
+  | { readonly type: "start"; readonly view: RoundView; readonly culprits: readonly Culprit[] }
   | { readonly type: "command"; readonly text: string; readonly caller: Caller; readonly needsReply: boolean }
   | { readonly type: "callerLeft"; readonly caller: Caller }
   | { readonly type: "tick" }
@@ -50,11 +51,19 @@ export interface Effects {
   hasRunMembersChanged?: true;
   /** The callers that are registered in the state. Set only in the result of a `start` entry. */
   callers?: Caller[];
-  /**
-   * Set if `command_timeout` interrupted a function during this entry; a sentence that names the function. Other nodes
-   * may have been interrupted at a different place, or not at all.
-   */
-  interrupted?: string;
+}
+
+/** Describes a call of one of the service's functions. */
+export type Activity =
+  | Culprit
+  | { readonly type: "command"; readonly name: string }
+  | { readonly type: "query"; readonly name: string };
+
+/** The function that was running when a state machine failed. */
+export interface Suspect {
+  readonly activity: Activity;
+  /** True if the function exceeded `command_timeout`. False if the process died, which may have had another cause. */
+  readonly hasHung: boolean;
 }
 
 /**
@@ -79,16 +88,18 @@ export type Task =
   | { readonly type: "query"; readonly text: string }
   /** Hashes the next portion of the state for the comparison between members, or begins a new walk over the state. */
   | { readonly type: "digest" }
+  /** Measures the next portion of the state, or begins a new measurement. */
+  | { readonly type: "measure" }
   /** Does nothing. Its result shows that the earlier tasks are done. */
   | { readonly type: "ping" }
   /**
-   * Discards what is left from an earlier round: an unfinished state transfer, the prepared state, and the walk that
-   * computes digests.
+   * Discards what is left from an earlier round: an unfinished state transfer, the prepared state, and the walks that
+   * compute digests and the size.
    */
   | { readonly type: "reset" }
   /**
-   * Returns the next piece of this node's serialized state. If `initialAtMs` is set, serializes a new initial state
-   * instead, created at that agreed time.
+   * Returns the next line of this node's serialized state, or null at the end. Any other task abandons the
+   * serialization. If `initialAtMs` is set, serializes a new initial state instead, created at that agreed time.
    */
   | { readonly type: "write"; readonly initialAtMs?: number }
   | { readonly type: "read"; readonly source: number; readonly piece: Piece }
@@ -104,13 +115,16 @@ interface Results
   extends Record<Entry["type"] | "query", Effects>,
     Record<"ping" | "reset" | "read" | "accept", null> {
   digest: DigestStep | Failure;
-  write: Piece | Failure;
+  measure: SizeStep | Failure;
+  write: { readonly line: string | null } | Failure;
   /**
    * The result of a `prepare` task. If `upgradeFailure` is set, the prepared state is the state before the upgrade.
    * `withStack` describes the error with its stack, and is only for the log: in the service's status, a stack would
-   * crowd out the advice.
+   * crowd out the advice. `isChanged` is true if `merge` or an upgrade function has produced the state.
    */
-  prepare: ({ readonly upgradeFailure: string | null } | Failure) & { readonly withStack?: string };
+  prepare: ({ readonly upgradeFailure: string | null; readonly isChanged: boolean } | Failure) & {
+    readonly withStack?: string;
+  };
 }
 
 export type TaskResult<T extends Task = Task> = Results[T["type"]];
@@ -129,6 +143,8 @@ export interface Runner {
    *   a task arrives that cannot wait.
    */
   run(task: Task, canWait?: boolean): void;
+  /** Discards the state machine, and calls the listener's `failed`. */
+  fail(reason: string): void;
   /**
    * Starts a new state machine, without the old state, after the listener's `failed` was called. The runner then calls
    * either `restarted` or `failed`.
@@ -138,7 +154,8 @@ export interface Runner {
 }
 
 export interface RunnerListener {
-  completed(result: TaskResult): void;
+  /** Called with the results of the oldest tasks, in order. */
+  completed(results: readonly TaskResult[]): void;
   /**
    * Called when the service's code has thrown outside a task, for example in a promise that nobody awaits. The state
    * machine keeps running.
@@ -148,9 +165,9 @@ export interface RunnerListener {
   stalled(): void;
   /**
    * Called when the state machine has failed. Its state is lost, and the pending tasks get no results. `reason` is a
-   * sentence that describes the failure.
+   * sentence that describes the failure. `suspect` is set if the state machine was applying an entry.
    */
-  failed(reason: string): void;
+  failed(reason: string, suspect?: Suspect): void;
   restarted(): void;
 }
 
@@ -190,16 +207,19 @@ export class InlineRunner implements Runner {
     if (this.#tasks.length > 1) return;
     host.setTimer(this.delayMs(), () => {
       if (machine !== this.#machine) return;
-      for (const each of this.#tasks.splice(0)) listener.completed(machine.run(each));
+      const results: TaskResult[] = [];
+      for (const each of this.#tasks.splice(0))
+        if (machine === this.#machine) results.push(machine.run(each));
+      if (machine === this.#machine) listener.completed(results);
     });
   }
 
-  /** Discards the state machine and reports a failure, to simulate that the service's process was killed. */
-  fail(reason: string): void {
+  /** A test may also call this method, even during a task, to simulate that the service's process has hung or died. */
+  fail(reason: string, suspect?: Suspect): void {
     if (this.#machine === null) return;
     this.#machine = null;
     this.#tasks.length = 0;
-    this.#node?.listener.failed(reason);
+    this.#node?.listener.failed(reason, suspect);
   }
 
   restart(): void {

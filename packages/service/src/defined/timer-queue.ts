@@ -36,13 +36,6 @@ export function takeDueTimer(queue: TimerQueue, nowMs: number): Timer | null {
   return first;
 }
 
-/**
- * Rebuilds `inOrder` from `byKey`. The two may disagree after `command_timeout` has interrupted a change to the queue.
- */
-export function repairTimers(queue: TimerQueue): void {
-  queue.inOrder = [...queue.byKey.values()].sort((a, b) => (isBefore(a, b) ? -1 : 1));
-}
-
 function isBefore(a: Timer, b: Timer): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.key < b.key);
 }

@@ -4,9 +4,27 @@ import type { Task, TaskResult } from "../defined/tasks.ts";
 
 /** The descriptor of a pipe on which nothing is sent. The operating system closes it when the node ends, in whatever way. */
 export const LIFELINE_FD = 4;
+/**
+ * The descriptor of a pipe on which the process names the function that it is about to run, as a line with an
+ * `Activity` in JSON. The write is synchronous, so the node knows the function even if the process then hangs or dies.
+ */
+export const ACTIVITY_FD = 5;
 
-/** The least limits of the tasks whose time depends on the size of the state. Only `prepare` handles all of it at once. */
-const LONG_TASK_MS: Record<string, number> = { digest: 5000, write: 5000, start: 5000, prepare: 120_000 };
+/** The process reports its progress after this time, so that many slow commands do not look like one that hangs. */
+export const BATCH_MS = 20;
+
+/**
+ * The least limits of the tasks whose time depends on the size of the state. Only `prepare` handles all of it at once.
+ * `read` replays commands, which must succeed even if they are slower than when they first ran.
+ */
+const LONG_TASK_MS: Record<string, number> = {
+  digest: 5000,
+  measure: 5000,
+  write: 5000,
+  start: 5000,
+  read: 120_000,
+  prepare: 120_000,
+};
 
 export interface Load {
   readonly type: "load";

@@ -1,17 +1,24 @@
 import type { ServiceOutline } from "../defined/definition.ts";
 import { describeThrown, operationOf } from "../defined/protocol.ts";
-import { DEFAULT_COMMAND_TIMEOUT_MS, type Runner, type RunnerListener, type Task } from "../defined/tasks.ts";
+import {
+  type Activity,
+  DEFAULT_COMMAND_TIMEOUT_MS,
+  type Runner,
+  type RunnerListener,
+  type Suspect,
+  type Task,
+} from "../defined/tasks.ts";
 import type { ServiceHost } from "../engine.ts";
 import type { ServiceSettings } from "../service-package.ts";
-import { type Load, type Report, timeoutMsOf } from "./process-messages.ts";
+import { BATCH_MS, isLongTask, type Load, type Report, timeoutMsOf } from "./process-messages.ts";
 import { ServiceProcess } from "./service-process.ts";
 
 const DEFAULT_HEAP_MB = 2048;
 /** The time that the process has after a limit to report the interruption. */
 const STALL_GRACE_MS = 500;
 /**
- * The process interrupts its own code, and keeps its state. It is killed only if that fails, as in a blocking system
- * call: after twice the limit and this time.
+ * The process interrupts a query, `merge` or an upgrade itself, and keeps its state. It is killed only if that fails, as
+ * in a blocking system call: after twice the limit and this time.
  */
 const KILL_GRACE_MS = 2000;
 /** Time is counted in steps, so that a pause of the whole machine counts as one step and stops no service. */
@@ -80,7 +87,7 @@ export class ProcessRunner implements Runner {
         this.#failWhenEnded();
         this.#node?.listener.restarted();
       },
-      (error) => this.#fail(`The service's module cannot be loaded again: ${describeThrown(error).message}`),
+      (error) => this.fail(`The service's module cannot be loaded again: ${describeThrown(error).message}`),
     );
   }
 
@@ -107,7 +114,9 @@ export class ProcessRunner implements Runner {
   #failWhenEnded(): void {
     const watched = this.#process;
     void watched?.ended.then((reason) => {
-      if (watched === this.#process) this.#fail(reason);
+      if (watched !== this.#process) return;
+      const activity = this.#entryActivity();
+      this.fail(reason, activity && { activity, hasHung: false });
     });
   }
 
@@ -142,11 +151,21 @@ export class ProcessRunner implements Runner {
       return;
     }
     this.#pending.splice(0, report.results.length);
-    for (const result of report.results) {
-      const events = this.#events;
-      if (events.length > 0) this.#events = [];
-      this.#node?.listener.completed(events.length > 0 ? { ...result, events } : result);
-    }
+    const [first, ...others] = report.results;
+    if (first === undefined) return;
+    const events = this.#events.splice(0);
+    this.#node?.listener.completed(events.length > 0 ? [{ ...first, events }, ...others] : report.results);
+  }
+
+  /** Returns the function of an entry that the process is running, if it seems to be running one. */
+  #entryActivity(): Activity | undefined {
+    const [oldest] = this.#pending;
+    if (oldest === undefined || (isLongTask(oldest) && oldest.type !== "start")) return undefined;
+    const activity = this.#process?.activity;
+    if (!activity || activity.type === "query") return undefined;
+    // The process does not report the end of a command.
+    const isPending = (task: Task) => task.type === "command" && operationOf(task.text) === nameOf(activity);
+    return activity.type !== "command" || this.#pending.some(isPending) ? activity : undefined;
   }
 
   #watch(): void {
@@ -158,24 +177,38 @@ export class ProcessRunner implements Runner {
       if (oldest === undefined) return;
       const limitMs = timeoutMsOf(oldest, this.commandTimeoutMs);
       this.#silentMs += STEP_MS;
+      // The first step may have begun before the task was sent.
+      const activity = this.#silentMs > limitMs + BATCH_MS + STEP_MS ? this.#entryActivity() : undefined;
+      if (activity !== undefined) {
+        const reason = `The function ${nameOf(activity)} did not return within ${limitMs} ms (command_timeout). Correct the service, or raise command_timeout.`;
+        this.fail(reason, { activity, hasHung: true });
+        return;
+      }
       if (this.#silentMs > limitMs + STALL_GRACE_MS) this.#node?.listener.stalled();
       if (this.#silentMs <= 2 * limitMs + KILL_GRACE_MS) this.#watch();
       else
-        this.#fail(
+        this.fail(
           `The service's code did not return within ${limitMs} ms (command_timeout), and could not be interrupted.`,
         );
     });
   }
 
-  #fail(reason: string): void {
-    const names = new Set<string>();
+  fail(reason: string, suspect?: Suspect): void {
+    const names = new Set<string>(suspect && [nameOf(suspect.activity)]);
     for (const task of this.#pending) {
       if ("text" in task) names.add(operationOf(task.text));
     }
     const listed = [...names].slice(0, LISTED_CALLS_MAX).join(", ");
     this.#kill();
-    this.#node?.listener.failed(names.size === 0 ? reason : `${reason} Unfinished calls: ${listed}.`);
+    this.#node?.listener.failed(
+      names.size === 0 ? reason : `${reason} Unfinished calls: ${listed}.`,
+      suspect,
+    );
   }
+}
+
+function nameOf(activity: Activity): string {
+  return "name" in activity ? activity.name : activity.type;
 }
 
 function limitOf(settings: ServiceSettings, key: string, byDefault: number): number {

@@ -1,7 +1,9 @@
 import { type ChildProcess, fork } from "node:child_process";
+import type { Readable } from "node:stream";
 import { childEnvironment, threadFile } from "@corosync/support/system";
 import type { ServiceOutline } from "../defined/definition.ts";
-import type { FromProcess, Load, Report, ToProcess } from "./process-messages.ts";
+import type { Activity } from "../defined/tasks.ts";
+import { ACTIVITY_FD, type FromProcess, type Load, type Report, type ToProcess } from "./process-messages.ts";
 
 /** A module may loop, or wait for something at its top level. */
 const LOAD_TIMEOUT_MS = 30_000;
@@ -16,6 +18,8 @@ export class ServiceProcess {
   /** Resolves when the process has ended, with a sentence that says how. */
   readonly ended: Promise<string>;
   readonly #child: ChildProcess;
+  /** The last complete line from `ACTIVITY_FD`, and the beginning of the next line. */
+  #lastLines = "null\n";
 
   /** @throws Error if the file of the process is missing, or the system has no memory for a process */
   constructor(load: Load, heapMb: number, receive: (report: Report) => void) {
@@ -30,13 +34,20 @@ export class ServiceProcess {
     const child = fork(file, [load.url], {
       execArgv: [`--max-old-space-size=${heapMb}`],
       env: childEnvironment(),
-      // The last is `LIFELINE_FD`.
-      stdio: ["ignore", "inherit", "inherit", "ipc", "pipe"],
+      // The last two are `LIFELINE_FD` and `ACTIVITY_FD`.
+      stdio: ["ignore", "inherit", "inherit", "ipc", "pipe", "pipe"],
     });
     this.#child = child;
+    // A process that could not be started has no pipes.
+    const activities = child.stdio?.at(ACTIVITY_FD) as Readable | undefined;
+    activities?.setEncoding("utf8").on("error", () => undefined);
+    activities?.on("data", (text: string) => {
+      this.#lastLines = (this.#lastLines + text).split("\n").slice(-2).join("\n");
+    });
     this.ended = new Promise((resolve) => {
       child.on("error", ({ message }) => resolve(`The service's process has failed: ${message}.`));
-      child.on("exit", (code, signal) => resolve(describeExit(code, signal, heapMb)));
+      // The last activity may be read later in the same turn of the event loop.
+      child.on("exit", (code, signal) => setImmediate(resolve, describeExit(code, signal, heapMb)));
     });
     let timer: NodeJS.Timeout | undefined;
     this.loaded = new Promise<ServiceOutline | null>((resolve, reject) => {
@@ -50,6 +61,11 @@ export class ServiceProcess {
       });
     }).finally(() => clearTimeout(timer));
     this.send(load);
+  }
+
+  /** The function that the process has begun last. Null after a timer or callback has returned. */
+  get activity(): Activity | null {
+    return JSON.parse(this.#lastLines.split("\n")[0]!);
   }
 
   /** Errors are ignored, because sending fails only when the process has ended, which `ended` reports. */

@@ -62,6 +62,8 @@ export class TestNode implements OrderedNode<RingMessage> {
    * the same node id.
    */
   storage = memoryStorage();
+  /** Called with each datagram that an engine sends. By default, the node cannot send datagrams. */
+  sendDatagram: ServiceHost["sendDatagram"] = () => false;
   /** The time of day when `nowMs` is 0, in ms since 1970. */
   startedAtMs = 0;
   readonly #safeWaiters: ((isSafe: boolean) => void)[] = [];
@@ -179,6 +181,7 @@ export class TestNode implements OrderedNode<RingMessage> {
         this.queue({ service: engine.id, fn, bytes });
         return true;
       },
+      sendDatagram: (nodeId, bytes) => this.sendDatagram(nodeId, bytes),
       afterToken: (work) => {
         this.works.push(work);
         return () => {

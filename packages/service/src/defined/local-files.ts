@@ -1,0 +1,163 @@
+import type { OtherFile } from "../service-storage.ts";
+import { hasFormat3, readSnapshot } from "./format-3.ts";
+import { coversRecord, type Head } from "./messages.ts";
+import { describeThrown } from "./protocol.ts";
+import type { ServiceParts } from "./round.ts";
+import { piecesOf } from "./snapshot.ts";
+import { votersOf } from "./voters.ts";
+
+/** Examines a service's files when the node starts, and loads them into each new state machine. */
+export class LocalFiles {
+  /** The node ids in the names of this service's files that belong to another cluster or node id. */
+  readonly unusedNodeIds: readonly number[];
+  /** Whether the node has a snapshot of format 3, and whether that snapshot still has to be converted. */
+  #oldSnapshot: "none" | "unconverted" | "obsolete" = "none";
+
+  /** @throws Error if the files exist but cannot be read */
+  constructor(readonly parts: ServiceParts) {
+    const { replica, host } = parts;
+    const { isCopied, snapshotHeader, hasJournal, otherFiles = [] } = host.storage.inspect();
+    this.unusedNodeIds = [...new Set(otherFiles.map(({ nodeId }) => nodeId))];
+    this.#reportOtherFiles(otherFiles);
+    if (isCopied && replica.record !== null) replica.record.isCopied = true;
+    replica.journal.exists = hasJournal;
+    if (snapshotHeader !== null)
+      this.#oldSnapshot = hasFormat3(replica.record) || !hasJournal ? "unconverted" : "obsolete";
+  }
+
+  /** True if the node has a copy of the state on disk. */
+  get hasCopy(): boolean {
+    return this.parts.replica.journal.exists || this.#oldSnapshot === "unconverted";
+  }
+
+  /**
+   * Loads the node's copy into a new state machine, and calls `done`. Files that cannot be used are reported and kept,
+   * and the node then has no copy.
+   *
+   * @param isCancelled returns true once the state machine has been lost, or the node has stopped
+   */
+  restore(done: () => void, isCancelled: () => boolean): void {
+    if (this.#oldSnapshot === "unconverted") void this.#convert(done, isCancelled);
+    else if (this.parts.replica.journal.exists) this.#replay(done, isCancelled);
+    else done();
+  }
+
+  /** Called when the record has been written in a round. Renames a snapshot of format 3, which is then outdated. */
+  recordSaved(): void {
+    const { host, status } = this.parts;
+    if (this.#oldSnapshot === "none") return;
+    this.#oldSnapshot = "none";
+    host.storage.setSnapshotAside().then(
+      (name) => name !== null && status.reportKeptFile(name),
+      // The journal takes precedence over the snapshot, and the next start tries again.
+      () => undefined,
+    );
+  }
+
+  /** Reports that the journal cannot be used, and makes sure that it is kept. */
+  reportDamage(cause: string): void {
+    const { replica, host } = this.parts;
+    replica.mustKeepJournal = true;
+    this.#reportUnusable(host.storage.journal.name, cause);
+  }
+
+  async #convert(done: () => void, isCancelled: () => boolean): Promise<void> {
+    const { replica, host, status } = this.parts;
+    try {
+      const { lines, head } = await readSnapshot(host.storage);
+      if (isCancelled()) return;
+      // An existing journal is an earlier conversion, unless the snapshot has been restored from a backup.
+      if (replica.record?.isCopied) replica.journal.setAside((name) => status.reportKeptFile(name));
+      replica.journal.replace(lines, head);
+    } catch (error) {
+      if (isCancelled()) return;
+      this.#reportUnusable(`${host.storage.fileName}.snapshot`, describeThrown(error).message);
+    }
+    this.#oldSnapshot = "obsolete";
+    this.restore(done, isCancelled);
+  }
+
+  #replay(done: () => void, isCancelled: () => boolean): void {
+    const { replica, tasks } = this.parts;
+    const read = replica.journal.readForRestore();
+    const finish = (failure: string | null) => {
+      if (failure !== null) this.reportDamage(failure);
+      done();
+    };
+    const next = () =>
+      read((portion) => {
+        if (isCancelled()) return;
+        if (portion instanceof Error) finish(portion.message);
+        else if (portion.head !== null) this.#adopt(portion.head, finish, isCancelled);
+        else {
+          for (const piece of portion.lines.flatMap(piecesOf)) tasks.run({ type: "read", source: 0, piece });
+          tasks.run({ type: "ping" }, next);
+        }
+      });
+    next();
+  }
+
+  #adopt({ copy, nowMs }: Head, done: (failure: string | null) => void, isCancelled: () => boolean): void {
+    const { replica, tasks, host, outline } = this.parts;
+    const { version, operations } = copy.release;
+    const view = { epochId: copy.epoch.id, members: [], operations };
+    const parts = [{ source: 0, members: copy.members }];
+    tasks.run({ type: "prepare", parts, version, view, startMs: nowMs }, (result) => {
+      if (isCancelled()) return;
+      if ("failure" in result) {
+        done(result.failure);
+        return;
+      }
+      // With `requireQuorum`, one clock that is ahead must not move the agreed time, so the round catches up with the
+      // majority's clocks instead. Without `requireQuorum`, the node may run alone at first, and `merge` may compare
+      // times.
+      const startMs = outline.requireQuorum ? nowMs : Math.max(nowMs, host.timeOfDayMs());
+      const isOutdated = copy.isOutdated || !coversRecord(copy, replica.record);
+      replica.accept({ ...copy, isRestored: true, isOutdated }, startMs - host.nowMs());
+      replica.hasEntries = true;
+      done(null);
+    });
+  }
+
+  #reportUnusable(name: string, cause: string): void {
+    this.parts.status.reportIncident("damage", [
+      `This node cannot use its file ${name}: ${cause}.`,
+      "The node keeps the file, and takes the state from the other nodes if they have it. Check the node's disk.",
+    ]);
+  }
+
+  /**
+   * Reports the service's files that belong to other clusters or node ids. Only an administrator can know whether those
+   * files hold this cluster's data.
+   */
+  #reportOtherFiles(files: readonly OtherFile[]): void {
+    const { replica, host, status, outline } = this.parts;
+    const listed = votersOf(host.map, []).map(({ nodeId }) => nodeId);
+    // With `requireQuorum`, a round finds out whether the files are needed. Without `requireQuorum`, a node that has no
+    // record simply starts afresh, which leaves data unused only if one of the files holds a state.
+    const beginsAnew = replica.record === null && !outline.requireQuorum;
+    // Files of another node in this cluster's nodelist are usually harmless, because nodes on one machine may share a
+    // state directory.
+    const suspect = files.filter(
+      ({ isForeign, nodeId, isSnapshot }) =>
+        isForeign || !listed.includes(nodeId) || (beginsAnew && isSnapshot),
+    );
+    if (suspect.length > 0)
+      status.reportIncident("files", describeOtherFiles(suspect, host.storage.fileName));
+    else if (files.length > 0 && replica.record === null)
+      status.log("warning", describeOtherFiles(files, host.storage.fileName));
+  }
+}
+
+/**
+ * Returns the log lines that report unused files. The list of files comes last, because the text is truncated in the
+ * configuration map.
+ */
+function describeOtherFiles(files: readonly OtherFile[], ownName: string): string[] {
+  const names = files.map(({ name }) => name).sort();
+  return [
+    "The state directory has files of another cluster or node id, which this node keeps but does not use. Rename the files only if they hold this cluster's data and the service lacks that data. Otherwise move them out of the directory, unless another node uses them.",
+    `To adopt the unused files, stop all nodes, move away any files that already have the new names, and rename the unused files to ${ownName}, keeping the suffix .journal or .snapshot.`,
+    `The unused files in the state directory are: ${names.join(", ")}.`,
+  ];
+}

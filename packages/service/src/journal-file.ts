@@ -1,0 +1,77 @@
+import { concatenate } from "./node-library.ts";
+
+/**
+ * A file to which a service appends, and which the service replaces from time to time. Each method reports its result
+ * or its error to `done`, possibly before the method returns. Call a method only after the previous call has finished.
+ */
+export interface JournalFile {
+  /** The file's name, for use in messages. */
+  readonly name: string;
+  /** Reads up to `length` bytes at `offset`. The result is empty at the end of the file, or if there is no file. */
+  read(offset: number, length: number, done: (result: Uint8Array | Error) => void): void;
+  /**
+   * Discards everything from `offset` on, and writes `bytes` there. Calls `done` with null once the whole file would
+   * survive a power cut. The file must have been created with `replace`. It may have zeros after `bytes`.
+   */
+  append(offset: number, bytes: Uint8Array, done: (error: Error | null) => void): void;
+  /**
+   * Atomically replaces the file's contents. After an error, the old contents are unchanged. A power cut may bring the
+   * old contents back until the next `append` has finished.
+   */
+  replace(chunks: Iterable<Uint8Array>, done: (error: Error | null) => void): void;
+  /** Renames the file, so that `replace` does not overwrite it. The result is the new name, or null without a file. */
+  setAside(done: (result: string | null | Error) => void): void;
+  /** Releases the file's descriptor once the current call has finished. A later call opens the file again. */
+  close(): void;
+}
+
+/** A journal file in memory, for a node without a state directory. Each call finishes before it returns. */
+export class MemoryJournalFile implements JournalFile {
+  /** The number of times that `setAside` has found a file. */
+  setAsideCount = 0;
+  /** The file's contents are the first `#length` bytes. Null if there is no file. */
+  #buffer: Uint8Array | null = null;
+  #length = 0;
+
+  constructor(readonly name: string) {}
+
+  /** The file's contents, or null if there is no file. */
+  get bytes(): Uint8Array | null {
+    return this.#buffer?.subarray(0, this.#length) ?? null;
+  }
+
+  read(offset: number, length: number, done: (result: Uint8Array | Error) => void): void {
+    done(new Uint8Array(this.bytes?.subarray(offset, offset + length) ?? []));
+  }
+
+  append(offset: number, bytes: Uint8Array, done: (error: Error | null) => void): void {
+    if (this.#buffer === null || offset > this.#length) {
+      done(new Error(`${this.name} is missing or has been truncated`));
+      return;
+    }
+    this.#length = offset + bytes.length;
+    if (this.#length > this.#buffer.length) {
+      const larger = new Uint8Array(Math.ceil(1.5 * this.#length));
+      larger.set(this.#buffer);
+      this.#buffer = larger;
+    }
+    this.#buffer.set(bytes, offset);
+    done(null);
+  }
+
+  replace(chunks: Iterable<Uint8Array>, done: (error: Error | null) => void): void {
+    this.#buffer = concatenate([...chunks]);
+    this.#length = this.#buffer.length;
+    done(null);
+  }
+
+  setAside(done: (result: string | null | Error) => void): void {
+    const hadFile = this.#buffer !== null;
+    this.#buffer = null;
+    done(hadFile ? `${this.name}.unused-${++this.setAsideCount}` : null);
+  }
+
+  close(): void {
+    // There is no descriptor.
+  }
+}

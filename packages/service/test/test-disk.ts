@@ -1,0 +1,83 @@
+import type { JournalFile, ServiceStorage } from "../src/index.ts";
+import { type MemoryJournalFile, memoryStorage } from "../src/internal.ts";
+
+/** The files of the service "journal" on one node. A test can stall the disk, fill it, and damage or copy its files. */
+export class TestDisk {
+  readonly files: ServiceStorage = memoryStorage()("journal");
+  /** If set, every write fails with this error. */
+  error: Error | null = null;
+  /** Whether the record counts as restored from a backup. The next write of the record clears this. */
+  isCopied = false;
+  /** The writes that are waiting, or null if the disk is not stalled. */
+  #stalled: (() => void)[] | null = null;
+
+  get journal(): MemoryJournalFile {
+    return this.files.journal as MemoryJournalFile;
+  }
+
+  /** The value for `TestNode.storage`. */
+  readonly storage = (): ServiceStorage => {
+    const { files, journal } = this;
+    const slowJournal: JournalFile = {
+      name: journal.name,
+      read: (...parameters) => journal.read(...parameters),
+      append: (offset, bytes, done) => this.#write(done, () => journal.append(offset, bytes, done)),
+      replace: (chunks, done) => this.#write(done, () => journal.replace(chunks, done)),
+      setAside: (done) => this.#write(done, () => journal.setAside(done)),
+      close: () => undefined,
+    };
+    const save: ServiceStorage["save"] = (text, done) =>
+      this.#write(done, () => {
+        this.isCopied = false;
+        files.save(text, done);
+      });
+    return {
+      ...files,
+      journal: slowJournal,
+      save,
+      inspect: () => ({ ...files.inspect(), isCopied: this.isCopied }),
+    };
+  };
+
+  stall(): void {
+    this.#stalled ??= [];
+  }
+
+  /** Finishes the waiting writes. Call `settle` of the ring afterwards. */
+  resume(): void {
+    const writes = this.#stalled ?? [];
+    this.#stalled = null;
+    for (const write of writes) write();
+  }
+
+  /** Forgets the waiting writes, as a crash of the node does. */
+  dropWrites(): void {
+    this.#stalled?.splice(0);
+  }
+
+  /** Replaces the journal's bytes with what `change` returns, or deletes the journal if it returns null. */
+  changeJournal(change: (bytes: Uint8Array) => Uint8Array | null): void {
+    const bytes = change(Uint8Array.from(this.journal.bytes!));
+    if (bytes !== null) this.journal.replace([bytes], () => undefined);
+    else {
+      this.journal.setAside(() => undefined);
+      this.journal.setAsideCount--;
+    }
+  }
+
+  /** Returns a disk with copies of the record and the journal. */
+  backUp(): TestDisk {
+    const backup = new TestDisk();
+    const [record, { bytes }] = [this.files.load(), this.journal];
+    if (record !== null) backup.files.save(record, () => undefined);
+    if (bytes !== null) backup.journal.replace([bytes], () => undefined);
+    backup.isCopied = true;
+    return backup;
+  }
+
+  #write(done: (error: Error) => void, write: () => void): void {
+    const attempt = () => (this.error === null ? write() : done(this.error));
+    if (this.#stalled === null) attempt();
+    else this.#stalled.push(attempt);
+  }
+}
