@@ -54,6 +54,28 @@ export class LocalFiles {
     );
   }
 
+  /**
+   * Brings the files into their best form for the next start, and calls `done`. Call it after the node has left the
+   * rounds. Files that are not intact stay as they are, and so do those of a version that this code cannot replay.
+   */
+  saveAtStop(done: () => void): void {
+    const { replica, outline } = this.parts;
+    if (replica.copy === null || replica.journal.isBlocked) {
+      done();
+      return;
+    }
+    replica.afterTasksAndWrites(() => {
+      const { copy, record } = replica;
+      const isIntact = copy !== null && record !== null && coversRecord(copy, record) && !hasFormat3(record);
+      if (isIntact && copy.release.version <= outline.version) {
+        if (replica.hasEntries) replica.saveSnapshot("optional");
+        // The record then shows if the journal is truncated, or replaced with an earlier journal of the same round.
+        replica.saveRecord({ ...record, epoch: copy.epoch, applied: copy.applied });
+      }
+      replica.afterTasksAndWrites(done);
+    });
+  }
+
   /** Reports that the journal cannot be used, and makes sure that it is kept. */
   reportDamage(cause: string): void {
     const { replica, host } = this.parts;

@@ -14,13 +14,15 @@ import {
 } from "./definition.ts";
 import { changeOf, mergeKnownMembers } from "./known-members.ts";
 import type { Culprit } from "./messages.ts";
-import { describeThrown, describeWithStack, MAX_BYTES, operationOf, type Reply } from "./protocol.ts";
+import { emit, noteMistake, type Outcome, replyOf, requireSynchronous } from "./outcomes.ts";
+import { describeThrown, describeWithStack, operationOf } from "./protocol.ts";
 import { type Batch, cloneSnapshot, PieceReader, type Snapshot, writeLines } from "./snapshot.ts";
 import { digestSteps } from "./state-digest.ts";
 import { sizeSteps } from "./state-size.ts";
 import { deserialize, serialize, writeSlices } from "./state-slices.ts";
 import type { Activity, Effects, Entry, Failure, Prepare, RoundView, Task, TaskResult } from "./tasks.ts";
 import { cancelTimer, setTimer, type Timer, takeDueTimer } from "./timer-queue.ts";
+import { Walk } from "./walk.ts";
 
 /**
  * The maximum number of timers that one entry runs, which bounds the entry's duration. Any further due timers run in
@@ -28,8 +30,6 @@ import { cancelTimer, setTimer, type Timer, takeDueTimer } from "./timer-queue.t
  */
 const TIMERS_PER_ENTRY = 1000;
 const BEFORE_FIRST_ROUND: RoundView = { epochId: "", members: [], operations: [] };
-
-type Outcome = { readonly result: unknown } | { readonly thrown: unknown } | Reply;
 
 /**
  * Holds the state of a service, and runs the tasks that the ring's thread sends. This is the only class that calls the
@@ -418,26 +418,6 @@ interface ReceivedPart {
   readonly members: readonly number[];
 }
 
-/** A walk over the state that takes one step for each task, and begins again after its last step. */
-class Walk<Step extends { readonly isLast: boolean }> {
-  #steps: Iterator<Step> | null = null;
-
-  constructor(readonly begin: (state: object) => Iterator<Step>) {}
-
-  step(state: object): Step {
-    const steps = this.#steps ?? this.begin(state);
-    // Clear the walk first, so that a walk that throws is not resumed.
-    this.#steps = null;
-    const step: Step = steps.next().value;
-    if (!step.isLast) this.#steps = steps;
-    return step;
-  }
-
-  reset(): void {
-    this.#steps = null;
-  }
-}
-
 function activityOf({ text, atMs, key }: Timer): Activity {
   return { type: "timer", name: operationOf(text), atMs, keyHash: crc32(key) };
 }
@@ -454,64 +434,6 @@ function orFailure<Result>(work: () => Result): Result | Failure {
   } catch (error) {
     return { failure: describeThrown(error).message };
   }
-}
-
-/**
- * Serializes a result or event, and throws a RangeError if the text is clearly too long, so that a huge text never
- * reaches the ring's thread. That thread checks the exact limit, which is in bytes.
- */
-function serializeBounded(value: unknown): string {
-  const text = serialize(value);
-  if (text.length > MAX_BYTES) throw new RangeError("The value is larger than 1 MiB when serialized.");
-  return text;
-}
-
-export function thrownReply(thrown: unknown): Reply {
-  return { kind: "thrown", text: serialize(describeThrown(thrown)) };
-}
-
-function replyOf(outcome: Outcome): Reply {
-  if ("kind" in outcome) return outcome;
-  if ("thrown" in outcome) return thrownReply(outcome.thrown);
-  try {
-    return { kind: "result", text: serializeBounded(outcome.result) };
-  } catch (error) {
-    return {
-      kind: "unsendable",
-      text: `The call has run, but its result cannot be sent. ${describeThrown(error).message}`,
-    };
-  }
-}
-
-/**
- * Serializes an event, and adds it to `effects`. An invalid event is noted in `effects.lostEvent` instead of causing an
- * exception, because the command has usually changed the state by then.
- */
-function emit(effects: Effects, event: TypedEvent): void {
-  try {
-    if (typeof event?.type !== "string")
-      throw new TypeError("An event must be an object whose type is a string.");
-    effects.events ??= [];
-    effects.events.push(serializeBounded(event));
-  } catch (error) {
-    effects.lostEvent = describeThrown(error).message;
-  }
-}
-
-function noteMistake(effects: Effects, subject: string, thrown: unknown): void {
-  effects.mistakes ??= [];
-  effects.mistakes.push(`${subject} failed: ${describeWithStack(thrown)}`);
-}
-
-/**
- * Returns the result of one of the service's functions unchanged.
- *
- * @throws TypeError if the result is a promise
- */
-function requireSynchronous<T>(result: T): T {
-  if (!(result instanceof Promise)) return result;
-  result.catch(() => undefined);
-  throw new TypeError("The functions of a service must be synchronous, but one returned a promise");
 }
 
 function requireObject(state: unknown, source: string): object {

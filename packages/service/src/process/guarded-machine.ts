@@ -1,7 +1,8 @@
 import { createContext, Script } from "node:vm";
 import type { ServiceDefinition } from "../defined/definition.ts";
+import { thrownReply } from "../defined/outcomes.ts";
 import { operationOf } from "../defined/protocol.ts";
-import { StateMachine, thrownReply } from "../defined/state-machine.ts";
+import { StateMachine } from "../defined/state-machine.ts";
 import type { Activity, Task, TaskResult } from "../defined/tasks.ts";
 import type { ServiceSettings } from "../service-package.ts";
 import { BATCH_MS, timeoutMsOf } from "./process-messages.ts";
