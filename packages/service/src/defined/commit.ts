@@ -33,7 +33,7 @@ export class Commit {
   /** The position up to which all members have received the entries. */
   #safe: number;
   /** The outputs that are held back, in the order of their positions. */
-  readonly #held: { readonly position: number; readonly output: () => void }[] = [];
+  readonly #held: { readonly position: number; readonly bytes: number; readonly output: () => void }[] = [];
   #cancelReport: (() => void) | null = null;
   #hasEnded = false;
 
@@ -44,10 +44,17 @@ export class Commit {
     this.#safe = round.outline.requireQuorum ? 0 : Number.POSITIVE_INFINITY;
   }
 
-  /** Calls `output` once the entry at `position` is committed. Positions must not decrease from call to call. */
-  after(position: number, output: () => void): void {
+  /**
+   * Calls `output` once the entry at `position` is committed. Positions must not decrease from call to call.
+   *
+   * @param bytes the size of the events that `output` sends. They count towards the backlog while they are held back.
+   */
+  after(position: number, output: () => void, bytes = 0): void {
     if (this.#hasEnded) this.round.replica.withhold(output);
-    else if (this.#held.push({ position, output }) === 1) this.#release();
+    else {
+      this.round.tasks.addBacklog(bytes);
+      if (this.#held.push({ position, bytes, output }) === 1) this.#release();
+    }
   }
 
   /** Called when the ring has delivered the entry at `position` to this node. */
@@ -120,7 +127,10 @@ export class Commit {
     this.#cancelReport?.();
     if (!this.round.outline.requireQuorum) return;
     this.#hasEnded = true;
-    for (const { output } of this.#held.splice(0)) this.round.replica.withhold(output);
+    for (const { bytes, output } of this.#held.splice(0)) {
+      this.round.replica.withhold(output);
+      this.round.tasks.addBacklog(-bytes);
+    }
   }
 
   #isEnough(nodeIds: readonly number[]): boolean {
@@ -135,6 +145,10 @@ export class Commit {
     const held = this.#held;
     let count = 0;
     while (count < held.length && held[count]!.position <= committed) count++;
-    if (count > 0) for (const { output } of held.splice(0, count)) output();
+    if (count === 0) return;
+    for (const { bytes, output } of held.splice(0, count)) {
+      output();
+      this.round.tasks.addBacklog(-bytes);
+    }
   }
 }

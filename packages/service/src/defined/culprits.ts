@@ -54,7 +54,8 @@ export class Culprits {
    * @param dropped the culprits that the round's start entry has handled
    */
   roundStarted(dropped: readonly Culprit[], memberIds: readonly number[]): void {
-    this.#suspected = null;
+    // A timer or `callerLeft` may run after the start entry, so it stays suspected.
+    if (this.#suspected?.type === "membersChanged") this.#suspected = null;
     this.list = this.list.filter(
       (culprit) =>
         culprit.type === "membersChanged" &&

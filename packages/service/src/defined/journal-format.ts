@@ -64,7 +64,8 @@ export class JournalParser {
   readonly end = new JournalEnd();
   /** The bytes since the last newline. */
   #partial: Uint8Array[] = [];
-  #isTorn = false;
+  /** Null until an invalid line is met. Then the number of further bytes that may belong to the same torn write. */
+  #tornBytesLeft: number | null = null;
   #lastBatch: string | null = null;
 
   /**
@@ -105,11 +106,14 @@ export class JournalParser {
   #check(line: Uint8Array): string | null {
     const checksum = checksumOfWholeLine(line);
     if (checksum === null) {
-      this.#isTorn = true;
+      // A torn write cannot be longer than its header says, if that header has reached the disk.
+      this.#tornBytesLeft ??= (headerOf(line)?.lineBytes ?? Number.POSITIVE_INFINITY) + 1;
+      this.#tornBytesLeft -= line.length + 1;
+      if (this.#tornBytesLeft < 0) throw this.#damage();
       return null;
     }
     const body = line.subarray(HEADER_BYTES);
-    if (this.#isTorn || checksum !== crc32(body, this.end.checksum)) throw this.#damage();
+    if (this.#tornBytesLeft !== null || checksum !== crc32(body, this.end.checksum)) throw this.#damage();
     const text = decodeText(body);
     const isFirst = this.end.bytes === 0;
     this.end.advance(text, body.length, checksum);
@@ -126,9 +130,15 @@ export class JournalParser {
 
 /** Returns the checksum in the header of a line, or null if the line looks like the remains of a torn write. */
 function checksumOfWholeLine(line: Uint8Array): number | null {
+  const header = headerOf(line);
+  return header === null || line.length < header.lineBytes || line.includes(0) ? null : header.checksum;
+}
+
+/** `lineBytes` is the length that the line should have, without its newline. */
+function headerOf(line: Uint8Array): { checksum: number; lineBytes: number } | null {
   const [, checksum, length = ""] = HEADER.exec(decodeText(line.subarray(0, HEADER_BYTES))) ?? [];
-  if (checksum === undefined || line.includes(0)) return null;
-  return line.length < HEADER_BYTES + Number.parseInt(length, 16) ? null : Number.parseInt(checksum, 16);
+  if (checksum === undefined) return null;
+  return { checksum: Number.parseInt(checksum, 16), lineBytes: HEADER_BYTES + Number.parseInt(length, 16) };
 }
 
 function isBatch(text: string): boolean {

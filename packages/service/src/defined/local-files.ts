@@ -6,6 +6,8 @@ import type { ServiceParts } from "./round.ts";
 import { piecesOf } from "./snapshot.ts";
 import { votersOf } from "./voters.ts";
 
+const KEEPS_FILE = "The node keeps the file, and takes the state from the other nodes if they have it.";
+
 /** Examines a service's files when the node starts, and loads them into each new state machine. */
 export class LocalFiles {
   /** The node ids in the names of this service's files that belong to another cluster or node id. */
@@ -102,15 +104,13 @@ export class LocalFiles {
   #replay(done: () => void, isCancelled: () => boolean): void {
     const { replica, tasks } = this.parts;
     const read = replica.journal.readForRestore();
-    const finish = (failure: string | null) => {
-      if (failure !== null) this.reportDamage(failure);
-      done();
-    };
     const next = () =>
       read((portion) => {
         if (isCancelled()) return;
-        if (portion instanceof Error) finish(portion.message);
-        else if (portion.head !== null) this.#adopt(portion.head, finish, isCancelled);
+        if (portion instanceof Error) {
+          this.reportDamage(portion.message);
+          done();
+        } else if (portion.head !== null) this.#adopt(portion.head, done, isCancelled);
         else {
           for (const piece of portion.lines.flatMap(piecesOf)) tasks.run({ type: "read", source: 0, piece });
           tasks.run({ type: "ping" }, next);
@@ -119,7 +119,7 @@ export class LocalFiles {
     next();
   }
 
-  #adopt({ copy, nowMs }: Head, done: (failure: string | null) => void, isCancelled: () => boolean): void {
+  #adopt({ copy, nowMs }: Head, done: () => void, isCancelled: () => boolean): void {
     const { replica, tasks, host, outline } = this.parts;
     const { version, operations } = copy.release;
     const view = { epochId: copy.epoch.id, members: [], operations };
@@ -127,7 +127,7 @@ export class LocalFiles {
     tasks.run({ type: "prepare", parts, version, view, startMs: nowMs }, (result) => {
       if (isCancelled()) return;
       if ("failure" in result) {
-        done(result.failure);
+        this.#refuse(result.failure, done);
         return;
       }
       // With `requireQuorum`, one clock that is ahead must not move the agreed time, so the round catches up with the
@@ -137,14 +137,27 @@ export class LocalFiles {
       const isOutdated = copy.isOutdated || !coversRecord(copy, replica.record);
       replica.accept({ ...copy, isRestored: true, isOutdated }, startMs - host.nowMs());
       replica.hasEntries = true;
-      done(null);
+      done();
     });
+  }
+
+  /** Called if the journal is undamaged, but the service's code cannot load it. */
+  #refuse(cause: string, done: () => void): void {
+    const { replica, tasks, host, status, outline } = this.parts;
+    const text = `This node cannot load its file ${host.storage.journal.name}: ${cause}.`;
+    // Without `requireQuorum`, the node would serve alone without its commands. So it stays out instead.
+    if (!outline.requireQuorum) tasks.runner.fail(text);
+    else {
+      replica.mustKeepJournal = true;
+      status.reportIncident("damage", [text, KEEPS_FILE]);
+      done();
+    }
   }
 
   #reportUnusable(name: string, cause: string): void {
     this.parts.status.reportIncident("damage", [
       `This node cannot use its file ${name}: ${cause}.`,
-      "The node keeps the file, and takes the state from the other nodes if they have it. Check the node's disk.",
+      `${KEEPS_FILE} Check the node's disk.`,
     ]);
   }
 

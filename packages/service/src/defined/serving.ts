@@ -15,7 +15,7 @@ import {
   type Voters,
 } from "./messages.ts";
 import type { Plan } from "./plan.ts";
-import { decodeText, REQUEST } from "./protocol.ts";
+import { decodeText, eventBytesOf, REQUEST } from "./protocol.ts";
 import type { Round } from "./round.ts";
 import { SizeWatch } from "./size-watch.ts";
 import { SnapshotTurns } from "./snapshot-turns.ts";
@@ -306,10 +306,14 @@ export class Serving {
       if (effects.callers !== undefined) this.#reportClosedClients(effects.callers);
       if (entry.type === "start") this.#commit.after(position, () => this.#establish());
       if (own !== undefined || effects.events || effects.lostEvent || effects.mistakes)
-        this.#commit.after(position, () => {
-          if (own !== undefined) calls.commands.delete(own.number);
-          this.#output(effects, own?.call);
-        });
+        this.#commit.after(
+          position,
+          () => {
+            if (own !== undefined) calls.commands.delete(own.number);
+            this.#output(effects, own?.call);
+          },
+          effects.events?.reduce((sum, text) => sum + eventBytesOf(text), 0),
+        );
       if (entry.type === "start") this.#storeStart(entry);
       else replica.store(entry, this.copy, () => this.#storedHere(position));
     };
