@@ -254,6 +254,7 @@ class RunningExecutive implements Executive {
       try {
         if (engine.prepareStop) await abortable(engine.prepareStop(), signal);
       } catch (error) {
+        if (engine.isDurable) return;
         const cause = signal?.aborted ? "the node could not wait any longer" : (error as Error).message;
         failures.push(`The state of the service ${engine.name} was not saved on this node: ${cause}`);
       }

@@ -112,6 +112,8 @@ export interface ServiceEngine {
    * error is then reported to the program that runs the node. `stop` is called afterwards.
    */
   prepareStop?(): Promise<void>;
+  /** True if the service's state is on disk even without `prepareStop`. A stop that cannot wait is then no error. */
+  readonly isDurable?: boolean;
   /** Called to stop the service, after its clients have been disconnected. */
   stop?(): void;
   /** Called when a client has connected to the service. */

@@ -24,6 +24,7 @@ export class DefinedEngine implements ServiceEngine {
   readonly subsystem: string;
   readonly unloadPriority = 0;
   readonly needsGrowingRingSequence: boolean;
+  readonly isDurable = true;
   readonly formats = SERVICE_FORMATS;
   readonly requestFormats = REQUEST_FORMATS;
   readonly requests: readonly RequestHandler[] = Object.values(REQUEST).map((id) => ({
