@@ -14,7 +14,7 @@ export const EXIT = {
   alreadyRunning: 18,
   serviceStart: 20,
   storeRingId: 21,
-  /** A clean stop could not save the state of a service. C has no such code. */
+  /** A service with a hand-written engine could not save its state at a clean stop. C has no such code. */
   serviceNotSaved: 23,
   /** The requested load test has finished. */
   loadTest: 99,

@@ -43,7 +43,8 @@ export interface EmbeddedCluster extends Cluster {
   registerMetrics(registry: MetricsRegistry): () => void;
   /**
    * Leaves the cluster, and stops this program's node.
-   * @throws Error if the state of a service could not be saved. The node has stopped even in that case.
+   * @throws Error if a service with a hand-written engine could not save its state. The node has stopped even in that
+   *   case.
    */
   close(): Promise<void>;
 }

@@ -94,7 +94,7 @@ export async function connectThread(
   try {
     await abortable(ready, signal);
   } catch (error) {
-    // The thread is not terminated, because its services may have resumed already, and must save their states again.
+    // The thread is not terminated, because its services may be running already, and should stop cleanly.
     post({ type: "end" });
     // The store's thread closes its database and ends by itself, once its port has closed with the node's thread.
     await Promise.all([exited, storeExited]);

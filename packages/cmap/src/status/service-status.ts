@@ -19,11 +19,10 @@ export interface ServiceStatus {
    *
    * - `serving`: the service is answering calls.
    * - `synchronizing`: the membership has just changed. This state is brief.
-   * - `joining`: this node is receiving the service's state, because it has no state yet or lost the state together
-   *   with the service's process.
+   * - `joining`: this node is loading the service's state from its files, or is receiving the state from another node.
    * - `waiting`: the service needs quorum, a node that has the newest state, or an administrator.
    * - `inactive`: too few nodes run the service, for example while a rollout is adding or removing it.
-   * - `stopped`: this node could not join the other nodes that run the service, and keeps trying.
+   * - `stopped`: this node cannot take part in the service, for example because its disk is full, and keeps trying.
    */
   readonly state: "serving" | "synchronizing" | "joining" | "waiting" | "inactive" | "stopped";
   /** The version of the service that the cluster is running, or 0 until this node has the service's state. */
@@ -35,8 +34,9 @@ export interface ServiceStatus {
   /** Why the service is not serving, and what to do about it. Null while the service is serving. */
   readonly reason: string | null;
   /**
-   * A description of a problem, or null if there is none. A problem is a bug in the service's code, a recent loss of
-   * its state, or a recent restart of its process. The service may be serving despite the problem.
+   * A description of a problem, or null if there is none. A problem is a bug in the service's code, a state above the
+   * size limit, a damaged file, a recent loss of the state, or a recent restart of the service's process. The service
+   * may be serving despite the problem.
    */
   readonly problem: string | null;
 }
