@@ -24,6 +24,7 @@ const FORMAT_PREFIX = "#format ";
 export const FORMAT_LINE = FORMAT_PREFIX + SERVICE_FORMATS.newest;
 const HEADER = /^([0-9a-f]{8}) ([0-9a-f]{8}) $/;
 const HEADER_BYTES = 18;
+const BATCH_START = '{"copy":';
 const NEWLINE = 0x0a;
 /** The typical factor by which compression shrinks batches. */
 const BATCH_COMPRESSION = 8;
@@ -64,8 +65,8 @@ export class JournalParser {
   readonly end = new JournalEnd();
   /** The bytes since the last newline. */
   #partial: Uint8Array[] = [];
-  /** Null until an invalid line is met. Then the number of further bytes that may belong to the same torn write. */
-  #tornBytesLeft: number | null = null;
+  /** The invalid lines that follow the last valid line, with their newlines. */
+  readonly #invalid: Uint8Array[] = [];
   #lastBatch: string | null = null;
 
   /**
@@ -94,9 +95,8 @@ export class JournalParser {
    * @throws Error if the journal is damaged
    */
   finish(): Head {
-    const rest = concatenate(this.#partial);
-    // The rest is a whole line if another byte has replaced its newline.
-    if (checksumOfWholeLine(rest.subarray(0, -1)) !== null && rest.at(-1) !== 0) throw this.#damage();
+    const rest = concatenate([...this.#invalid, ...this.#partial]);
+    if (!isTorn(rest.subarray(0, rest.findLastIndex((byte) => byte !== 0) + 1))) throw this.#damage();
     const head = v.safeParse(v.pipe(v.string(), v.parseJson(), headSchema), this.#lastBatch);
     if (!head.success) throw this.#damage();
     return head.output;
@@ -106,14 +106,11 @@ export class JournalParser {
   #check(line: Uint8Array): string | null {
     const checksum = checksumOfWholeLine(line);
     if (checksum === null) {
-      // A torn write cannot be longer than its header says, if that header has reached the disk.
-      this.#tornBytesLeft ??= (headerOf(line)?.lineBytes ?? Number.POSITIVE_INFINITY) + 1;
-      this.#tornBytesLeft -= line.length + 1;
-      if (this.#tornBytesLeft < 0) throw this.#damage();
+      this.#invalid.push(line, Uint8Array.of(NEWLINE));
       return null;
     }
     const body = line.subarray(HEADER_BYTES);
-    if (this.#tornBytesLeft !== null || checksum !== crc32(body, this.end.checksum)) throw this.#damage();
+    if (this.#invalid.length > 0 || checksum !== crc32(body, this.end.checksum)) throw this.#damage();
     const text = decodeText(body);
     const isFirst = this.end.bytes === 0;
     this.end.advance(text, body.length, checksum);
@@ -126,6 +123,22 @@ export class JournalParser {
   #damage(): Error {
     return new Error(`the file is damaged after byte ${this.end.bytes}`);
   }
+}
+
+/**
+ * Returns true if the bytes after the last valid line can be the remains of one write. Such a write differs from the
+ * intended line only by zeros and by its length, unless the file system shows unrelated data in its place.
+ */
+function isTorn(rest: Uint8Array): boolean {
+  const header = headerOf(rest);
+  // A batch behind a header that is invalid without having zeros was written whole, and has changed since.
+  if (header === null) {
+    const start = decodeText(rest.subarray(HEADER_BYTES, HEADER_BYTES + BATCH_START.length));
+    return rest.subarray(0, HEADER_BYTES).includes(0) || start !== BATCH_START;
+  }
+  const newlineAt = rest.indexOf(NEWLINE);
+  if (rest.length <= header.lineBytes) return newlineAt === -1;
+  return rest.length === header.lineBytes + 1 && newlineAt === header.lineBytes && rest.includes(0);
 }
 
 /** Returns the checksum in the header of a line, or null if the line looks like the remains of a torn write. */

@@ -8,8 +8,11 @@
 const STEP_VALUES = 20_000;
 /** The approximate number of characters that the serializer writes for an object, without its contents. */
 const OBJECT_CHARACTERS = 18;
-/** The same for a repeated reference, and for a number or another small value. */
+/** The same for a repeated reference, and for a small integer or another short value. */
 const VALUE_CHARACTERS = 6;
+/** The same for any other number, and for the contents of an object such as a date. */
+const NUMBER_CHARACTERS = 16;
+const SPECIAL_CHARACTERS = 30;
 const QUOTES_AND_COMMA = 3;
 const BASE64_GROWTH = 4 / 3;
 
@@ -26,6 +29,7 @@ export function* sizeSteps(state: object): Generator<SizeStep, undefined, undefi
   const add = (value: unknown): void => {
     visited++;
     if (typeof value === "string") bytes += value.length + QUOTES_AND_COMMA;
+    else if (typeof value === "number" && (value | 0) !== value) bytes += NUMBER_CHARACTERS;
     else if (typeof value !== "object" || value === null || objects.has(value)) bytes += VALUE_CHARACTERS;
     else objects.add(value);
   };
@@ -37,6 +41,7 @@ export function* sizeSteps(state: object): Generator<SizeStep, undefined, undefi
       continue;
     }
     const isCollection = object instanceof Map || object instanceof Set || Array.isArray(object);
+    if (!isCollection && Object.getPrototypeOf(object) !== Object.prototype) bytes += SPECIAL_CHARACTERS;
     const items = isCollection ? object : Object.keys(object);
     // Commands may keep adding items between the steps, so stop after as many items as there are now.
     let left = Array.isArray(items) ? items.length : items.size;
