@@ -2,7 +2,6 @@ import { ConfigError } from "@corosync/config";
 import { knetLinks } from "@corosync/config/internal";
 import { TICK_MS } from "@corosync/knet/internal";
 import type { ServiceEngine } from "@corosync/service";
-import { memoryStorage } from "@corosync/service/internal";
 import type { TotemConfig } from "@corosync/totem";
 import type { ClusterChecks } from "./checkers/cluster-checks.ts";
 import { SentMessages } from "./checkers/sent-messages.ts";
@@ -11,6 +10,7 @@ import { SendQueue } from "./network/send-queue.ts";
 import { type ClusterSettings, configurationText } from "./node/configuration-text.ts";
 import { NodeClock } from "./node/node-clock.ts";
 import { NodeDisk } from "./node/node-disk.ts";
+import { ServiceDisk } from "./node/service-disk.ts";
 import { type NodeContext, SimulatedNode } from "./node/simulated-node.ts";
 import type { Profile } from "./profile.ts";
 import type { Counts } from "./runtime/counts.ts";
@@ -62,7 +62,12 @@ export class Cluster {
   constructor(readonly context: ClusterContext) {
     this.ids = context.nodeIds;
     const text = configurationText(context.settings);
-    this.#disks = new Map(this.ids.map((id) => [id, new NodeDisk(text, context.firstRingSequence)]));
+    this.#disks = new Map(
+      this.ids.map((id) => {
+        const random = new SeededRandom(Math.imul(context.seed ^ (id << 16) ^ 0xd15c, 0x9e3779b1));
+        return [id, new NodeDisk(text, context.firstRingSequence, new ServiceDisk(random))];
+      }),
+    );
     this.#context = this.#makeContext();
   }
 
@@ -119,8 +124,9 @@ export class Cluster {
   /** Deletes a node's ring-id file and the files of its services before its next incarnation. */
   forgetRing(id: number): void {
     this.context.counts.amnesias++;
-    this.disk(id).ringSequence = 0;
-    this.disk(id).serviceStorage = memoryStorage();
+    const disk = this.disk(id);
+    disk.ringSequence = 0;
+    disk.services = new ServiceDisk(disk.services.random);
   }
 
   /** Whether these nodes, and no others, are members of one ring and synchronized. */

@@ -2,9 +2,10 @@ import type { DefinedService } from "@corosync/service";
 import { checkOptions, expecting, FUNCTION, OBJECT, type OptionSchemas, POSITIVE } from "@corosync/support";
 import { Violation } from "./checkers/violation.ts";
 import { endOf, type Fault } from "./faults/fault.ts";
-import { FIRST_FAULT_MS } from "./faults/fault-schedule.ts";
+import { drawPowerCut, FIRST_FAULT_MS } from "./faults/fault-schedule.ts";
 import { checkedFault } from "./faults/schedule-file.ts";
 import { PROFILES } from "./profile.ts";
+import { SeededRandom } from "./runtime/seeded-random.ts";
 import { runSimulation, type SimulationOptions } from "./simulation.ts";
 import { type ServiceSimulation, ServiceWorkload } from "./workloads/service-workload.ts";
 
@@ -29,8 +30,8 @@ const OPTIONS: OptionSchemas<ServiceSimulation<unknown, unknown>> = {
 
 /**
  * Tests a service that was created with `defineService` on simulated clusters, in virtual time. By default, each run
- * injects random partitions, crashes, pauses and packet loss, and kills callers. The option `faults` specifies the
- * faults instead.
+ * injects random partitions, crashes, pauses and packet loss, cuts the power of all nodes once, and kills callers. A
+ * crash loses or tears the node's unfinished write. The option `faults` specifies the faults instead.
  *
  * @example
  * ```ts
@@ -64,6 +65,7 @@ const OPTIONS: OptionSchemas<ServiceSimulation<unknown, unknown>> = {
  * - The nodes' states differ, or a query changes the state.
  * - The service throws a TypeError or a similar programming error, or returns a promise.
  * - The service uses a clock, a timer or random numbers of its own.
+ * - A node reports a loss of acknowledged commands, although no disk was lost.
  * - After the faults have ended, a node does not resume serving, or a call is never answered.
  * @throws Error if not a single call of `operate` has succeeded after all runs
  */
@@ -80,7 +82,8 @@ export async function simulateService<State, Client, Told = undefined>(
   let lastRejection: unknown;
   for (const seed of seeds) {
     const workload = new ServiceWorkload(service, options, { seed, durationMs });
-    await runService(workload, { nodeCount, profile: SERVICE_PROFILE, becomesIdle: false });
+    const addedFaults = drawPowerCut(new SeededRandom(seed ^ 0xc07), nodeCount, durationMs);
+    await runService(workload, { nodeCount, profile: SERVICE_PROFILE, addedFaults, becomesIdle: false });
     checkFaultsFollowStart(options.faults ?? [], workload.servedAtMs);
     successes += workload.successes;
     lastRejection = workload.lastRejection ?? lastRejection;
@@ -115,7 +118,7 @@ function checkFaultsFollowStart(faults: readonly Fault[], servedAtMs: number | n
 /** Makes one run. @throws Error that names the seed */
 export async function runService<State, Client, Told>(
   workload: ServiceWorkload<State, Client, Told>,
-  cluster: Pick<SimulationOptions, "nodeCount" | "profile" | "quorum" | "becomesIdle">,
+  cluster: Pick<SimulationOptions, "nodeCount" | "profile" | "quorum" | "addedFaults" | "becomesIdle">,
 ): Promise<void> {
   const { faults } = workload.options;
   const { violation, skippedFaults } = await runSimulation({

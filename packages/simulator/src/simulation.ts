@@ -41,6 +41,8 @@ export interface SimulationOptions {
   readonly cTimingIds?: readonly number[];
   /** The faults to use instead of those drawn from the seed. */
   readonly faults?: readonly Fault[];
+  /** Faults in addition to those drawn from the seed. They are ignored if `faults` is set. */
+  readonly addedFaults?: readonly Fault[];
   /** The sites of the nodes. By default all are in one. */
   readonly sites?: Sites;
   /** The quorum settings, instead of those of profile and seed. */
@@ -119,8 +121,10 @@ async function simulate(options: SimulationOptions): Promise<SimulationResult> {
   };
   const config = ringConfig(settings, start.sequenceBase);
   const checks = new ClusterChecks(config, nodeIds, quorum);
-  const faults =
-    options.faults ?? drawFaults(source(0x5eed), profile, nodeIds, durationMs, config.tokenTimeoutMs);
+  const faults = options.faults ?? [
+    ...drawFaults(source(0x5eed), profile, nodeIds, durationMs, config.tokenTimeoutMs),
+    ...(options.addedFaults ?? []),
+  ];
   // Only knet finds the MTU of a path, and none below the minimum of IPv4.
   const hasBlackHole = faults.some(
     (fault) => "passesBytes" in fault && (profile.links === 0 || fault.passesBytes! < 548),
@@ -178,7 +182,10 @@ async function simulate(options: SimulationOptions): Promise<SimulationResult> {
     cpg.end();
     flow.end();
     for (const workload of workloads) workload.end();
-    if (settles === "cluster") await settle(cluster, options.becomesIdle, options.addsFinalFaults);
+    if (settles === "cluster")
+      await settle(cluster, options.becomesIdle, options.addsFinalFaults, () =>
+        options.workload?.recover?.(cluster),
+      );
     if (settles === "ring") await settleRing(cluster, Math.max(0, ...faults.map(endOf)), options.limitFactor);
     if (settles !== "nothing") for (const workload of workloads) await workload.settled(cluster);
   } catch (error) {

@@ -1,30 +1,27 @@
 import type { ServiceHost } from "@corosync/service";
-import { InlineRunner, type Task } from "@corosync/service/internal";
-import { Violation } from "../src/checkers/violation.ts";
+import { type Activity, InlineRunner, type Task } from "@corosync/service/internal";
 import type { Cluster } from "../src/cluster.ts";
 import type { SimulatedNode } from "../src/node/simulated-node.ts";
 import { SeededRandom } from "../src/runtime/seeded-random.ts";
 
 const MEAN_PROCESS_LIFE_MS = 12_000;
-/** The share of the commands that are slow, and the chance that a node interrupts one of them. */
-const SLOW_SHARE = 0.02;
-const INTERRUPTION_CHANCE = 0.7;
+/** The share of the commands and of the timers that hang on some or all nodes. */
+const HANGING_SHARE = { command: 0.01, timer: 0.1 };
+const MEAN_DISK_FAULT_INTERVAL_MS = 2500;
+/** Longer than a node waits for its disk before it withdraws. */
+const LONG_STALL_MS = 17_000;
 const POLL_MS = 5;
 
-/** The faults of a service itself: killed processes, interrupted commands, and a clean stop of all nodes. */
+/** The faults of a service itself: killed processes, hanging commands and timers, bad disks, and a clean stop of all nodes. */
 export class ServiceFaults {
-  readonly counts = { kills: 0, interruptions: 0, cleanStops: 0 };
+  readonly counts = { kills: 0, hangs: 0, diskFaults: 0, cleanStops: 0 };
   readonly #random: SeededRandom;
-  readonly #isSlow = new Map<string, boolean>();
-  readonly #incarnations = new Set<SimulatedNode>();
+  /** For each command and timer that has run, the chance that it hangs on a node. */
+  readonly #hangChances = new Map<string, number>();
   readonly #stopping = new Set<SimulatedNode>();
-  readonly #stoppedCleanly = new Set<SimulatedNode>();
   #hasEnded = false;
 
-  constructor(
-    readonly run: { readonly seed: number; readonly durationMs: number },
-    readonly killsProcesses: boolean,
-  ) {
+  constructor(readonly run: { readonly seed: number; readonly durationMs: number }) {
     this.#random = new SeededRandom(run.seed ^ 0xfa17);
   }
 
@@ -41,17 +38,23 @@ export class ServiceFaults {
       });
     runner.start = (listener, host) => {
       start(listener, host);
-      if (this.killsProcesses) killLater(host);
+      killLater(host);
     };
     return runner;
   }
 
-  interrupts(task: Task): boolean {
-    if (task.type !== "command" || this.#hasEnded) return false;
-    const isSlow = this.#isSlow.get(task.text) ?? this.#random.chance(SLOW_SHARE);
-    this.#isSlow.set(task.text, isSlow);
-    if (!isSlow || !this.#random.chance(INTERRUPTION_CHANCE)) return false;
-    this.counts.interruptions++;
+  /** A function that hangs on all nodes still hangs after the faults, so the service has to get rid of that function. */
+  hangs(task: Task, activity: Activity): boolean {
+    if (activity.type !== "command" && activity.type !== "timer") return false;
+    const random = this.#random;
+    const key =
+      activity.type === "command" && "text" in task ? task.text.slice(0, 100) : JSON.stringify(activity);
+    if (!this.#hangChances.has(key)) {
+      const isHanging = !this.#hasEnded && random.chance(HANGING_SHARE[activity.type]);
+      this.#hangChances.set(key, isHanging ? random.pick([0.5, 1]) : 0);
+    }
+    if (!random.chance(this.#hangChances.get(key)!)) return false;
+    this.counts.hangs++;
     return true;
   }
 
@@ -66,6 +69,7 @@ export class ServiceFaults {
       queue.after(beginMs + spreadMs * random.next(), () => this.#stop(cluster, nodeId, restartAtMs));
     }
     this.#poll(cluster);
+    this.#disturbDiskLater(cluster);
   }
 
   end(): void {
@@ -73,17 +77,27 @@ export class ServiceFaults {
     for (const node of this.#stopping) if (node.alive) node.crash();
   }
 
-  /** @throws Violation unless a node or a process has crashed */
-  checkLossIsPossible(text: string): void {
-    const hasCrashed = (node: SimulatedNode) => !node.alive && !this.#stoppedCleanly.has(node);
-    if (this.counts.kills > 0 || [...this.#incarnations].some(hasCrashed)) return;
-    throw new Violation("service", `nothing has crashed, but a node reports: ${text}`);
+  #disturbDiskLater(cluster: Cluster): void {
+    const { queue } = cluster.context.scheduler;
+    const random = this.#random;
+    queue.after(random.exponential(MEAN_DISK_FAULT_INTERVAL_MS), () => {
+      if (this.#hasEnded) return;
+      const node = cluster.node(random.pick(cluster.ids));
+      const { services } = node.disk;
+      const forMs = random.exponential(700);
+      const kind = random.pick(["slow", "stalled", "full"]);
+      if (kind === "slow") node.slowDisk(100 * random.next(), forMs);
+      else if (kind === "full") services.fullUntilMs = queue.nowMs + forMs;
+      else services.stalledUntilMs = queue.nowMs + (random.chance(0.15) ? LONG_STALL_MS : forMs);
+      cluster.event(node.nodeId, "fault", 0, () => `${kind} disk`);
+      this.counts.diskFaults++;
+      this.#disturbDiskLater(cluster);
+    });
   }
 
-  /** Saving and restoring a copy take more promises than the scheduler lets settle after one event. */
+  /** A clean stop takes more promises than the scheduler lets settle after one event. */
   #poll(cluster: Cluster): void {
     const { scheduler } = cluster.context;
-    for (const node of cluster.nodes) this.#incarnations.add(node);
     scheduler.settlePromises();
     scheduler.queue.after(POLL_MS, () => this.#poll(cluster));
   }
@@ -101,7 +115,6 @@ export class ServiceFaults {
       if (node.paused) node.crash();
       else node.leave();
       this.counts.cleanStops++;
-      this.#stoppedCleanly.add(node);
       queue.after(Math.max(POLL_MS, restartAtMs - queue.nowMs), () => {
         if (!this.#hasEnded) cluster.restart(node);
       });

@@ -1,18 +1,19 @@
 import assert from "node:assert/strict";
 import { defineService, soleConnection } from "@corosync/service";
-import { LOSS_NOTICE, type Machine, type Task } from "@corosync/service/internal";
+import type { Activity, Machine, Task } from "@corosync/service/internal";
 import { QuorumDevice } from "@corosync/votequorum/internal";
 import { afterAll, expect, it } from "vitest";
 import { formed } from "../src/checkers/liveness-checker.ts";
 import type { Cluster } from "../src/cluster.ts";
+import { drawPowerCut } from "../src/faults/fault-schedule.ts";
 import { configurationText } from "../src/node/configuration-text.ts";
 import { PLAIN_QUORUM, type QuorumSettings } from "../src/node/quorum-settings.ts";
 import type { SimulatedNode } from "../src/node/simulated-node.ts";
 import type { Profile } from "../src/profile.ts";
-import type { SeededRandom } from "../src/runtime/seeded-random.ts";
-import type { TraceEvent } from "../src/runtime/trace.ts";
+import { SeededRandom } from "../src/runtime/seeded-random.ts";
 import { runService, SERVICE_PROFILE } from "../src/simulate-service.ts";
 import { type ServiceSimulation, ServiceWorkload } from "../src/workloads/service-workload.ts";
+import { CallHolders } from "./call-holders.ts";
 import { ServiceFaults } from "./service-faults.ts";
 
 /** The nightly suite `sweep service-history` raises it. */
@@ -26,22 +27,28 @@ interface Sequence {
   readonly calls: Map<string, number>;
 }
 
-function sequence(version: number) {
+type OnLoss = "wait" | "continue";
+
+function sequence(version: number, onLoss: OnLoss) {
   return defineService({
     name: "sequence",
     id: 20,
     version,
     requireQuorum: true,
+    onLoss,
     initial: (): Sequence => ({ last: 0, calls: new Map() }),
     upgrades: version === 1 ? {} : { 2: (state) => ({ ...state, last: state.last + 1000 }) },
     commands: {
-      next(state, callId: number, { caller }) {
+      next(state, call: string, { caller, timers }) {
+        const callId = CallHolders.idOf(call);
         if (callId <= (state.calls.get(caller) ?? 0))
           throw new RangeError(`call ${callId} is repeated or overtaken`);
         state.calls.set(caller, callId);
+        if (state.last % 10 === 0) timers.set(`${state.last}`, 200, "skip");
         return ++state.last;
       },
     },
+    timerCommands: { skip: (state) => void state.last++ },
     queries: { last: ({ last }) => last },
     callerLeft: (state, caller) => void state.calls.delete(caller),
   });
@@ -49,12 +56,14 @@ function sequence(version: number) {
 
 type Client = ReturnType<ReturnType<typeof sequence>["createClient"]>;
 
-interface Told {
-  readonly numbers: Set<number>;
-  highest: number;
-  /** The highest number handed out in each ring, by the ring's sequence. */
-  readonly highestByRing: Map<number, number>;
+/** A call that has been answered, and the sequence of the ring that its node was in then. */
+interface Answer {
+  readonly callId: number;
+  readonly ring: number;
 }
+
+/** The answers by the numbers that they have handed out. */
+type Told = Map<number, Answer>;
 
 let lastCallId = 0;
 
@@ -62,24 +71,32 @@ type Program = SequenceWorkload["programs"][number];
 
 const ringOf = (node: SimulatedNode) => node.executive.quorum.ringId.sequence;
 
-async function takeNumber({ client, node }: Program, told: Told): Promise<void> {
-  const highestBefore = told.highest;
-  const number = await client.next(++lastCallId);
-  assert.ok(!told.numbers.has(number), `${number} was handed out twice`);
-  assert.ok(number > highestBefore, `${number} was handed out after ${highestBefore}`);
-  told.numbers.add(number);
-  told.highest = Math.max(told.highest, number);
-  told.highestByRing.set(ringOf(node), Math.max(number, told.highestByRing.get(ringOf(node)) ?? 0));
+/** Returns a function for the highest of these numbers that has not been lost by the time of its call. */
+function highestOf(told: Told, isIncluded: (answer: Answer) => boolean): () => number {
+  const answers = [...told].filter(([, answer]) => isIncluded(answer));
+  return () => Math.max(0, ...answers.map(([number, answer]) => (told.get(number) === answer ? number : 0)));
+}
+
+async function takeNumber(
+  { client, node }: Program,
+  told: Told,
+  holders: CallHolders,
+  bytes: number,
+): Promise<void> {
+  const highestBefore = highestOf(told, () => true);
+  const callId = ++lastCallId;
+  const number = await client.next(CallHolders.textOf(callId, bytes));
+  assert.ok(!told.has(number), `${number} was handed out twice`);
+  assert.ok(number > highestBefore(), `${number} was handed out after ${highestBefore()}`);
+  told.set(number, { callId, ring: ringOf(node) });
+  holders.acknowledged(callId);
 }
 
 /** A query may miss only the commands of later rings than its node's, which have formed without that node. */
 async function readLast({ client, node }: Program, told: Told): Promise<void> {
-  const answered = [...told.highestByRing].flatMap(([ring, highest]) =>
-    ring <= ringOf(node) ? highest : [],
-  );
-  const highest = Math.max(...answered);
+  const highest = highestOf(told, ({ ring }) => ring <= ringOf(node));
   const last = await client.last();
-  assert.ok(last >= highest, `node ${node.nodeId} read ${last} after ${highest} was handed out`);
+  assert.ok(last >= highest(), `node ${node.nodeId} read ${last} after ${highest()} was handed out`);
   totals.queries++;
 }
 
@@ -87,6 +104,8 @@ const LOADS = [
   { name: "an idle", callsOf: (random: SeededRandom) => (random.chance(0.3) ? 1 : 0) },
   { name: "a used", callsOf: () => 1 },
   { name: "a busy", callsOf: (random: SeededRandom) => random.below(12) },
+  // These commands make the journals grow until snapshots are due.
+  { name: "a loaded", callsOf: () => 1, bytes: 300_000 },
 ];
 
 interface ClusterKind {
@@ -103,8 +122,7 @@ const CLUSTERS: ClusterKind[] = [
   { name: "two_node", nodeCount: 2, quorum: { switches: new Set(["two_node"]) } },
   { name: "three nodes with a quorum device", nodeCount: 3, quorum: { deviceVotes: 2 } },
   { name: "four nodes whose nodelist changes", nodeCount: 4, profile: { reloads: 1.5 } },
-  // Any loss fails such a run, unless it has an upgrade, whose restarts save nothing.
-  { name: "three nodes that never crash", nodeCount: 3, profile: { crashes: 0, leaves: 0, kills: 0 } },
+  { name: "three nodes that lose disks", nodeCount: 3, profile: { crashes: 0.6, amnesia: 0.7 } },
 ];
 
 /** Runs the worst quorum device for a service: it votes for every ring, so quorate rings need not share a node. */
@@ -112,30 +130,34 @@ class SequenceWorkload extends ServiceWorkload<Sequence, Client, Told> {
   /** Repeats the last poll of each node's device. */
   readonly #polls = new Map<SimulatedNode, () => unknown>();
   #smallestRingWithVote = 1;
+  readonly holders = new CallHolders();
 
   constructor(
     readonly faults: ServiceFaults,
+    onLoss: OnLoss,
     options: ServiceSimulation<Sequence, Client, Told>,
   ) {
-    super(sequence(2), options, faults.run);
+    super(sequence(2, onLoss), options, faults.run);
   }
 
   protected override runner(createMachine: () => Machine, delayMs: () => number) {
     return this.faults.runner(createMachine, delayMs);
   }
 
-  protected override interrupts(task: Task): boolean {
-    return this.faults.interrupts(task);
+  protected override hangs(task: Task, activity: Activity): boolean {
+    return this.faults.hangs(task, activity);
   }
 
-  override observe(event: TraceEvent): void {
-    if (event.kind === "log" && event.text.includes(LOSS_NOTICE)) this.faults.checkLossIsPossible(event.text);
-    super.observe(event);
+  /** No start is forced while a node is absent, so a command may be lost only together with all disks that had it. */
+  protected override lossReported(): void {
+    for (const [number, { callId }] of this.told) if (!this.holders.remain(callId)) this.told.delete(number);
   }
 
   override start(cluster: Cluster): void {
     super.start(cluster);
     this.faults.start(cluster);
+    // A cluster that has lost all its files cannot know that it had a state, and reports nothing.
+    this.holders.start(cluster, () => this.told.clear());
     if (cluster.context.settings.quorum.deviceVotes !== undefined) this.#startDevices(cluster);
   }
 
@@ -187,29 +209,42 @@ const runs = Array.from({ length: SEED_COUNT }, (_, offset) => FIRST_SEED - 1 + 
   seed: index + 1,
   load: LOADS[index % LOADS.length]!,
   cluster: CLUSTERS[index % CLUSTERS.length]!,
-  isUpgraded: index % 2 === 1,
+  isUpgraded: index % 3 === 1,
+  onLoss: (index % 5 < 2 ? "continue" : "wait") as OnLoss,
 }));
 
 // A single run may have no quorate ring, but a service that never answered would pass all of them.
-const totals = { seeds: 0, answers: 0, queries: 0, kills: 0, interruptions: 0, cleanStops: 0 };
+const totals = {
+  seeds: 0,
+  answers: 0,
+  queries: 0,
+  snapshots: 0,
+  kills: 0,
+  hangs: 0,
+  diskFaults: 0,
+  cleanStops: 0,
+};
 afterAll(() => {
-  const { seeds, answers, queries, ...faults } = totals;
+  const { seeds, answers, queries, snapshots, ...faults } = totals;
   // The repetition of one seed is too small a sample.
   if (seeds === 1) return;
   expect(answers).toBeGreaterThan(50 * seeds);
   expect(queries).toBeGreaterThan(20 * seeds);
+  if (seeds >= CLUSTERS.length) expect(snapshots).toBeGreaterThan(0);
   for (const [kind, count] of Object.entries(faults)) expect(count, kind).toBeGreaterThan(seeds);
 });
 
 it.each(runs)(
   "no number is handed out twice or missed by a query in $load.name ring of $cluster.name, seed $seed",
-  async ({ seed, load, cluster, isUpgraded }) => {
+  async ({ seed, load, cluster, isUpgraded, onLoss }) => {
     totals.seeds++;
     const operate = async (client: Client, random: SeededRandom, told: Told) => {
       const program = workload.programs.find((each) => each.client === client);
       if (program === undefined) return;
       const outcomes = await Promise.allSettled(
-        Array.from({ length: load.callsOf(random) }, () => takeNumber(program, told)),
+        Array.from({ length: load.callsOf(random) }, () =>
+          takeNumber(program, told, workload.holders, load.bytes ?? 0),
+        ),
       );
       for (const outcome of outcomes) {
         if (outcome.status === "fulfilled") totals.answers++;
@@ -222,18 +257,21 @@ it.each(runs)(
       });
     };
     const profile = { ...SERVICE_PROFILE, crashes: 0.3, ...cluster.profile };
-    const faults = new ServiceFaults({ seed, durationMs: DURATION_MS }, profile.crashes > 0);
-    const workload: SequenceWorkload = new SequenceWorkload(faults, {
+    const faults = new ServiceFaults({ seed, durationMs: DURATION_MS });
+    const workload: SequenceWorkload = new SequenceWorkload(faults, onLoss, {
       operate,
-      told: () => ({ numbers: new Set(), highest: 0, highestByRing: new Map() }),
+      told: () => new Map(),
       checkAtEnd: ({ calls }) => assert.equal(calls.size, 0),
-      ...(isUpgraded && { upgradeFrom: sequence(1) }),
+      ...(isUpgraded && { upgradeFrom: sequence(1, onLoss) }),
     });
     await runService(workload, {
       nodeCount: cluster.nodeCount,
       profile,
+      addedFaults: drawPowerCut(new SeededRandom(seed ^ 0xc07), cluster.nodeCount, DURATION_MS),
       quorum: { ...PLAIN_QUORUM, ...cluster.quorum },
     });
-    for (const kind of ["kills", "interruptions", "cleanStops"] as const) totals[kind] += faults.counts[kind];
+    for (const kind of ["kills", "hangs", "diskFaults", "cleanStops"] as const)
+      totals[kind] += faults.counts[kind];
+    totals.snapshots += workload.holders.snapshots;
   },
 );

@@ -27,8 +27,14 @@ const BUSY_INTERVAL_MS = 100;
  * must deliver all messages (M7, M8), stay stable (L4) and be quiet when it is idle (L3).
  * @param becomesIdle false leaves out the checks of the final ring, which assume that nothing sends any more
  * @param addsFaults false leaves out the components and the death of a node
+ * @param recover waits for services that need longer than the ring to recover
  */
-export async function settle(cluster: Cluster, becomesIdle = true, addsFaults = true): Promise<void> {
+export async function settle(
+  cluster: Cluster,
+  becomesIdle = true,
+  addsFaults = true,
+  recover?: () => Promise<void> | undefined,
+): Promise<void> {
   const { scheduler, profile, seed, checks } = cluster.context;
   const random = new SeededRandom(seed ^ 0x5e771e);
   await endFaults(cluster);
@@ -37,6 +43,7 @@ export async function settle(cluster: Cluster, becomesIdle = true, addsFaults = 
     await settlePartitioned(cluster, random);
   if (profile.voting > 0) await voteInPartitions(cluster, random, profile.voting);
   await formedUnderLoad(cluster, [cluster.ids]);
+  await recover?.();
   await scheduler.runUntil(scheduler.nowMs + DRAIN_MS);
   if (!becomesIdle) return void (await scheduler.runUntil(scheduler.nowMs + 3 * QUIET_MS));
   await keepsOneRing(cluster, async () => {

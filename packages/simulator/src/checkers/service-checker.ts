@@ -1,5 +1,6 @@
 import type { ServiceDefinition, ServiceSettings } from "@corosync/service";
 import {
+  type Activity,
   deserialize,
   digestOf,
   StateMachine,
@@ -52,33 +53,31 @@ export class ServiceChecker {
 
   /**
    * Returns the state machine for one process of a service.
-   * @param interrupts decides whether an entry is interrupted before it has changed anything
+   * @param hangs is asked before each function of the service runs. After it has returned true, the state is not checked.
    */
   machine(
     definition: ServiceDefinition,
     settings: ServiceSettings,
-    interrupts: (task: Task) => boolean,
+    hangs: (task: Task, activity: Activity) => boolean,
   ): Pick<StateMachine, "run"> {
-    const machine = new StateMachine(this.#guarded(definition), settings);
+    let current: Task;
+    let hasHung = false;
+    const machine = new StateMachine(this.#guarded(definition), settings, (activity) => {
+      if (activity !== null) hasHung ||= hangs(current, activity);
+    });
     let epochId = "";
     let members: readonly number[] = [];
     let applied = 0;
-    /** The state then differs from the others until the next round. */
-    let wasInterrupted = false;
     return {
       run: (task) => {
-        if (interrupts(task)) {
-          wasInterrupted = true;
-          return { interrupted: "A command was interrupted." };
-        }
+        current = task;
         const result = machine.run(task);
         if (task.type === "start") {
           epochId = task.view.epochId;
           members = task.view.members.map(({ nodeId }) => nodeId);
           applied = 0;
-          wasInterrupted = false;
         }
-        if (wasInterrupted) return result;
+        if (hasHung) return result;
         if ("nowMs" in task) applied++;
         try {
           checkResult(task, result);

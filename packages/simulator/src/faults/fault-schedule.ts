@@ -9,6 +9,9 @@ export const FIRST_FAULT_MS = 2000;
 /** The time that a link needs after a fault until it carries messages again. */
 const LINK_RECOVERY_MS = 5000;
 
+/** The slow disks before a power cut: how long each write takes, and for how long before the cut. */
+const BEFORE_POWER_CUT = { writeMs: 100, forMs: 400 };
+
 type Draw = (random: SeededRandom, ids: readonly number[], atMs: number, tokenMs: number) => Fault;
 
 /** How a fault of each kind is drawn. Durations scale with the token timeout, the time a ring needs to notice. */
@@ -144,6 +147,21 @@ export function drawFaults(
     const fault = DRAWS[kind](random, nodeIds, atMs, tokenTimeoutMs);
     faults.push(fault.kind === "crash" ? { ...fault, forgets: random.chance(profile.amnesia) } : fault);
   }
+}
+
+/**
+ * Draws a power cut of all nodes, unless the run is too short for faults. The disks are slow just before the cut, so
+ * that the cut finds unfinished writes.
+ */
+export function drawPowerCut(random: SeededRandom, nodeCount: number, durationMs: number): Fault[] {
+  const { writeMs, forMs } = BEFORE_POWER_CUT;
+  if (durationMs <= FIRST_FAULT_MS + forMs) return [];
+  const atMs = FIRST_FAULT_MS + 0.8 * random.next() * (durationMs - FIRST_FAULT_MS - forMs);
+  const slowDisk = (node: number): Fault => ({ kind: "disk", atMs, node, writeMs, forMs: forMs + writeMs });
+  return [
+    ...Array.from({ length: nodeCount }, (_, index) => slowDisk(index + 1)),
+    { kind: "blackout", atMs: atMs + forMs, forMs: 1000 * random.next() },
+  ];
 }
 
 /** Draws faults for one link at a time, so that another is always left. They may hit the first ring as it forms. */

@@ -40,13 +40,13 @@ export type Fault = { readonly atMs: number } & (
   | { readonly kind: "pause"; readonly node: number; readonly forMs: number }
   /** The node needs `packetMs` milliseconds to process each packet. */
   | { readonly kind: "slow"; readonly node: number; readonly packetMs: number; readonly forMs: number }
-  /** Each write of the ring id takes `writeMs`, but no longer than the fault lasts. */
+  /** Each write of the ring id, and each disk operation of a service, takes `writeMs`, but no longer than the fault lasts. */
   | { readonly kind: "disk"; readonly node: number; readonly writeMs: number; readonly forMs: number }
   /** The node's clock runs at `rate` times its normal speed. */
   | { readonly kind: "clock"; readonly node: number; readonly rate: number; readonly forMs: number }
   /** The node's send buffer is full. Sends fail if `refuses` is true, and otherwise wait until the fault ends. */
   | { readonly kind: "full"; readonly node: number; readonly refuses: boolean; readonly forMs: number }
-  /** The node dies with its host, and restarts later. With `forgets` it loses its ring-id file. */
+  /** The node dies with its host, and restarts later. With `forgets` it loses its ring-id file and its services' files. */
   | { readonly kind: "crash"; readonly node: number; readonly forgets: boolean; readonly forMs: number }
   /** All nodes die at once, and restart one after the other within `forMs`. */
   | { readonly kind: "blackout"; readonly forMs: number }

@@ -41,8 +41,6 @@ import { type ClientContext, SimulatedClient } from "./simulated-client.ts";
 const CPG_NAME = "cpg";
 /** The length of a turn of a node's event loop. */
 const TURN_MS = 0.001;
-/** Long enough for crashes to fall between the beginning and the end of a write. */
-const SERVICE_FILE_WRITE_MS = 5;
 const MEMORY_BYTES = 2 ** 30;
 /** The behaviour of each kind of node. "cTiming" lacks the defects of C that would end a run with a violation. */
 const BEHAVIOURS = {
@@ -194,7 +192,7 @@ export class SimulatedNode implements TransportOwner {
     return Math.max(0, this.#pausedUntilMs - this.context.queue.nowMs);
   }
 
-  /** Makes each write of the ring id take `writeMs`, for a while. */
+  /** Makes each write of the ring id, and each disk operation of a service, take `writeMs`, for a while. */
   slowDisk(writeMs: number, forMs: number): void {
     this.#slowDisk = { writeMs, untilMs: this.context.queue.nowMs + forMs };
   }
@@ -223,6 +221,7 @@ export class SimulatedNode implements TransportOwner {
 
   /** Kills the node. Its clients lose their connections and are no longer checked. */
   crash(): void {
+    if (this.alive) this.disk.services.crash();
     this.alive = false;
     this.ringLog.end();
     for (const client of this.clients) client.depart();
@@ -293,23 +292,24 @@ export class SimulatedNode implements TransportOwner {
     };
   }
 
-  /** Each write takes a while, and is lost if the node dies meanwhile. */
   #serviceStorage(service: string): ServiceStorage {
-    const storage = this.disk.serviceStorage(service);
-    const later = (work: () => void) =>
-      this.context.queue.after(SERVICE_FILE_WRITE_MS, () => this.#turn(work));
-    return {
-      ...storage,
-      save: (text, done) => later(() => storage.save(text, done)),
-      writeSnapshot: (texts) => new Promise<void>(later).then(() => storage.writeSnapshot(texts)),
-    };
+    const { queue } = this.context;
+    return this.disk.services.open(service, {
+      nowMs: () => queue.nowMs,
+      at: (timeMs, work) => queue.schedule(timeMs, { run: () => this.#turn(work) }),
+      slowWriteMs: () => this.#slowWriteMs,
+    });
+  }
+
+  get #slowWriteMs(): number {
+    const { writeMs, untilMs } = this.#slowDisk;
+    return Math.min(writeMs, untilMs - this.context.queue.nowMs);
   }
 
   /** A write that is unfinished when the node dies is lost. */
   #storeRingSequence(sequence: number): void | Promise<void> {
     const { context, disk } = this;
-    const { writeMs, untilMs } = this.#slowDisk;
-    const delayMs = Math.max(this.parts.ringIdWriteMs, Math.min(writeMs, untilMs - context.queue.nowMs));
+    const delayMs = Math.max(this.parts.ringIdWriteMs, this.#slowWriteMs);
     const write = (): void => {
       if (disk.ringSequence <= 0xffffffff && sequence > 0xffffffff) context.counts.ringSequenceWraps++;
       disk.ringSequence = sequence;

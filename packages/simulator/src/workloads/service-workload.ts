@@ -8,6 +8,7 @@ import {
   soleConnection,
 } from "@corosync/service";
 import {
+  type Activity,
   createDefinedClient,
   DefinedEngine,
   InlineRunner,
@@ -51,7 +52,7 @@ export interface ServiceSimulation<State, Client, Told = undefined> {
   /**
    * Creates an empty record of the answers that callers have received. `operate` gets the record as its third argument,
    * and can use it to compare each answer with earlier answers. A new record is created for each run, and whenever the
-   * service reports that its state was lost.
+   * service reports that its state was lost. Such a report needs a fault with `forgets` in the option `faults`.
    */
   told?(): Told;
   /**
@@ -83,6 +84,9 @@ export interface ServiceSimulation<State, Client, Told = undefined> {
    * Each fault must begin after the service has started on all nodes, for which an `atMs` of 2000 is enough. Each fault
    * must also end within `durationMs`. A partition replaces any earlier partition.
    *
+   * If lost disks make the service wait for an administrator, the simulator forces it to continue once all nodes are
+   * back.
+   *
    * Slight packet loss, clock drift and killed callers still occur when this option is set.
    */
   readonly faults?: readonly Fault[];
@@ -98,6 +102,11 @@ const RESTART_MS = 200;
 /** Longer than the default limit of a call. */
 const DRAIN_MS = 40_000;
 const SLEEP_DRAIN_MS = 600_000;
+const RECOVERY_STEP_MS = 1000;
+const ADMINISTRATOR_PERIOD_MS = 250;
+/** A part of the reason why a service waits although no node is absent. */
+const WAITS_AFTER_LOSS = "because acknowledged commands may be missing";
+const DAMAGE_NOTICE = "the file is damaged";
 /** A lost connection or an unknown outcome, a closed connection, or a call that was not applied. */
 const EXPECTED_CODES = ["CS_ERR_LIBRARY", "CS_ERR_BAD_HANDLE", "CS_ERR_TRY_AGAIN"];
 
@@ -120,6 +129,8 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
   readonly #operations = new RandomOperations((random) => this.#operate(random));
   readonly #programs = new Set<Program<Client>>();
   readonly #unanswered = new Set<{ readonly node: SimulatedNode; hasSlept: boolean }>();
+  /** The functions that end the clean stops for upgrades. */
+  readonly #stopping = new Set<() => void>();
   /** The version with which a node starts. */
   #installed: DefinedService<unknown, unknown>;
   /** What callers were told since the state was last lost. */
@@ -150,10 +161,16 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
   engines(): readonly ServiceEngine[] {
     const { definition } = this.#installed;
     const settings = new Map(Object.entries(this.options.settings ?? {}));
-    const createMachine = () => this.#checker.machine(definition, settings, (task) => this.interrupts(task));
+    const createMachine = () =>
+      this.#checker.machine(definition, settings, (task, activity) => {
+        if (!this.hangs(task, activity)) return false;
+        runner.fail("A function of the service has exceeded command_timeout.", { activity, hasHung: true });
+        return true;
+      });
     // A real state machine is another process, which is sometimes far behind its node.
     const delayMs = () => this.#random.exponential(this.#random.chance(0.02) ? 50 : 0.2);
-    return [new DefinedEngine(outlineOf(definition), this.runner(createMachine, delayMs))];
+    const runner: InlineRunner = this.runner(createMachine, delayMs);
+    return [new DefinedEngine(outlineOf(definition), runner)];
   }
 
   /** The callers that have not been killed. */
@@ -166,19 +183,36 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     return new InlineRunner(createMachine, delayMs);
   }
 
-  /** Whether a node interrupts this task, as it does one that exceeds `command_timeout`. */
-  protected interrupts(_task: Task): boolean {
+  /** Returns true if a function that a node is about to run for this task exceeds `command_timeout`. */
+  protected hangs(_task: Task, _activity: Activity): boolean {
     return false;
   }
 
-  /** Pass every event of the run, so that it sees what the nodes log. */
+  /** The record of the callers' answers. */
+  protected get told(): Told {
+    return this.#history.told;
+  }
+
+  /** Called when a node reports a loss after disks were lost. Forgets all answers. */
+  protected lossReported(): void {
+    this.#history = { told: this.options.told?.() as Told };
+  }
+
+  /** Pass every event of the run, so that it sees what the nodes log. @throws Violation */
   observe({ kind, text }: TraceEvent): void {
-    if (kind === "log" && text.includes(LOSS_NOTICE)) this.#forgetAnswers();
+    if (kind !== "log") return;
+    if (text.includes(DAMAGE_NOTICE))
+      throw new Violation("durability", `only an unfinished write was torn, but a node reports: ${text}`);
+    if (!text.includes(LOSS_NOTICE)) return;
+    if (this.#cluster.context.counts.amnesias === 0)
+      throw new Violation("durability", `no disk was lost, but a node reports: ${text}`);
+    this.lossReported();
   }
 
   start(cluster: Cluster): void {
     this.#cluster = cluster;
     this.#operations.start(cluster, new SeededRandom(this.run.seed ^ 0x5e41), OPERATIONS_PER_SECOND);
+    this.#administer();
     if (this.options.upgradeFrom === undefined) return;
     const intervalMs = this.run.durationMs / (cluster.ids.length + 2);
     for (const [index, nodeId] of cluster.ids.entries())
@@ -187,6 +221,17 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
 
   end(): void {
     this.#operations.ended = true;
+    for (const restart of this.#stopping) restart();
+  }
+
+  /** A node may still be waiting for a stalled disk, or for its next attempt to rejoin. `settled` reports a failure. */
+  async recover({ context: { scheduler }, nodes }: Cluster): Promise<void> {
+    const isRecovering = ({ executive, disk }: SimulatedNode) =>
+      scheduler.nowMs < disk.services.stalledUntilMs ||
+      (executive.quorum.quorate && executive.map.has(this.#reasonKey));
+    const endMs = scheduler.nowMs + DRAIN_MS;
+    while (scheduler.nowMs < endMs && nodes.some(isRecovering))
+      await scheduler.runUntil(scheduler.nowMs + RECOVERY_STEP_MS);
   }
 
   async settled({ context: { scheduler }, nodes }: Cluster): Promise<void> {
@@ -195,7 +240,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
       const fault = findFault();
       if (fault !== undefined) throw new Violation("service", `after the faults, ${fault}`);
     };
-    const reasonKey = `runtime.defined_services.${this.service.ipcName}.reason`;
+    const reasonKey = this.#reasonKey;
     await requireSoon(() => {
       const node = nodes.find(({ executive }) => executive.map.has(reasonKey));
       return node && `node ${node.nodeId} does not serve: ${node.executive.map.string(reasonKey)}`;
@@ -217,18 +262,39 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     this.options.checkAtEnd?.(this.#checker.latest?.state as State);
   }
 
-  #forgetAnswers(): void {
-    this.#history = { told: this.options.told?.() as Told };
+  get #reasonKey(): string {
+    return `runtime.defined_services.${this.service.ipcName}.reason`;
   }
 
-  /** A node that is down gets the new version at its next start. */
+  /** Forces the service to continue if it is waiting for an administrator after disks were lost. */
+  #administer(): void {
+    const { nodes, context } = this.#cluster;
+    context.scheduler.queue.after(ADMINISTRATOR_PERIOD_MS, () => this.#administer());
+    if (context.counts.amnesias === 0) return;
+    const waiting = nodes.find(
+      ({ alive, paused, executive }) =>
+        alive && !paused && executive.map.string(this.#reasonKey)?.includes(WAITS_AFTER_LOSS),
+    );
+    waiting?.executive.map.setString(`runtime.force_service.${this.service.ipcName}`, "yes");
+  }
+
+  /** Stops a node cleanly, and starts it with the new version. A node that is down gets that version at its next start. */
   #upgrade(nodeId: number): void {
     const node = this.#cluster.node(nodeId);
+    const { scheduler } = this.#cluster.context;
+    const restart = () => {
+      if (!node.alive) return;
+      if (node.paused) node.crash();
+      else node.leave();
+      scheduler.queue.after(RESTART_MS, () => this.#cluster.restart(node));
+    };
     this.#installed = this.service;
-    if (!node.alive) return;
-    if (node.paused) node.crash();
-    else node.leave();
-    this.#cluster.context.scheduler.queue.after(RESTART_MS, () => this.#cluster.restart(node));
+    if (!node.alive || node.paused) restart();
+    else {
+      this.#stopping.add(restart);
+      scheduler.settlePromises();
+      void node.executive.prepareClose().then(() => scheduler.queue.after(0, restart));
+    }
   }
 
   #operate(random: SeededRandom): void {

@@ -13,6 +13,8 @@ export interface Workload {
   start(cluster: Cluster): void;
   /** Stops starting new operations. Those under way still finish. */
   end(): void;
+  /** Waits for the recovery of the workload's services, once all nodes are in one ring. The ring must be idle afterwards. */
+  recover?(cluster: Cluster): Promise<void>;
   /** Runs the final checks, once the faults have ended and all nodes are in one ring. @throws Violation */
   settled(cluster: Cluster): Promise<void>;
 }

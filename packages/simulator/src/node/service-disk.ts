@@ -1,0 +1,226 @@
+/**
+ * The files of a node's services, on a disk that keeps only the promises of `ServiceStorage` and `JournalFile`.
+ *
+ * Each operation takes a random time. When the node dies, the write in flight is lost, torn or completed. A change that
+ * has not been synced may also be undone, at that crash or at a later crash. A later crash imitates a daemon that is
+ * killed and restarts, reads its last write from the kernel's cache, and then loses power.
+ */
+import type { JournalFile, ServiceStorage } from "@corosync/service";
+import { MemoryJournalFile, memoryStorage } from "@corosync/service/internal";
+import type { SeededRandom } from "../runtime/seeded-random.ts";
+
+const SECTOR_BYTES = 512;
+/** The mean times of an operation. They are long enough for crashes to fall between its beginning and its end. */
+const OPERATION = { meanMs: 2, slowMeanMs: 50, slowChance: 0.02 };
+/** The chance that a crash loses the kernel's cache. */
+const CACHE_LOSS_CHANCE = 0.7;
+
+/** The parts of a node's incarnation that its disk needs. */
+export interface DiskUser {
+  nowMs(): number;
+  /** Runs `work` at a virtual time, unless the node dies first. */
+  at(timeMs: number, work: () => void): void;
+  /** The least time that a write takes now, because of a fault. */
+  slowWriteMs(): number;
+}
+
+/** Is told of the changes to the journals on a disk, when those changes have finished. */
+export interface JournalWatcher {
+  appended(bytes: Uint8Array): void;
+  replaced(oldLength: number): void;
+}
+
+interface Operation {
+  finish(): void;
+  /** Leaves the effect that the operation may have had when the node dies. */
+  interrupt?(): void;
+}
+
+/** A node's disk, as its services use it. */
+export class ServiceDisk {
+  /** The virtual time until which no operation finishes. */
+  stalledUntilMs = 0;
+  /** The virtual time until which every write fails. */
+  fullUntilMs = 0;
+  watcher: JournalWatcher | null = null;
+  readonly #files = new Map<string, ServiceFiles>();
+
+  constructor(readonly random: SeededRandom) {}
+
+  /** True if no service has finished a write of its short text. */
+  get isEmpty(): boolean {
+    return [...this.#files.values()].every(({ text }) => text === null);
+  }
+
+  /** Returns the storage of a service for one incarnation of the node. */
+  open(service: string, user: DiskUser): ServiceStorage {
+    const files = this.#files.get(service) ?? new ServiceFiles(service, this);
+    this.#files.set(service, files);
+    return files.open(user);
+  }
+
+  /** Called when the node dies. */
+  crash(): void {
+    const losesCache = this.random.chance(CACHE_LOSS_CHANCE);
+    for (const files of this.#files.values()) files.crash(losesCache);
+  }
+}
+
+/** The files of one service. Operations finish in the order of their calls. */
+export class ServiceFiles implements JournalFile {
+  readonly name: string;
+  text: string | null = null;
+  readonly #journal: MemoryJournalFile;
+  /** Holds the snapshot, which is replaced atomically. */
+  readonly #memory: ServiceStorage;
+  /** The other contents that each file may have after a power cut. Null stands for a missing file. */
+  #otherTexts: (string | null)[] = [];
+  #otherJournals: (Uint8Array | null)[] = [];
+  #operations: Operation[] = [];
+  #user!: DiskUser;
+
+  constructor(
+    service: string,
+    readonly disk: ServiceDisk,
+  ) {
+    this.#memory = memoryStorage()(service);
+    this.name = this.#memory.journal.name;
+    this.#journal = new MemoryJournalFile(this.name);
+  }
+
+  open(user: DiskUser): ServiceStorage {
+    const memory = this.#memory;
+    this.#user = user;
+    return {
+      ...memory,
+      journal: this,
+      load: () => this.text,
+      inspect: () => ({ ...memory.inspect(), hasJournal: this.#journal.bytes !== null }),
+      save: (text, done) => this.#save(text, done),
+      writeSnapshot: (texts) =>
+        new Promise<void>((finish) => this.#add({ finish })).then(() => memory.writeSnapshot(texts)),
+    };
+  }
+
+  crash(losesCache: boolean): void {
+    const { random } = this.disk;
+    if (random.chance(0.75)) this.#operations[0]?.interrupt?.();
+    this.#operations = [];
+    if (!losesCache) return;
+    this.text = random.pick([this.text, ...this.#otherTexts.splice(0)]);
+    this.#setJournal(random.pick([this.#journal.bytes, ...this.#otherJournals.splice(0)]));
+  }
+
+  read(offset: number, length: number, done: (result: Uint8Array | Error) => void): void {
+    this.#add({ finish: () => this.#journal.read(offset, length, done) });
+  }
+
+  append(offset: number, bytes: Uint8Array, done: (error: Error | null) => void): void {
+    const interrupt = () => {
+      const before = this.#journal.bytes?.slice() ?? null;
+      const torn = tear(bytes, offset, this.disk.random);
+      this.#otherJournals.push(before);
+      this.#journal.append(offset, torn, () => undefined);
+      if (this.#isFull || this.disk.random.chance(0.5)) return;
+      this.#otherJournals.push(this.#journal.bytes?.slice() ?? null);
+      this.#journal.append(offset, bytes, () => undefined);
+    };
+    const finish = () => {
+      if (this.#isFull) {
+        const written = bytes.subarray(0, this.disk.random.below(bytes.length));
+        this.#journal.append(offset, written, () => done(noSpace()));
+        return;
+      }
+      this.#journal.append(offset, bytes, (error) => {
+        if (error === null) {
+          this.#otherJournals = [];
+          this.disk.watcher?.appended(bytes);
+        }
+        done(error);
+      });
+    };
+    this.#add({ finish, interrupt });
+  }
+
+  replace(chunks: Iterable<Uint8Array>, done: (error: Error | null) => void): void {
+    const contents = [...chunks];
+    const write = (): Error | null => {
+      if (this.#isFull) return noSpace();
+      const old = this.#journal.bytes;
+      this.#otherJournals.push(old);
+      this.#journal.replace(contents, () => this.disk.watcher?.replaced(old?.length ?? 0));
+      return null;
+    };
+    this.#add({ finish: () => done(write()), interrupt: write });
+  }
+
+  setAside(done: (result: string | null | Error) => void): void {
+    const rename = (renamed: typeof done) => {
+      this.#otherJournals.push(this.#journal.bytes);
+      this.#journal.setAside(renamed);
+    };
+    this.#add({ finish: () => rename(done), interrupt: () => rename(() => undefined) });
+  }
+
+  close(): void {
+    // There is no descriptor.
+  }
+
+  #save(text: string, done: (error: Error | null) => void): void {
+    const write = (): Error | null => {
+      if (this.#isFull) return noSpace();
+      this.#otherTexts.push(this.text);
+      this.text = text;
+      return null;
+    };
+    const finish = () => {
+      const error = write();
+      if (error === null) this.#otherTexts = [];
+      done(error);
+    };
+    this.#add({ finish, interrupt: write });
+  }
+
+  get #isFull(): boolean {
+    return this.#user.nowMs() < this.disk.fullUntilMs;
+  }
+
+  #setJournal(bytes: Uint8Array | null): void {
+    if (bytes === null) this.#journal.setAside(() => undefined);
+    else this.#journal.replace([bytes], () => undefined);
+  }
+
+  #add(operation: Operation): void {
+    if (this.#operations.push(operation) === 1) this.#begin();
+  }
+
+  #begin(): void {
+    const { random, stalledUntilMs } = this.disk;
+    const user = this.#user;
+    const meanMs = random.chance(OPERATION.slowChance) ? OPERATION.slowMeanMs : OPERATION.meanMs;
+    const endMs = user.nowMs() + Math.max(random.exponential(meanMs), user.slowWriteMs());
+    user.at(Math.max(endMs, stalledUntilMs), () => {
+      const operation = this.#operations.shift()!;
+      if (this.#operations.length > 0) this.#begin();
+      operation.finish();
+    });
+  }
+}
+
+/** Returns what a torn write at `offset` leaves: a prefix of the bytes, or zeros in some sectors. Zeros may follow. */
+function tear(bytes: Uint8Array, offset: number, random: SeededRandom): Uint8Array {
+  const torn = new Uint8Array(bytes.length + random.pick([0, SECTOR_BYTES]));
+  if (random.chance(0.5)) {
+    const length = random.below(bytes.length);
+    torn.set(bytes.subarray(0, length));
+    return random.chance(0.5) ? torn : torn.subarray(0, length);
+  }
+  torn.set(bytes);
+  for (let at = -(offset % SECTOR_BYTES); at < bytes.length; at += SECTOR_BYTES)
+    if (random.chance(0.5)) torn.fill(0, Math.max(0, at), at + SECTOR_BYTES);
+  return torn;
+}
+
+function noSpace(): Error {
+  return new Error("ENOSPC: no space left on device, write");
+}
