@@ -177,7 +177,7 @@ export class StateMachine {
       if (
         this.#isReplaying &&
         this.#view.operations.includes(name) &&
-        !Object.hasOwn(this.#allCommands, name)
+        !Object.hasOwn({ ...this.#allCommands, ...this.definition.queries }, name)
       )
         this.#refuseReplay(name);
       if (operations !== this.#allCommands && Object.hasOwn(this.definition.timerCommands ?? {}, name))
