@@ -19,9 +19,12 @@ export const service = defineService({
     countBy(state, /** @type {number} */ step) {
       for (let count = 0; count < 10; count += step) state.last++;
     },
-    loopInTimer: (_state, _argument, { timers }) => timers.set("loop", 1, "countBy", 0),
-    /** No JavaScript runs in a stopped process, so it cannot interrupt itself. */
-    freeze: () => void process.kill(process.pid, "SIGSTOP"),
+    exhaustHeap(state) {
+      for (const hoard = []; ; state.last++) hoard.push(new Array(100_000).fill(0));
+    },
+    /** Runs a command with the argument 0 in a timer. */
+    callSoon: (_state, /** @type {"countBy" | "exhaustHeap" | "next"} */ name, { timers }) =>
+      timers.set(name, 1, name, 0),
     announceAndHang() {
       writeSync(1, `hangs in ${process.pid}\n`);
       block(Number.POSITIVE_INFINITY);
@@ -41,6 +44,8 @@ export const service = defineService({
   queries: {
     last: (state) => state.last,
     slowQuery: () => block(Number.POSITIVE_INFINITY),
+    /** No JavaScript runs in a stopped process, so it cannot interrupt itself. */
+    freeze: () => void process.kill(process.pid, "SIGSTOP"),
     pid: () => process.pid,
     nodeOptions: () => process.execArgv,
   },

@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@corosync/client";
 import { startExecutive } from "@corosync/executive";
@@ -15,6 +15,8 @@ const service = defineService({
   name: "counter",
   id: 20,
   requireQuorum: true,
+  // service-loss.test.ts has the default, which waits for an administrator.
+  onLoss: "continue",
   initial: () => ({ last: 0 }),
   commands: { next: (state) => ++state.last },
 });
@@ -63,18 +65,20 @@ describe.each(Object.entries(RUNS))("a service of %s", (_, run) => {
     for (const number of [1, 2, 3]) expect(await run()).toEqual({ number, problem: null });
   });
 
-  it("keeps a damaged saved copy beside the next one", async () => {
+  it("keeps a damaged journal beside the next one", async () => {
     await run();
-    writeFileSync(join(stateDirectory, "service_counter_1.snapshot"), "damaged");
+    writeFileSync(join(stateDirectory, "service_counter_1.journal"), "damaged");
     await run();
     expect(await run()).toEqual({ number: 2, problem: null });
-    const kept = readdirSync(stateDirectory).filter((name) => name.includes(".snapshot.unused-"));
+    const kept = readdirSync(stateDirectory).filter((name) => name.includes(".journal.unused-"));
     expect(kept.map((name) => readFileSync(join(stateDirectory, name), "utf8"))).toEqual(["damaged"]);
   });
 
-  it("makes close reject if its state cannot be saved", async () => {
-    const obstruct = () => mkdirSync(join(stateDirectory, "service_counter_1.snapshot"));
-    await expect(run(obstruct)).rejects.toThrow("The state of the service counter was not saved");
+  it("keeps its state if the snapshot at the stop cannot be written", async () => {
+    const obstacle = join(stateDirectory, "service_counter_1.journal.new");
+    await run(() => mkdirSync(obstacle));
+    rmSync(obstacle, { recursive: true });
+    expect(await run()).toEqual({ number: 2, problem: null });
   });
 
   it.each(["replaces the files", "is written over them"])(
@@ -84,7 +88,7 @@ describe.each(Object.entries(RUNS))("a service of %s", (_, run) => {
       await run();
       cpSync(stateDirectory, join(folder, "backup"), { recursive: true });
       await run();
-      for (const name of ["service_counter_1", "service_counter_1.snapshot"]) {
+      for (const name of ["service_counter_1", "service_counter_1.journal"]) {
         if (how === "replaces the files")
           renameSync(join(folder, "backup", name), join(stateDirectory, name));
         else writeFileSync(join(stateDirectory, name), readFileSync(join(folder, "backup", name)));
@@ -103,7 +107,7 @@ it("startExecutive names the files after the cluster of its map", async () => {
   map.setString("totem.cluster_name", "gold");
   map.setNumber("nodelist.node.0.nodeid", "u32", 1);
   await RUNS.startExecutive(undefined, { map });
-  expect(readdirSync(stateDirectory)).toContain("service_counter_1@gold.snapshot");
+  expect(readdirSync(stateDirectory)).toContain("service_counter_1@gold.journal");
 });
 
 describe("a cluster of one", () => {

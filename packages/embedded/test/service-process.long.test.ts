@@ -1,9 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LabProcess, waitFor } from "@corosync/lab-process";
-import { OutcomeUnknownError } from "@corosync/service";
 import { processExists } from "@corosync/support/system";
-import { expect, it, onTestFailed, onTestFinished, vi } from "vitest";
+import { expect, it, onTestFailed } from "vitest";
 import { openCluster } from "../src/index.ts";
 import { openTestCluster } from "../src/testing.ts";
 import { service } from "./faulty-service.mjs";
@@ -16,11 +15,7 @@ const MODULE = new URL("./faulty-service.mjs", import.meta.url);
 function singleNode(settings: Record<string, string> = {}) {
   const ring = memoryRing(1);
   const open = () => ring.open(1, { services: [{ service: MODULE, settings }] });
-  return {
-    open,
-    errors: ring.errors,
-    snapshot: join(ring.options.ringIdDirectory, "service_faulty_1.snapshot"),
-  };
+  return { open, errors: ring.errors };
 }
 
 it("a rejection that nothing awaits is logged with the service's name, and the state stays", async () => {
@@ -33,34 +28,6 @@ it("a rejection that nothing awaits is logged with the service's name, and the s
     /Service faulty threw an uncaught error: the webhook is down at .*faulty-service.mjs:/,
   );
   expect(await node.service(service).next()).toBe(2);
-});
-
-it("a command that loops fails, and all nodes stay ready with one copy of the state", async () => {
-  const services = [{ service: MODULE, settings: { command_timeout: "500" } }];
-  await using cluster = await openTestCluster(3, { services });
-  const clients = cluster.nodes.map((node) => node.service(service));
-  await clients[0]!.next();
-  const pid = await clients[0]!.pid();
-  const looping = clients[0]!.countBy(0);
-  await expect(looping).rejects.toThrow(OutcomeUnknownError);
-  await expect(looping).rejects.toThrow(
-    "The function countBy did not return within 500 ms (command_timeout)",
-  );
-  // Each node has counted to another number.
-  const first = await clients[0]!.next();
-  expect(first).toBeGreaterThan(2);
-  expect([await clients[1]!.next(), await clients[2]!.next()]).toEqual([first + 1, first + 2]);
-  expect(await clients[0]!.pid()).toBe(pid);
-  for (const node of cluster.nodes) await waitFor(async () => expect((await node.health()).ready).toBe(true));
-});
-
-it("a timer that loops is interrupted, and the state stays", async () => {
-  const { open, errors } = singleNode({ command_timeout: "500" });
-  await using node = await open();
-  await node.service(service).loopInTimer();
-  await waitFor(() => errors.length > 0);
-  expect(errors[0]).toContain("The function countBy did not return");
-  expect(await node.service(service).last()).toBeGreaterThan(0);
 });
 
 it("a query that never returns fails alone", async () => {
@@ -78,11 +45,12 @@ it("a query that never returns fails alone", async () => {
 it("a process that cannot be interrupted is replaced, and the node's other services continue", async () => {
   const services = [{ service: MODULE, settings: { command_timeout: "500" } }, ledger];
   await using node = await openCluster({ services });
+  await node.service(service).next();
   await expect(node.service(service).freeze()).rejects.toThrow(
     "could not be interrupted. Unfinished calls: freeze",
   );
   expect(await node.service(ledger).open(1)).toBe(1);
-  expect(await node.service(service).next()).toBe(1);
+  expect(await node.service(service).next()).toBe(2);
 });
 
 it("the node of a frozen process withdraws before it kills it, and the others continue", async () => {
@@ -110,7 +78,7 @@ it("a message that the service's code sends to its parent process does not reach
   expect(await node.service(service).next()).toBe(1);
 });
 
-it("a killed process is started again, and fetches the state from the other nodes", async () => {
+it("a killed process is started again, and has the state again", async () => {
   await using cluster = await openTestCluster(3, { services: [MODULE] });
   const node = cluster.nodes[0]!;
   await node.service(service).next();
@@ -196,47 +164,4 @@ it("many large events of one command arrive in their order", async () => {
     if (next === 100) break;
   }
   expect(next).toBe(100);
-});
-
-it("a cluster of one keeps its state over clean stops", async () => {
-  const { open, errors } = singleNode();
-  for (const expected of [1, 2, 3]) {
-    await using node = await open();
-    expect(await node.service(service).next()).toBe(expected);
-  }
-  expect(errors).toEqual([]);
-});
-
-it.each<[string, (newest: Buffer, older: Buffer) => Buffer, string, number]>([
-  ["damaged in its header", (newest) => newest.fill(0, 10, 11), "The file's header is damaged", 1],
-  [
-    "damaged in its state",
-    (newest) => newest.fill(0, newest.length - 40, newest.length - 39),
-    ".snapshot is damaged",
-    1,
-  ],
-  ["truncated", (newest) => newest.subarray(0, -1), ".snapshot is damaged", 1],
-  ["outdated", (_, older) => older, "the newest state that is left", 2],
-])("a saved copy that is %s is a loss, which is a warning and a problem", async (_, spoil, cause, next) => {
-  const { open, snapshot } = singleNode();
-  const takeNumber = async () => {
-    const node = await open();
-    await node.service(service).next();
-    await node.close();
-    return readFileSync(snapshot);
-  };
-  const older = await takeNumber();
-  writeFileSync(snapshot, spoil(await takeNumber(), older));
-  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
-  onTestFinished(() => warn.mockRestore());
-
-  await using node = await open();
-  expect(await node.service(service).next()).toBe(next);
-  expect(warn).toHaveBeenCalledWith(
-    expect.stringContaining("The newest state may be lost"),
-    "ClusterWarning",
-  );
-  await waitFor(async () =>
-    expect((await node.health()).services[0]?.problem).toMatch(new RegExp(`may be lost.*${cause}`)),
-  );
 });

@@ -56,7 +56,7 @@ describe("the option services", () => {
     expect(await cluster.service(service).summary()).toMatchObject({ title: "from the environment" });
   });
 
-  it("keeps its state if openCluster is aborted after the saved copy has been used", async () => {
+  it("keeps its state if openCluster is aborted after the service has begun a round", async () => {
     const peers = await freePeers(1);
     const self = peers[0]!;
     const stateDirectory = temporaryDirectory();
@@ -98,17 +98,6 @@ describe("the option services", () => {
     expect(await moved.service(service).open(1)).toBe(1);
     expect((await moved.health()).services[0]?.problem).toMatch(
       /The unused files in the state directory are: service_ledger_\d+@[0-9a-f]{16}, /,
-    );
-  });
-
-  it("makes close reject if the state cannot be saved", async () => {
-    const peers = await freePeers(1);
-    const cluster = await openPeer(peers[0]!, peers, [MODULE]);
-    await cluster.service(service).open(1);
-    const inTheWay = `service_ledger_${parsePeer(peers[0]!, "self").nodeId}.snapshot`;
-    mkdirSync(join(cluster.stateDirectory!, inTheWay));
-    await expect(cluster.close()).rejects.toThrow(
-      "The state of the service ledger was not saved on this node: EISDIR",
     );
   });
 
