@@ -51,6 +51,24 @@ it("reads the recorded datagrams of format 1", () => {
   expect(done).toHaveBeenCalledWith(new TextEncoder().encode("ok"));
 });
 
+it("sends a service's datagram only to a listed node, and says whether it has", () => {
+  const { channels } = network();
+  const received = vi.fn();
+  for (const [at, channel] of channels.entries())
+    channel.on("service", (nodeId, payload) => received(nodeId, at + 1, [...payload]));
+  const results = [1, 2, 3].map((nodeId) => channels[0]!.sendToPeer(nodeId, "service", Uint8Array.of(20, 7)));
+  vi.runAllTimers();
+  expect([results, received.mock.calls]).toEqual([[false, true, false], [[1, 2, [20, 7]]]]);
+});
+
+it("takes the code 9 for a service's datagram, and does not limit the rate of that kind", () => {
+  const { channels } = network();
+  const received = vi.fn();
+  channels[0]!.on("service", received);
+  for (let count = 0; count < 2000; count++) channels[0]!.receive(2, Buffer.from("091407", "hex"), "");
+  expect(received).toHaveBeenCalledTimes(2000);
+});
+
 it("gives up a blob that is too long after 5 s", () => {
   const { channels, fetch } = network();
   channels[1]!.serve("configuration", (done) => done(new Uint8Array(blobBytesMax("configuration") + 1)));
@@ -63,7 +81,7 @@ it("takes only announcements from a node that is not listed (spec totem 2.11)", 
   const { channels, fetch } = network();
   const [handler, make] = [vi.fn(), vi.fn()];
   channels[1]!.serve("configuration", make);
-  for (const kind of ["echo", "echoReply", "offer", "decline", "announcement"] as const) {
+  for (const kind of ["echo", "echoReply", "offer", "decline", "announcement", "service"] as const) {
     channels[1]!.on(kind, (nodeId, payload, address) => handler(kind, nodeId, [...payload], address));
     channels[2]!.send(2, kind, Uint8Array.of(9));
   }

@@ -33,6 +33,12 @@ async function save(storage: ReturnType<typeof storageOf>, text: string): Promis
   await storage.writeSnapshot(Readable.from([text]));
 }
 
+/** Saves a record, a snapshot and a journal. */
+async function saveAll(storage: ReturnType<typeof storageOf>, text: string): Promise<void> {
+  await save(storage, text);
+  await promisify(storage.journal.replace.bind(storage.journal))([Buffer.from(text)]);
+}
+
 /** Creates files of the service "jobs", each of which contains its first name. */
 function create(...names: string[]): void {
   for (const name of names) fs.writeFileSync(join(path, `service_jobs_${name}`), name);
@@ -57,8 +63,11 @@ describe("the file names", () => {
     [[], "service_jobs_1"],
     [["eu/west"], "service_jobs_1@eu_west~64f1478ce6c6a9e1"],
   ])("for the identities %j begin with %s", async (identities, name) => {
-    await save(storageOf(identities), "text");
-    expect(fileNames()).toEqual([name, `${name}.snapshot`]);
+    await saveAll(storageOf(identities), "text");
+    expect(fileNames()).toEqual([name, `${name}.journal`, `${name}.snapshot`]);
+    expect(fileNames().map((each) => fs.statSync(join(path, each)).mode & 0o777)).toEqual([
+      0o600, 0o600, 0o600,
+    ]);
   });
 
   it("keep odd and long identities apart, and leave room for the longest suffix", async () => {
@@ -69,6 +78,7 @@ describe("the file names", () => {
       "a b",
       "../a",
       "a.snapshot",
+      "a.journal",
       "a",
       "*",
       "\ud800",
@@ -91,7 +101,11 @@ it("lists the files of other clusters and node ids", () => {
   create(
     "1@gold",
     "1@gold.snapshot",
+    "1@gold.journal",
+    "1@staging.journal",
     "1@staging.snapshot",
+    "4@gold.journal.new",
+    "4@gold.journal.unused-1",
     "2@gold",
     "30",
     "4@gold.snapshot.unused-1",
@@ -99,6 +113,7 @@ it("lists the files of other clusters and node ids", () => {
   );
   fs.writeFileSync(join(path, "service_mail_7@gold"), "");
   expect(storageOf(["gold"]).inspect().otherFiles).toEqual([
+    { name: "service_jobs_1@staging.journal", nodeId: 1, isForeign: true, isSnapshot: true },
     { name: "service_jobs_1@staging.snapshot", nodeId: 1, isForeign: true, isSnapshot: true },
     { name: "service_jobs_2@gold", nodeId: 2, isForeign: false, isSnapshot: false },
     { name: "service_jobs_30", nodeId: 30, isForeign: true, isSnapshot: false },
@@ -106,8 +121,9 @@ it("lists the files of other clusters and node ids", () => {
 });
 
 it("neither uses nor changes the files of another cluster", async () => {
-  await save(storageOf(["staging"]), "staging");
+  await saveAll(storageOf(["staging"]), "staging");
   const storage = storageOf(["0f", "gold"]);
+  expect(storage.inspect().hasJournal).toBe(false);
   expect([storage.load(), storage.inspect().snapshotHeader]).toEqual([null, null]);
   await save(storage, "gold");
   expect(storage.inspect().isCopied).toBe(false);
@@ -136,16 +152,21 @@ it("does not take a record for outdated because of files that an administrator h
 });
 
 describe("the files of a former identity", () => {
-  const RENAMED = ["service_jobs_1@0f", "service_jobs_1@0f.snapshot"];
+  const RENAMED = ["service_jobs_1@0f", "service_jobs_1@0f.journal", "service_jobs_1@0f.snapshot"];
 
   it.each([[["gold"]], [[]]])("%j are renamed with a log line each, and are no copy then", async (former) => {
-    await save(storageOf(former), "text");
+    await saveAll(storageOf(former), "text");
     const storage = storageOf(["0f", "gold"]);
     expect(storage.load()).toBe("text");
-    expect(storage.inspect()).toEqual({ isCopied: false, snapshotHeader: "text", otherFiles: [] });
+    expect(storage.inspect()).toEqual({
+      isCopied: false,
+      snapshotHeader: "text",
+      hasJournal: true,
+      otherFiles: [],
+    });
     expect(fileNames()).toEqual(RENAMED);
     expect(log).toEqual(
-      RENAMED.toReversed().map((name) => expect.stringContaining(`to ${join(path, name)},`)),
+      [...RENAMED.slice(1), RENAMED[0]!].map((name) => expect.stringContaining(`to ${join(path, name)},`)),
     );
   });
 
@@ -156,12 +177,13 @@ describe("the files of a former identity", () => {
     expect(storageOf(["0f", "gold"]).inspect()).toMatchObject({ isCopied: true, otherFiles: [] });
   });
 
-  it.each([0, 1])(
+  it.each([0, 1, 2])(
     "make the start fail if rename %d fails, and the next start completes the work",
     async (failing) => {
-      await save(storageOf(["gold"]), "text");
+      await saveAll(storageOf(["gold"]), "text");
       const rename = vi.mocked(fs.renameSync);
-      if (failing === 1) rename.mockImplementationOnce(rename.getMockImplementation()!);
+      const renameSync = rename.getMockImplementation()!;
+      for (let count = 0; count < failing; count++) rename.mockImplementationOnce(renameSync);
       rename.mockImplementationOnce(() => {
         throw Object.assign(new Error("EROFS"), { code: "EROFS", errno: -30 });
       });
@@ -177,6 +199,7 @@ describe("the files of a former identity", () => {
     [["1@0f", "1@gold", "1@gold.snapshot"]],
     [["1@0f", "1@gold.snapshot"]],
     [["1@0f.snapshot", "1@gold", "1@gold.snapshot"]],
+    [["1@0f.journal", "1@gold", "1@gold.journal"]],
     [["2@gold", "2@gold.snapshot"]],
   ])("are not renamed if the directory has %j", (names) => {
     create(...names);

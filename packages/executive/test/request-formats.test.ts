@@ -1,0 +1,53 @@
+import { csErrorCode } from "@corosync/ipc/internal";
+import { defineService, type ServiceEngine } from "@corosync/service";
+import {
+  DefinedEngine,
+  encodeBareRequest,
+  InlineRunner,
+  outlineOf,
+  StateMachine,
+} from "@corosync/service/internal";
+import { TestClient } from "@corosync/service/testing";
+import { expect, it } from "vitest";
+import { BusCluster } from "./bus-cluster.ts";
+import { idleService } from "./idle-service.ts";
+
+/** The offset of the newest and the oldest format in the header of a request or response. */
+const STAMP_AT = 4;
+const QUERY = 1;
+
+/** Sends a request of each format. Returns null for a request that was accepted, and otherwise the response's stamp. */
+async function refusalsOf(engine: ServiceEngine, formats: readonly number[]) {
+  const cluster = new BusCluster();
+  cluster.add(1, { services: [engine] });
+  await cluster.serve(1);
+  cluster.form([1]);
+  return formats.map((format) => {
+    const client = new TestClient(cluster.handler(1, "jobs"));
+    const error = client.request(encodeBareRequest(QUERY).fill(format, STAMP_AT, STAMP_AT + 2));
+    return error === csErrorCode("CS_ERR_VERSION")
+      ? [...client.lastResponse().subarray(STAMP_AT, STAMP_AT + 2)]
+      : null;
+  });
+}
+
+it("a defined service accepts requests of format 3, although its nodes use a newer format", async () => {
+  const { definition } = defineService({
+    name: "jobs",
+    id: 20,
+    requireQuorum: true,
+    initial: () => ({}),
+    commands: {},
+  });
+  const runner = new InlineRunner(() => new StateMachine(definition, new Map()));
+  const engine = new DefinedEngine(outlineOf(definition), runner);
+  expect(engine.formats.oldest).toBeGreaterThan(3);
+  expect(await refusalsOf(engine, [2, 3, 4])).toEqual([[3, 3], null, [3, 3]]);
+});
+
+it("the requests of an engine without requestFormats have the format of its messages", async () => {
+  const handler = { flowControl: false, handle: () => "done" as const };
+  const formats = { oldest: 4, newest: 4 };
+  const engine = { ...idleService(20), ipcName: "jobs", formats, requests: [handler, handler] };
+  expect(await refusalsOf(engine, [3, 4])).toEqual([[4, 4], null]);
+});
