@@ -58,6 +58,18 @@ it.each([
   expect([calls.isFull, room.freed]).toEqual([false, 1]);
 });
 
+it("a stop waits for a query, but not for a wait request", () => {
+  const { calls, client } = setUp();
+  const [query] = [REQUEST.query, REQUEST.wait].map((id) => calls.add(client, id, 1));
+  let count = 0;
+  calls.whenFinished(() => count++);
+  expect(count).toBe(0);
+  for (let again = 0; again < 2; again++) calls.answer(query!, result(""));
+  expect(count).toBe(1);
+  calls.whenFinished(() => count++);
+  expect(count).toBe(2);
+});
+
 describe("open calls", () => {
   function withOpenCalls() {
     const setting = setUp();
@@ -88,6 +100,16 @@ describe("open calls", () => {
     calls.failQueries("killed");
     calls.abandon(() => true, "why");
     expect(responses()).toEqual(["outcomeUnknown why", "outcomeUnknown why", "stopped killed"]);
+  });
+
+  it("are finished once the commands are abandoned", () => {
+    const { calls } = withOpenCalls();
+    let count = 0;
+    calls.whenFinished(() => count++);
+    calls.failQueries("killed");
+    expect(count).toBe(0);
+    calls.abandon(() => true, "why");
+    expect(count).toBe(1);
   });
 
   it("end with their connection", () => {

@@ -1,34 +1,29 @@
-import { describe, expect, it } from "vitest";
-import { idleHost } from "../../test/idle-host.ts";
+import { describe, expect, it, vi } from "vitest";
+import { idleHost, OUTLINE } from "../../test/idle-host.ts";
+import { sampleCopy } from "../../test/sample-copy.ts";
+import { TestDisk } from "../../test/test-disk.ts";
 import { LocalReplica } from "./local-replica.ts";
-import type { Copy } from "./messages.ts";
-import type { Runner, Task } from "./tasks.ts";
+import { ServiceStatus } from "./service-status.ts";
+import { TaskQueue } from "./task-queue.ts";
+import type { Runner } from "./tasks.ts";
 
-const MIB = 2 ** 20;
 const ignore = () => undefined;
-const voters = [{ nodeId: 1, votes: 1 }];
-const epoch = { sequence: 4, round: 1, id: "epoch" };
-const release = { version: 1, operations: ["add"] };
-const members = [1];
-const record = { format: 3, epoch, release, members, voterLists: [voters] };
-const copyOf = (baseId: string) =>
-  ({ epoch, release, members, applied: 0, baseId, interruption: null }) as Copy;
+const FULL = new Error("the disk is full");
+const { epoch, release } = sampleCopy();
+const fields = { epoch, applied: 2, release, voterLists: [[{ nodeId: 1, votes: 1 }]] };
+const record = { ...fields, format: 4 };
+const copyOf = (baseId: string) => sampleCopy({ baseId });
 
 function setUp(recordText?: string) {
-  const { node, host } = idleHost();
+  const { node, host: idle } = idleHost();
+  const disk = new TestDisk();
+  const host = { ...idle, storage: disk.storage() };
   if (recordText !== undefined) host.storage.save(recordText, ignore);
-  const tasks: Task[] = [];
-  const backlog: boolean[] = [];
-  const runner = { run: (task: Task) => void tasks.push(task) } as Runner;
-  const replica: LocalReplica = new LocalReplica(host, runner, () => backlog.push(replica.isBacklogFull));
-  return {
-    node,
-    storage: host.storage,
-    replica,
-    tasks,
-    backlog,
-    saved: () => JSON.parse(host.storage.load()!),
-  };
+  const causes: string[] = [];
+  const tasks = new TaskQueue(host, { run: ignore } as unknown as Runner, ignore);
+  const status = new ServiceStatus(OUTLINE, host);
+  const replica = new LocalReplica(host, tasks, status, (cause) => causes.push(cause));
+  return { node, disk, replica, tasks, causes, saved: () => JSON.parse(disk.files.load() ?? "null") };
 }
 
 describe("the record", () => {
@@ -44,29 +39,35 @@ describe("the record", () => {
     expect(() => setUp('{"format":99}')).toThrow("has format 99");
   });
 
-  it("has the epoch of the accepted copy, and only nodelists with all ids", () => {
-    const { replica, saved } = setUp();
-    const copy = copyOf("a");
-    const results: unknown[] = [];
-    expect(() => replica.saveRecord(copy, [], ignore)).toThrow("recorded without its state");
-    replica.accept(copy, 0);
-    replica.saveRecord(copy, [voters, [{ nodeId: 0, votes: 1 }]], (error) => results.push(error));
-    expect([saved(), results]).toEqual([record, [null]]);
+  it("of format 3 is read", () => {
+    const { applied: _, ...old } = { ...fields, format: 3, members: [1], origin: "id" };
+    expect(setUp(JSON.stringify(old)).replica.record).toEqual({
+      ...fields,
+      format: 3,
+      applied: 0,
+      clusterId: "id",
+    });
   });
 
-  it.each([
-    [undefined, []],
-    [JSON.stringify(record), [JSON.stringify(record)]],
-  ])("is written again only if there is one (%#)", (text, expected) => {
-    const { replica, storage } = setUp(text);
-    const written: string[] = [];
-    const results: unknown[] = [];
-    storage.save = (again, done) => {
-      written.push(again);
-      done(null);
-    };
-    replica.rewriteRecord((error) => results.push(error));
-    expect([written, results]).toEqual([expected, [null]]);
+  it("is written after the journal, and counts only when it is on disk", () => {
+    const { node, disk, replica, saved } = setUp();
+    disk.error = FULL;
+    replica.replaceJournal(["state"], copyOf("a"));
+    disk.error = null;
+    replica.saveRecord(fields);
+    expect([saved(), replica.record]).toEqual([null, null]);
+    node.pass(250);
+    expect([saved(), replica.record]).toEqual([record, record]);
+  });
+
+  it("is written again after a failure", () => {
+    const { node, disk, replica, causes, saved } = setUp();
+    disk.error = FULL;
+    replica.saveRecord(fields);
+    expect([replica.record, causes]).toEqual([null, [FULL.message]]);
+    disk.error = null;
+    node.pass(250);
+    expect(saved()).toEqual(record);
   });
 });
 
@@ -90,7 +91,7 @@ it("the time is that of the day until there is a copy, and then only moves forwa
 it.each<[string, (replica: LocalReplica) => void, string[]]>([
   ["are released once with the same state", (replica) => replica.accept(copyOf("a"), 0), ["output"]],
   ["are dropped with another state", (replica) => replica.accept(copyOf("b"), 0), []],
-  ["are dropped with the state machine", (replica) => replica.loseMachine("killed"), []],
+  ["are dropped with the state machine", (replica) => replica.loseMachine(), []],
 ])("withheld outputs %s", (_, change, expected) => {
   const { replica } = setUp();
   const outputs: string[] = [];
@@ -102,63 +103,87 @@ it.each<[string, (replica: LocalReplica) => void, string[]]>([
   expect(outputs).toEqual(expected);
 });
 
-it("the progress of a lost state machine is that of its copy, and outlasts the loss of the next one", () => {
-  const { replica } = setUp();
-  replica.accept(copyOf("a"), 0);
-  replica.completedEntries = 7;
-  for (const reason of ["killed", "killed again"]) replica.loseMachine(reason);
-  expect(replica.finalProgress.get(1)).toEqual({ nodeId: 1, epochId: "epoch", completed: 7 });
+it("a journal that must be kept is renamed once, instead of being replaced", () => {
+  const { node, disk, replica } = setUp();
+  for (const mustKeep of [false, true, false]) {
+    replica.mustKeepJournal ||= mustKeep;
+    replica.replaceJournal(["state"], copyOf("a"));
+  }
+  expect([disk.journal.setAsideCount, node.log]).toEqual([1, [expect.stringContaining("kept as")]]);
 });
 
-describe("tasks", () => {
-  it("get their results in order", () => {
-    const { replica, tasks } = setUp();
-    const results: string[] = [];
-    expect(() => replica.completed(null)).toThrow("belongs to no task");
-    for (const text of "abcde")
-      replica.run({ type: "query", text }, ({ lostEvent }) => results.push(text + lostEvent));
-    for (const lostEvent of "12345") replica.completed({ lostEvent });
-    expect([tasks.length, results]).toEqual([5, ["a1", "b2", "c3", "d4", "e5"]]);
-  });
+it("the write that follows the renaming of a journal must succeed", () => {
+  const { disk, replica, causes } = setUp();
+  const failed = vi.fn();
+  disk.journal.replace = (_chunks, done) => done(FULL);
+  replica.mustKeepJournal = true;
+  replica.replaceJournal(["state"], copyOf("a"), failed);
+  expect([causes, failed.mock.calls]).toEqual([[FULL.message], []]);
+});
 
-  it("end with the state machine, and leave no backlog", async () => {
-    const { replica, backlog } = setUp();
-    const asked = [1, 6, 6, 6].map((size) => replica.ask({ type: "query", text: "x".repeat(size * MIB) }));
-    replica.completed({});
-    replica.loseMachine("killed");
-    expect((await Promise.allSettled(asked)).at(-1)).toMatchObject({ reason: { message: "killed" } });
-    expect(backlog).toEqual([true, false]);
-    replica.machineRestarted();
-    const later = replica.ask({ type: "reset" });
-    replica.completed(null);
-    expect(await later).toBeNull();
-  });
+describe("a snapshot", () => {
+  /** The results of the tasks of `saveSnapshot`. */
+  const WRITTEN = [null, { line: "first" }, { line: "second" }, { line: null }];
 
-  it("leave the backlog when they are done", () => {
-    const { replica, backlog, tasks } = setUp();
-    replica.run({ type: "query", text: "x".repeat(17 * MIB) });
+  function withEntry() {
+    const setting = setUp();
+    const { replica, tasks, disk } = setting;
     replica.accept(copyOf("a"), 0);
-    replica.completed({});
-    expect([backlog, tasks[1]]).toEqual([[true, false], { type: "accept" }]);
-  });
+    tasks.completed([null]);
+    replica.replaceJournal(["old"], copyOf("a"));
+    replica.store({ type: "tick", nowMs: 0 }, copyOf("a"), ignore);
+    replica.journal.flush();
+    return { ...setting, text: () => Buffer.from(disk.journal.bytes!).toString() };
+  }
 
-  it("fill the backlog above 16 MiB, until half of it is done", () => {
-    const { replica, backlog } = setUp();
-    const states = [16 * MIB, 1, -8 * MIB, -1, -8 * MIB].map((bytes) => {
-      replica.addBacklog(bytes);
-      return replica.isBacklogFull;
+  it("replaces the journal, and describes the copy after the tasks that were pending", () => {
+    const { replica, tasks, text } = withEntry();
+    const done = vi.fn();
+    tasks.run({ type: "ping" }, () => {
+      replica.copy = copyOf("later");
     });
-    expect([states, backlog]).toEqual([
-      [false, true, true, false, false],
-      [true, false],
-    ]);
-    expect(() => replica.addBacklog(-1)).toThrow("invariant violated");
+    replica.saveSnapshot("required", done);
+    expect(replica.hasEntries).toBe(true);
+    tasks.completed([null, ...WRITTEN]);
+    expect(text()).toMatch(/^.*\n.* first\n.* second\n.*"later".*\n$/);
+    expect([done.mock.calls, replica.hasEntries]).toEqual([[[null]], false]);
   });
-});
 
-it.each(["ordinary", "unusable"] as const)("a saved copy is announced only if it is usable: %s", (use) => {
-  const { replica } = setUp();
-  replica.savedHeader = { copy: copyOf("a"), nowMs: 0 };
-  replica.savedUse = use;
-  expect(replica.saved !== undefined).toBe(use === "ordinary");
+  it.each([
+    ["fails", false, [["why"]]],
+    ["is cancelled", true, []],
+  ])("that %s leaves the journal as it is", (_, isCancelled, calls) => {
+    const { replica, tasks, text } = withEntry();
+    const [before, done] = [text(), vi.fn()];
+    replica.saveSnapshot("optional", done, () => isCancelled);
+    tasks.completed([null, isCancelled ? { line: null } : { failure: "why" }]);
+    expect([text(), done.mock.calls, replica.hasEntries]).toEqual([before, calls, true]);
+  });
+
+  it.each([
+    ["required", [FULL.message], []],
+    ["optional", [], [expect.stringContaining("the journal keeps growing")]],
+  ] as const)("that is %s blocks the node on a full disk only if it is required", (use, blocked, log) => {
+    const { node, disk, replica, tasks, causes } = withEntry();
+    disk.error = FULL;
+    replica.saveSnapshot(use);
+    tasks.completed(WRITTEN);
+    expect([causes, node.log]).toEqual([blocked, log]);
+  });
+
+  it("is due after 60 s of work, or 50 times the duration of the last snapshot", () => {
+    const { node, replica, tasks } = withEntry();
+    const urgencyAfterWork = (ms: number) => {
+      tasks.run({ type: "ping" });
+      node.pass(ms);
+      tasks.completed([null]);
+      return replica.snapshotUrgency;
+    };
+    expect(urgencyAfterWork(60_000)).toBe(1);
+    replica.saveSnapshot("optional");
+    tasks.completed([null]);
+    node.pass(2000);
+    tasks.completed(WRITTEN.slice(1));
+    expect(urgencyAfterWork(50_000)).toBe(0.5);
+  });
 });

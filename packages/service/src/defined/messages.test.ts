@@ -1,14 +1,20 @@
 import { ByteSpan } from "@corosync/codec";
 import * as v from "valibot";
 import { expect, it } from "vitest";
+import { sampleCopy } from "../../test/sample-copy.ts";
 import {
   type CommandHeader,
+  coversRecord,
   decodeMessage,
+  decodeStored,
+  type EpochRecord,
   encodeCommandHeader,
   encodeMessage,
+  encodeStored,
+  headSchema,
   MESSAGE,
   type ProtocolMessage,
-  savedHeaderSchema,
+  stateIdOf,
 } from "./messages.ts";
 import { decodeText, encodeText, MAX_BYTES } from "./protocol.ts";
 import { LAST_PIECE } from "./snapshot.ts";
@@ -47,14 +53,28 @@ it.each<ProtocolMessage>([
       lastCommands: [{ nodeId: 1, incarnation: 2, number: 3 }],
       quorateSequence: 4,
       history: [{ epochId: "id", commands: 1, nodeIds: [1] }],
-      lostCopies: [{ epochId: "id", otherNodeIds: [2] }],
+      clusterId: "cluster",
+      timeMs: 5,
       hasTimers: true,
-      interruption: { at: 1, nodeId: 1 },
+      divergedOn: 1,
       loss: { epoch, text: "lost" },
     },
-    record: { format: 1, epoch, release, members: [1], voterLists: [voters], isCopied: true },
+    record: {
+      format: 1,
+      epoch,
+      applied: 1,
+      release,
+      clusterId: "cluster",
+      voterLists: [voters],
+      isCopied: true,
+    },
     unusedFileNodeIds: [7],
-    finalProgress: [{ nodeId: 1, epochId: "id", completed: 1 }],
+    culprits: [
+      { type: "timer", name: "add", atMs: 1, keyHash: 2 },
+      { type: "callerLeft", caller: "1.1.1" },
+      { type: "membersChanged", members: [{ nodeId: 1, incarnation: 2 }] },
+    ],
+    randomId: "random",
     nowMs: 1,
     timeOfDayMs: 2,
     hasCallers: true,
@@ -64,8 +84,8 @@ it.each<ProtocolMessage>([
     isForced: true,
   },
   { type: "failure", reason: "why" },
-  { type: "accepted" },
-  { type: "recorded" },
+  { type: "stored", position: 1 },
+  { type: "snapshot", isDone: true },
   { type: "callerLeft", caller: "1.1.1", nowMs: 1 },
   { type: "tick", nowMs: 1 },
   { type: "compare", number: 1 },
@@ -109,8 +129,47 @@ it("the numbers of a command are little-endian", () => {
   expect(decodeMessage(MESSAGE.command, new ByteSpan(bytes))?.message).toMatchObject({ number: 9 });
 });
 
-it("the header of a saved copy has to describe one", () => {
-  expect(v.is(savedHeaderSchema, { nowMs: 1, timeOfDayMs: 1 })).toBe(false);
+it("the head of a journal has to describe a copy", () => {
+  expect(v.is(headSchema, { nowMs: 1 })).toBe(false);
+});
+
+const stored = { ...tag, incarnation: 0xffff_ffff, position: 2 ** 40 };
+
+it("a datagram arrives as it was sent, at any offset of a buffer", () => {
+  expect(decodeStored(Uint8Array.of(0, ...encodeStored(stored)).subarray(1))).toEqual(stored);
+});
+
+it.each([
+  ["too short", encodeStored(stored).subarray(1)],
+  ["too long", Uint8Array.of(...encodeStored(stored), 0)],
+  ["about no whole position", encodeStored({ ...stored, position: Number.NaN })],
+])("a datagram that is %s is malformed", (_, bytes) => {
+  expect(decodeStored(bytes)).toBeNull();
+});
+
+it("a copy keeps the id of its contents in a new round, until an entry is applied or the copy diverges", () => {
+  const changes = [
+    {},
+    { applied: 1 },
+    { applied: 2 },
+    { applied: 1, epoch },
+    { divergedOn: 1 },
+    { divergedOn: 2 },
+  ];
+  expect(new Set(changes.map((fields) => stateIdOf(sampleCopy(fields)))).size).toBe(changes.length);
+  expect(stateIdOf(sampleCopy({ epoch }))).toBe(stateIdOf(sampleCopy()));
+});
+
+it.each<[Partial<EpochRecord> | null, boolean]>([
+  [{}, true],
+  [{ applied: 6 }, false],
+  [{ applied: 6, epoch: { ...epoch, round: 0 } }, true],
+  [{ applied: 0, epoch: { ...epoch, sequence: 8, round: 0 } }, false],
+  [{ isCopied: true }, false],
+  [null, false],
+])("a copy with 5 entries covers the record %j: %s", (fields, expected) => {
+  const record = fields && { format: 4, epoch, applied: 5, release, voterLists: [], ...fields };
+  expect(coversRecord(sampleCopy({ epoch, applied: 5 }), record)).toBe(expected);
 });
 
 it("the text of a call follows a header of zeros, and keeps a byte order mark", () => {

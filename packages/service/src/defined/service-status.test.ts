@@ -30,13 +30,13 @@ it("lists the newest problem first, and logs each once", () => {
   const { node, status, text } = setUp();
   for (const kind of ["conflict", "upgrade", "conflict"] as const) status.setProblem(kind, kind);
   expect([text("problem"), node.log.length]).toEqual(["upgrade conflict", 2]);
-  expect([status.hasProblem("upgrade"), status.hasProblem("postponement")]).toEqual([true, false]);
   for (const kind of ["conflict", "upgrade"] as const) status.setProblem(kind, null);
   expect(text("problem")).toBeNull();
 });
 
 it.each([
   ["restart", HOUR_MS],
+  ["damage", HOUR_MS],
   ["loss", 24 * HOUR_MS],
 ] as const)("logs each %s, and lists it for %i ms after the last one", (kind, listedMs) => {
   const { node, status, text } = setUp();

@@ -2,9 +2,17 @@ import { createHash } from "node:crypto";
 import { expect, it } from "vitest";
 import { compress } from "../compression.ts";
 import type { Piece } from "./messages.ts";
-import { cloneSnapshot, PieceReader, type Snapshot, writePieces } from "./snapshot.ts";
+import {
+  type Batch,
+  cloneSnapshot,
+  linesOf,
+  PieceReader,
+  packBatches,
+  piecesOf,
+  type Snapshot,
+  writeLines,
+} from "./snapshot.ts";
 import { serialize } from "./state-slices.ts";
-import { repairTimers, setTimer } from "./timer-queue.ts";
 
 const snapshotOf = (state: object): Snapshot => ({
   state,
@@ -18,17 +26,23 @@ const snapshotOf = (state: object): Snapshot => ({
 const noise = (bytes: number) => createHash("shake128", { outputLength: bytes }).digest("base64");
 const pieceOf = (text: string): Piece => ({ type: "piece", text: `${text}\n` });
 
+const writePieces = (snapshot: Snapshot) => [...writeLines(snapshot)].flatMap(piecesOf);
+const batchesAt = (...times: number[]) =>
+  piecesOf(packBatches(times.map((nowMs) => JSON.stringify({ nowMs }))));
+
+/** Reads a state whose replay adds the time of each batch to a list. */
 function read(pieces: readonly Piece[]): Snapshot {
-  const reader = new PieceReader();
+  const reader = new PieceReader(({ state }, { nowMs }: Batch) => (state as number[]).push(nowMs));
   for (const piece of pieces) reader.read(piece);
   return reader.finish();
 }
 
 it("a state is sent in pieces that are short, but not empty", () => {
   const snapshot = snapshotOf([noise(200_000), "😀", noise(10)]);
-  const pieces = [...writePieces(snapshot)];
+  const pieces = writePieces(snapshot);
   for (const { text } of pieces) expect(text).toMatch(/^.{1,81920}$/s);
   expect(read(pieces)).toEqual(snapshot);
+  expect(linesOf(pieces.map(({ text }) => text))).toEqual([...writeLines(snapshot)]);
 });
 
 it("a state that repeats itself takes little room", () => {
@@ -41,6 +55,12 @@ it("a state that repeats itself takes little room", () => {
 
 it.each<[string, Piece[], string]>([
   ["nothing", [], "the data is incomplete"],
+  ["batches without a snapshot", batchesAt(1), "the data is incomplete"],
+  [
+    "a state, and then a damaged batch",
+    [...writePieces(snapshotOf([])), ...piecesOf(packBatches(["{"]))],
+    "JSON",
+  ],
   ["another value", [pieceOf(compress(`${serialize({})}\n`))], "the data is incomplete"],
   ["a damaged piece, and then a state", [pieceOf(compress("{\n")), ...writePieces(snapshotOf([]))], "JSON"],
   [
@@ -52,10 +72,7 @@ it.each<[string, Piece[], string]>([
   expect(() => read(pieces)).toThrow(new RegExp(`a state cannot be read: .*${reason}`));
 });
 
-it("timers are put in order again after an interruption", () => {
-  const { timers } = snapshotOf([]);
-  for (const atMs of [3, 1, 2]) setTimer(timers, { key: `${atMs}`, atMs, text: "", caller: "" });
-  timers.inOrder.shift();
-  repairTimers(timers);
-  expect(timers.inOrder.map(({ atMs }) => atMs)).toEqual([1, 2, 3]);
+it("the batches that follow a snapshot are applied to it in order", () => {
+  const pieces = [...writePieces(snapshotOf([0])), ...batchesAt(1, 2), ...batchesAt(3)];
+  expect(read(pieces).state).toEqual([0, 1, 2, 3]);
 });

@@ -45,20 +45,17 @@ it("different values have different digests", () => {
   expect(new Set(values.map((value) => digestOf([value]))).size).toBe(values.length);
 });
 
-it("the last step covers the earlier ones, and has the size", () => {
+it("the last step covers the earlier ones", () => {
   const stepsOf = (first: string) => [...digestSteps([first, "x".repeat(300_000), "end"])];
   const [one, other] = [stepsOf("ab"), stepsOf("ba")];
   expect(one.map(({ isLast }) => isLast)).toEqual([false, true]);
   expect(one[1]!.digest).not.toBe(other[1]!.digest);
-  expect(one[1]!.bytes).toBeCloseTo(300_000, -3);
 });
 
-it("an object that is reached on very many paths is walked and measured once", () => {
+it("an object that is reached on very many paths is walked once", () => {
   let shared: object = [];
   for (let level = 0; level < 100; level++) shared = [shared, shared];
-  const steps = [...digestSteps(shared)];
-  expect(steps).toHaveLength(1);
-  expect(steps[0]!.bytes).toBeLessThan(5000);
+  expect([...digestSteps(shared)]).toHaveLength(1);
 });
 
 it("a linked list is walked in steps", () => {
@@ -69,7 +66,7 @@ it("a linked list is walked in steps", () => {
 
 it("has the digest that other releases compare with", () => {
   const state = { text: "a", frozen: Object.freeze([1]), since: new Date(0) };
-  expect([...digestSteps(state)]).toEqual([{ digest: 2553755064, bytes: 117, isLast: true }]);
+  expect([...digestSteps(state)]).toEqual([{ digest: 2553755064, isLast: true }]);
 });
 
 it("walks an array as it was at the first step, and refuses what cannot be sent", () => {
@@ -79,8 +76,4 @@ it("walks an array as it was at the first step, and refuses what cannot be sent"
   state[1] = "changed";
   expect(steps.next().value?.digest).toBe(digest);
   expect(() => digestOf([Object.preventExtensions(Uint8Array.of(1))])).toThrow("not extensible");
-});
-
-it("does not count the further references to an object towards the size limit", () => {
-  expect(() => digestOf(new Array(10_000).fill(["x".repeat(16_000)]))).not.toThrow();
 });

@@ -1,99 +1,20 @@
 import { describe, expect, it } from "vitest";
-import { type CommandContext, MEMBERS_CHANGED, outlineOf, type ServiceDefinition } from "./definition.ts";
-import type { Piece } from "./messages.ts";
+import {
+  ABSENT,
+  type Context,
+  type Lines,
+  Machine,
+  ONE,
+  refuse,
+  TWO,
+  type Work,
+} from "../../test/list-machine.ts";
+import { MEMBERS_CHANGED, type ServiceDefinition } from "./definition.ts";
 import { MAX_BYTES } from "./protocol.ts";
-import { LAST_PIECE } from "./snapshot.ts";
-import { StateMachine } from "./state-machine.ts";
 import { deserialize, serialize } from "./state-slices.ts";
-import type { Effects, Prepare, Task, TaskResult } from "./tasks.ts";
-
-type Lines = unknown[];
-type Context = CommandContext<{ type: string; text?: unknown }>;
-type Work = (lines: Lines, context: Context) => unknown;
-
-/** The callers of the nodes 1, 2 and 3. Node 3 is no member. */
-const [ONE, TWO, ABSENT] = ["1.7.1", "2.7.1", "3.7.1"];
-
-/** A state machine in a round, whose state is a list. */
-class Machine {
-  readonly inner: StateMachine;
-  readonly view: Prepare["view"];
-  #work: Work = () => undefined;
-
-  constructor(options: Partial<ServiceDefinition<Lines>> = {}, guard?: StateMachine["guard"]) {
-    const definition: ServiceDefinition<Lines> = {
-      name: "lines",
-      id: 20,
-      initial: () => [],
-      commands: {
-        add: (lines, line: unknown) => lines.push(line),
-        work: (lines, _argument, context) => this.#work(lines, context),
-      },
-      ...options,
-    };
-    const erased = definition as unknown as ServiceDefinition;
-    this.inner = new StateMachine(erased, new Map(), guard);
-    const members = [1, 2].map((nodeId) => ({ nodeId, incarnation: 7 }));
-    this.view = { epochId: "epoch", members, operations: outlineOf(erased).operations };
-    this.start();
-  }
-
-  get lines(): object {
-    return this.inner.snapshot.state;
-  }
-
-  run<T extends Task>(task: T): TaskResult<T> {
-    return this.inner.run(task) as TaskResult<T>;
-  }
-
-  start(operations = this.view.operations): Effects {
-    return this.run({ type: "start", view: { ...this.view, operations }, nowMs: 0 });
-  }
-
-  call(text: string, caller = ONE, needsReply = true): Effects {
-    return this.run({ type: "command", text, caller, nowMs: 0, needsReply });
-  }
-
-  /** Runs a function as a command. */
-  do(work: Work, caller = ONE): Effects {
-    this.#work = work;
-    return this.call(`work ${serialize(undefined)}`, caller);
-  }
-
-  tick(nowMs: number): Effects {
-    return this.run({ type: "tick", nowMs });
-  }
-
-  pieces(initialAtMs?: number): Piece[] {
-    const pieces: Piece[] = [];
-    const task = { type: "write", ...(initialAtMs !== undefined && { initialAtMs }) } as const;
-    for (let piece = this.run(task); piece !== LAST_PIECE; piece = this.run(task))
-      pieces.push(piece as Piece);
-    this.run({ type: "reset" });
-    return pieces;
-  }
-
-  /** Prepares a state from these pieces of each part, or without any from its own. */
-  prepare(parts: Piece[][], version = 1, startMs = 0) {
-    for (const [source, pieces] of parts.entries())
-      for (const piece of pieces) this.run({ type: "read", source, piece });
-    const sources =
-      parts.length === 0
-        ? [{ source: null, members: [] }]
-        : parts.map((_, source) => ({ source, members: [source] }));
-    return this.run({ type: "prepare", parts: sources, version, view: this.view, startMs });
-  }
-
-  accept(parts: Piece[][], version?: number, startMs?: number): void {
-    expect(this.prepare(parts, version, startMs)).toEqual({ upgradeFailure: null });
-    this.run({ type: "accept" });
-  }
-}
+import type { Effects } from "./tasks.ts";
 
 const thrownBy = ({ reply }: Effects) => (reply?.kind === "thrown" ? deserialize(reply.text) : reply);
-const refuse = () => {
-  throw new Error("refused");
-};
 
 describe("a command", () => {
   it("has a reply only on its caller's node, and no other effects by itself", () => {
@@ -151,12 +72,6 @@ describe("a command", () => {
     ],
   ])("tells its caller of %s that it throws", (_, work, thrown) => {
     expect(thrownBy(new Machine().do(work))).toMatchObject(thrown);
-  });
-
-  it("fails if it is interrupted", () => {
-    expect(thrownBy(new Machine({}, () => undefined).do(refuse))).toMatchObject({
-      message: "the command was interrupted",
-    });
   });
 
   it("has a result of at most 1 MiB", () => {
@@ -247,7 +162,7 @@ describe("timers", () => {
     machine.do((_, { timers }) => ["fail", "sweep"].map((name) => timers.set(name, 1, name)));
     machine.start(["fail"]);
     expect(machine.tick(1).mistakes).toEqual([
-      expect.stringMatching(/^The command fail of a timer failed: refused at .*state-machine.test.\w+:\d+/),
+      expect.stringMatching(/^The command fail of a timer failed: refused at .*list-machine.\w+:\d+/),
       expect.stringContaining("sweep of a timer failed: Not all nodes"),
     ]);
   });
@@ -300,11 +215,6 @@ describe("callerLeft", () => {
 });
 
 describe("membersChanged", () => {
-  const startWith = (machine: Machine, nodeIds: number[], nowMs = 0) => {
-    const members = nodeIds.map((nodeId) => ({ nodeId, incarnation: 7 }));
-    return machine.run({ type: "start", view: { ...machine.view, members }, nowMs });
-  };
-
   it("runs before due timers and callerLeft, at the round's time and without a caller", () => {
     const machine = new Machine({
       callerLeft: (lines) => void lines.push("callerLeft"),
@@ -314,7 +224,7 @@ describe("membersChanged", () => {
       },
     });
     machine.do((_, { timers }) => timers.set("key", 5, "add", "timer"), TWO);
-    const { events } = startWith(machine, [1, 3], 10);
+    const { events } = machine.startWith([1, 3], 10);
     expect((machine.lines as Lines).slice(1)).toEqual([
       { joined: [3], left: [2], nodeId: 0, members: [1, 3], now: 10 },
       "timer",
@@ -328,14 +238,8 @@ describe("membersChanged", () => {
     [() => Promise.resolve(), "must be synchronous"],
   ])("is reported if it fails, and is not repeated (%#)", (membersChanged, text) => {
     const machine = new Machine({ membersChanged });
-    expect(startWith(machine, [1]).mistakes).toEqual([expect.stringContaining(text)]);
-    expect(startWith(machine, [1]).mistakes).toBeUndefined();
-  });
-
-  it("is guarded, and is not repeated after an interruption", () => {
-    const names: string[] = [];
-    new Machine({ membersChanged: refuse }, (name) => names.push(name)).start();
-    expect(names).toEqual(["membersChanged"]);
+    expect(machine.startWith([1]).mistakes).toEqual([expect.stringContaining(text)]);
+    expect(machine.startWith([1]).mistakes).toBeUndefined();
   });
 
   it.each(["membersChanged", MEMBERS_CHANGED])('cannot be called as "%s"', (name) => {
@@ -346,7 +250,7 @@ describe("membersChanged", () => {
   it("adds nothing to the snapshot of a service without it, even in a merge", () => {
     const machine = new Machine({ merge: ([first]) => first.state });
     machine.accept([machine.pieces(), machine.pieces()]);
-    startWith(machine, [1]);
+    machine.startWith([1]);
     expect(Object.keys(machine.inner.snapshot)).toEqual(["state", "version", "nowMs", "callers", "timers"]);
   });
 
@@ -360,122 +264,25 @@ describe("membersChanged", () => {
       [1, 3, 5, 6],
     ].map((nodeIds) => {
       const part = new Machine(options);
-      startWith(part, nodeIds);
+      part.startWith(nodeIds);
       return part.pieces();
     });
     const machine = new Machine(options);
     machine.accept(parts);
     machine.accept([machine.pieces()]);
-    startWith(machine, [1, 2, 3, 4]);
+    machine.startWith([1, 2, 3, 4]);
     expect(machine.lines).toEqual([{ joined: [2, 3, 4], left: [5, 6] }]);
   });
 });
 
-describe("a prepared state", () => {
-  function holding(...lines: unknown[]): Machine {
-    const machine = new Machine();
-    machine.do((state) => state.push(...lines));
-    return machine;
-  }
-
-  it("replaces the present one only when it is accepted", () => {
-    const machine = holding("own");
-    machine.prepare([holding("other").pieces()]);
-    expect(machine.lines).toEqual(["own"]);
-    machine.run({ type: "ping" });
-    machine.run({ type: "accept" });
-    expect(machine.lines).toEqual(["other"]);
-  });
-
-  it("has nothing of the pieces of an earlier round", () => {
-    const machine = new Machine();
-    machine.prepare([holding("earlier").pieces()]);
-    machine.run({ type: "reset" });
-    expect(() => machine.run({ type: "accept" })).toThrow("none is prepared");
-    machine.accept([holding("later").pieces()]);
-    expect(machine.lines).toEqual(["later"]);
-  });
-
-  it("cannot be made of no parts", () => {
-    const { inner, view } = new Machine();
-    const result = inner.run({ type: "prepare", parts: [], version: 1, view, startMs: 0 });
-    expect(result).toEqual({ failure: expect.stringContaining("no parts") });
-  });
-
-  it("passes once through each upgrade up to the round's version, at the round's time", () => {
-    const step = (lines: Lines, { now }: { now: number }) => [...lines, now];
-    const machine = new Machine({ version: 5, upgrades: { 2: step, 3: step, 5: step } });
-    machine.accept([holding().pieces()], 2, 20);
-    machine.accept([], 3, 10);
-    machine.accept([], 4, 40);
-    expect(machine.inner.snapshot).toMatchObject({ state: [20, 20], version: 4 });
-  });
-
-  it("is the node's own state, without a copy, if nothing is converted", () => {
-    const machine = holding(refuse);
-    machine.accept([]);
-    expect(machine.lines).toEqual([refuse]);
-  });
-
-  it.each<[string, (lines: Lines) => unknown]>([
-    ["refused", (lines) => lines.pop() && refuse()],
-    ["must return an object", () => null],
-    ["must return an object", () => "text"],
-    ["synchronous", () => Promise.resolve([])],
-    ["cannot be replicated", () => [refuse]],
-  ])('is the old one if an upgrade fails with "%s"', (text, upgrade) => {
-    const upgrades = { 2: (lines: Lines) => (lines.length === 0 ? lines : (upgrade(lines) as Lines)) };
-    const machine = new Machine({ version: 2, upgrades });
-    expect(machine.prepare([holding("line").pieces()], 2)).toEqual({
-      upgradeFailure: expect.stringContaining(text),
-      withStack: expect.stringContaining(text),
-    });
-    machine.run({ type: "accept" });
-    expect(machine.inner.snapshot).toMatchObject({ state: ["line"], version: 1 });
-  });
-
-  it("of several parts has their present callers, their timers, and the latest time", () => {
-    const parts = [ONE, TWO, ABSENT].map((caller, at) => {
-      const part = new Machine();
-      part.do(
-        (_, { timers }) => ["shared", caller].map((key) => timers.set(key, 100, "add", `${key} of ${at}`)),
-        caller,
-      );
-      part.tick([10, 30, 20][at]!);
-      return part.pieces();
-    });
-    const machine = new Machine({
-      merge: (all) => all.map(({ state, members }) => [...members, ...state]),
-      callerLeft: (lines) => void lines.push("left"),
-    });
-    machine.accept(parts);
-    expect(machine.inner.snapshot).toMatchObject({
-      state: [[0], [1], [2, "left"]],
-      nowMs: 30,
-      callers: new Set([ONE, TWO]),
-    });
-    machine.tick(100);
-    expect((machine.lines as Lines).slice(3)).toEqual([
-      `${ONE} of 0`,
-      `${TWO} of 1`,
-      `${ABSENT} of 2`,
-      "shared of 0",
-    ]);
-  });
-
-  it("of several parts needs merge", () => {
-    const pieces = holding().pieces();
-    expect(new Machine().prepare([pieces, pieces])).toEqual({
-      failure: expect.stringContaining("merge must return"),
-      withStack: expect.stringContaining("merge must return"),
-    });
-  });
-});
-
-it("no entry may change a state that is being written", () => {
+it("any other task abandons a serialization, so that no snapshot mixes two states", () => {
   const machine = new Machine();
-  machine.run({ type: "write" });
-  expect(() => machine.tick(1)).toThrow("invariant violated");
+  const write = () => machine.run({ type: "write" });
+  const before = write();
+  machine.call(`add ${serialize("a")}`);
+  const after = write();
+  expect([after, write()]).toEqual([{ line: expect.any(String) }, { line: null }]);
+  expect(after).not.toEqual(before);
 });
 
 describe("a walk over the state", () => {
@@ -488,6 +295,16 @@ describe("a walk over the state", () => {
     expect([first, step(machine), step(machine)]).toMatchObject([{ isLast: false }, { isLast: true }, first]);
     machine.run({ type: "reset" });
     expect(step(machine)).toEqual(first);
+  });
+
+  it("for the size is independent of the walk for the digest, and begins anew in each round", () => {
+    const machine = new Machine({ initial: () => new Array(30_000).fill("text") });
+    const measure = () => machine.run({ type: "measure" });
+    const first = measure();
+    step(machine);
+    expect([first, measure(), measure()]).toMatchObject([{ isLast: false }, { isLast: true }, first]);
+    machine.run({ type: "reset" });
+    expect(measure()).toEqual(first);
   });
 
   it("begins anew after a failure", () => {

@@ -15,7 +15,7 @@ function setUp(delayMs?: () => number) {
   }, delayMs);
   runner.start(
     {
-      completed: (result) => heard.push((result as Effects).reply?.text),
+      completed: (results) => heard.push(...results.map((result) => (result as Effects).reply?.text)),
       stalled: () => undefined,
       uncaught: (text) => heard.push(text),
       failed: (reason) => heard.push(reason),

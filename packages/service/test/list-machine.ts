@@ -1,0 +1,106 @@
+import { expect } from "vitest";
+import { type CommandContext, outlineOf, type ServiceDefinition } from "../src/defined/definition.ts";
+import type { Culprit, Piece } from "../src/defined/messages.ts";
+import { piecesOf } from "../src/defined/snapshot.ts";
+import { StateMachine } from "../src/defined/state-machine.ts";
+import { serialize } from "../src/defined/state-slices.ts";
+import type { Effects, Prepare, Task, TaskResult } from "../src/defined/tasks.ts";
+
+export type Lines = unknown[];
+export type Context = CommandContext<{ type: string; text?: unknown }>;
+export type Work = (lines: Lines, context: Context) => unknown;
+
+/** The callers of the nodes 1, 2 and 3. Node 3 is no member. */
+export const [ONE, TWO, ABSENT] = ["1.7.1", "2.7.1", "3.7.1"];
+
+/** A state machine in a round, whose state is a list. */
+export class Machine {
+  readonly inner: StateMachine;
+  readonly view: Prepare["view"];
+  #work: Work = () => undefined;
+
+  constructor(options: Partial<ServiceDefinition<Lines>> = {}, running?: StateMachine["running"]) {
+    const definition: ServiceDefinition<Lines> = {
+      name: "lines",
+      id: 20,
+      initial: () => [],
+      commands: {
+        add: (lines, line: unknown) => lines.push(line),
+        work: (lines, _argument, context) => this.#work(lines, context),
+      },
+      ...options,
+    };
+    const erased = definition as unknown as ServiceDefinition;
+    this.inner = new StateMachine(erased, new Map(), running);
+    const members = [1, 2].map((nodeId) => ({ nodeId, incarnation: 7 }));
+    this.view = { epochId: "epoch", members, operations: outlineOf(erased).operations };
+    this.start();
+  }
+
+  get lines(): object {
+    return this.inner.snapshot.state;
+  }
+
+  run<T extends Task>(task: T): TaskResult<T> {
+    return this.inner.run(task) as TaskResult<T>;
+  }
+
+  start(operations = this.view.operations): Effects {
+    return this.run({ type: "start", view: { ...this.view, operations }, culprits: [], nowMs: 0 });
+  }
+
+  startWith(nodeIds: number[], nowMs = 0, culprits: Culprit[] = []): Effects {
+    const members = nodeIds.map((nodeId) => ({ nodeId, incarnation: 7 }));
+    return this.run({ type: "start", view: { ...this.view, members }, culprits, nowMs });
+  }
+
+  call(text: string, caller = ONE, needsReply = true): Effects {
+    return this.run({ type: "command", text, caller, nowMs: 0, needsReply });
+  }
+
+  /** Runs a function as a command. */
+  do(work: Work, caller = ONE): Effects {
+    this.#work = work;
+    return this.call(`work ${serialize(undefined)}`, caller);
+  }
+
+  tick(nowMs: number): Effects {
+    return this.run({ type: "tick", nowMs });
+  }
+
+  pieces(initialAtMs?: number): Piece[] {
+    const pieces: Piece[] = [];
+    const task = { type: "write", ...(initialAtMs !== undefined && { initialAtMs }) } as const;
+    for (;;) {
+      const result = this.run(task);
+      if ("failure" in result) throw new Error(result.failure);
+      if (result.line === null) break;
+      pieces.push(...piecesOf(result.line));
+    }
+    this.run({ type: "reset" });
+    return pieces;
+  }
+
+  /** Prepares a state from these pieces of each part, or without any from its own. */
+  prepare(parts: Piece[][], version = 1, startMs = 0) {
+    for (const [source, pieces] of parts.entries())
+      for (const piece of pieces) this.run({ type: "read", source, piece });
+    const sources =
+      parts.length === 0
+        ? [{ source: null, members: [] }]
+        : parts.map((_, source) => ({ source, members: [source] }));
+    return this.run({ type: "prepare", parts: sources, version, view: this.view, startMs });
+  }
+
+  accept(parts: Piece[][], version?: number, startMs?: number): void {
+    expect(this.prepare(parts, version, startMs)).toEqual({
+      upgradeFailure: null,
+      isChanged: expect.any(Boolean),
+    });
+    this.run({ type: "accept" });
+  }
+}
+
+export const refuse = () => {
+  throw new Error("refused");
+};
