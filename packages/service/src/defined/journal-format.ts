@@ -104,11 +104,12 @@ export class JournalParser {
 
   /** Returns the text of a line, or null if the line names the format or belongs to a torn write. */
   #check(line: Uint8Array): string | null {
-    const checksum = checksumOfWholeLine(line);
-    if (checksum === null) {
+    const header = headerOf(line);
+    if (header === null || line.length !== header.lineBytes || line.includes(0)) {
       this.#invalid.push(line, Uint8Array.of(NEWLINE));
       return null;
     }
+    const { checksum } = header;
     const body = line.subarray(HEADER_BYTES);
     if (this.#invalid.length > 0 || checksum !== crc32(body, this.end.checksum)) throw this.#damage();
     const text = decodeText(body);
@@ -141,13 +142,7 @@ function isTorn(rest: Uint8Array): boolean {
   return rest.length === header.lineBytes + 1 && newlineAt === header.lineBytes && rest.includes(0);
 }
 
-/** Returns the checksum in the header of a line, or null if the line looks like the remains of a torn write. */
-function checksumOfWholeLine(line: Uint8Array): number | null {
-  const header = headerOf(line);
-  return header === null || line.length < header.lineBytes || line.includes(0) ? null : header.checksum;
-}
-
-/** `lineBytes` is the length that the line should have, without its newline. */
+/** Returns null for an invalid header. `lineBytes` is the length that the line should have, without its newline. */
 function headerOf(line: Uint8Array): { checksum: number; lineBytes: number } | null {
   const [, checksum, length = ""] = HEADER.exec(decodeText(line.subarray(0, HEADER_BYTES))) ?? [];
   if (checksum === undefined) return null;
