@@ -133,23 +133,6 @@ describe("commands and queries", () => {
     expect(await added).toBe(1);
     expect(await ring.on(3).all()).toEqual(["once"]);
   });
-
-  it("are not multicast while the state machine of another node is far behind", {
-    tags: "slow",
-  }, async () => {
-    const ring = JournalRing.formed();
-    ring.node(3).pass = () => undefined;
-    for (let megabytes = 0; megabytes < 17; megabytes++) await ring.on(1).cancel("x".repeat(1_000_000));
-    ring
-      .on(1)
-      .add("held back")
-      .catch(() => undefined);
-    await ring.requests(1);
-    expect(await ring.on(2).all()).toEqual([]);
-    ring.node(3).expireTimers();
-    ring.settle();
-    expect(await ring.on(2).add("goes on")).toBe(1);
-  });
 });
 
 describe("a call on a node without quorum", () => {

@@ -19,6 +19,7 @@ function withProcess(outline = OUTLINE) {
     start: (listener) => listeners.push(listener),
     commandTimeoutMs: 10_000,
     run: () => undefined,
+    fail: () => undefined,
     restart: () => orders.push("restart"),
     stop: () => orders.push("stop"),
   });
@@ -74,7 +75,9 @@ describe("the process of a service", () => {
   it("is not restarted if it ends while its node shuts down", async () => {
     const { engine, node, orders, start } = withProcess();
     const listener = start();
-    await engine.prepareStop();
+    const stopped = engine.prepareStop();
+    node.pass(0);
+    await stopped;
     listener.failed("It was killed.");
     node.pass(LONGEST_DELAY_MS);
     expect(orders).toEqual([]);
@@ -85,17 +88,19 @@ describe("the process of a service", () => {
     const listener = start();
     listener.failed("It was killed.");
     node.pass(LONGEST_DELAY_MS);
-    await engine.prepareStop();
+    const stopped = engine.prepareStop();
+    node.pass(0);
+    await stopped;
     listener.restarted();
     expect([orders, reason()]).toEqual([["restart"], "The node is shutting down."]);
   });
 });
 
 describe("an administrator's request to continue", () => {
-  /** Nodes 2 and 3 have restarted, and wait for node 1. */
+  /** Nodes 2 and 3 have lost their disks, and wait for node 1. */
   function waiting(): JournalRing {
     const ring = JournalRing.formed();
-    for (const nodeId of [2, 3]) ring.start(nodeId);
+    for (const nodeId of [2, 3]) ring.start(nodeId, { hasLostDisk: true });
     ring.form(2, 3);
     return ring;
   }

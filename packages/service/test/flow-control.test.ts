@@ -1,19 +1,29 @@
 import { csErrorCode } from "@corosync/ipc/internal";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { encodeCall, responseText } from "../src/client/call-queue.ts";
 import { encodeCommandHeader, MESSAGE } from "../src/defined/messages.ts";
 import { MAX_BYTES, REQUEST } from "../src/defined/protocol.ts";
 import { deserialize, serialize } from "../src/defined/state-slices.ts";
+import { TaskQueue } from "../src/defined/task-queue.ts";
 import { requestHeader } from "../src/index.ts";
-import { TestClient } from "../src/testing/index.ts";
+import { command, connect, countEvents, MEGABYTE, POSTPONED, resumeDisk } from "./direct-calls.ts";
 import { JournalRing, journal } from "./journal-ring.ts";
 
 const TRY_AGAIN = csErrorCode("CS_ERR_TRY_AGAIN");
 const add = () => encodeCall(REQUEST.command, `add ${serialize("line")}`, "add");
 const count = () => encodeCall(REQUEST.query, `count ${serialize(undefined)}`, "count");
 const wait = (reason: string) => encodeCall(REQUEST.wait, reason, "wait");
-const connect = (ring: JournalRing, nodeId: number) => new TestClient(ring.node(nodeId).engines[0]!);
 const backlogReports = (ring: JournalRing) => ring.messages(1, "backlog").map(({ message }) => message);
+
+/** Makes 4 MiB fill a backlog, which keeps the tests short. joining.test.ts checks the real limit. */
+function lowerBacklogLimit(): void {
+  const { addBacklog } = TaskQueue.prototype;
+  const spy = vi.spyOn(TaskQueue.prototype, "addBacklog");
+  spy.mockImplementation(function (this: TaskQueue, bytes) {
+    addBacklog.call(this, 16 * bytes);
+  });
+  onTestFinished(() => spy.mockRestore());
+}
 
 describe("while a member is far behind", () => {
   function congested(): JournalRing {
@@ -45,15 +55,21 @@ describe("a member that falls behind", () => {
   const COMMAND_TIMEOUT_MS = 10_000;
 
   function withFullBacklog(nodeIds: number[], ring = JournalRing.formed()): JournalRing {
+    lowerBacklogLimit();
     for (const nodeId of nodeIds) ring.stall(nodeId, "command");
-    const large = `cancel ${serialize("x".repeat(1_000_000))}`;
-    while (connect(ring, 1).ask(encodeCall(REQUEST.command, large, "cancel")) !== "later") ring.settle();
+    for (let count = 0; count < 5; count++) command(ring, 1, "cancel", MEGABYTE);
+    expect(command(ring, 1, "add", "held back")()).toBe(POSTPONED);
     return ring;
   }
 
-  it("holds up the others for command_timeout, and rejoins when it has caught up", {
-    tags: "slow",
-  }, async () => {
+  it("makes commands wait until it has caught up, but not queries", async () => {
+    const ring = withFullBacklog([3]);
+    expect(await ring.on(2).all()).toEqual([]);
+    ring.resume(3);
+    expect(await ring.on(2).add("goes on")).toBe(1);
+  });
+
+  it("holds up the others for command_timeout, and rejoins when it has caught up", async () => {
     const ring = withFullBacklog([3]);
     ring.pass(COMMAND_TIMEOUT_MS - 1);
     expect(connect(ring, 1).ask(add())).toBe("later");
@@ -68,7 +84,7 @@ describe("a member that falls behind", () => {
     expect([ring.status(3, "state"), ring.messages(1, "withdrawal")]).toEqual(["serving", []]);
   });
 
-  it("stays as long as most members are behind", { tags: "slow" }, () => {
+  it("stays as long as most members are behind", () => {
     const ring = withFullBacklog([2, 3]);
     ring.pass(COMMAND_TIMEOUT_MS);
     expect(ring.states).toEqual(["serving", "serving", "serving"]);
@@ -108,7 +124,7 @@ describe("a member that falls behind", () => {
     expect(ring.states).toEqual(["serving", "serving", "serving"]);
   });
 
-  it("stays if it is half of the members, or the only one", { tags: "slow" }, () => {
+  it("stays if it is half of the members, or the only one", () => {
     const ring = withFullBacklog([2], JournalRing.formed(journal(), [1, 2]));
     ring.form(1, 2);
     ring.pass(COMMAND_TIMEOUT_MS);
@@ -128,13 +144,13 @@ describe("a member that falls behind", () => {
 
   it.each(["stopped", "failed to write"])("does not rejoin when it catches up, if it has %s", (what) => {
     const ring = JournalRing.formed();
-    const writes = ring.startWithSlowDisk(3);
+    ring.disk(3).stall();
     ring.form(1, 2, 3);
-    ring.node(3).confirmsSafe = false;
     ring.stall(3, "ping");
     ring.reportStall(3);
     if (what === "stopped") void ring.node(3).engines[0]!.prepareStop!();
-    else writes.pop()!(new Error("EIO"));
+    else ring.disk(3).error = new Error("EIO");
+    resumeDisk(ring, 3);
     ring.reportStall(3);
     ring.resume(3);
     expect([ring.messages(1, "withdrawal").length, ring.messages(1, "rejoin")]).toEqual([2, []]);
@@ -160,8 +176,9 @@ describe("a node reports its backlog", () => {
       nowMs: 0,
       connection: 1,
     });
+    lowerBacklogLimit();
     ring.stall(1, "command");
-    ring.node(1).receive(1, MESSAGE.command, Buffer.concat([header.subarray()], 17 * 2 ** 20));
+    ring.node(1).receive(1, MESSAGE.command, Buffer.concat([header.subarray()], 5 * 2 ** 20));
     ring.settle();
     ring.form(1);
     expect(backlogReports(ring)).toEqual([{ type: "backlog", isFull: true }]);
@@ -170,8 +187,20 @@ describe("a node reports its backlog", () => {
   it("of events that wait to be written", async () => {
     const ring = JournalRing.formed(journal(), [1]);
     connect(ring, 1).ask(encodeCall(REQUEST.subscribe, "", "subscribe"));
-    await ring.on(1).announce(new Array(17).fill(["x".repeat(1_000_000)]));
+    lowerBacklogLimit();
+    await ring.on(1).announce(new Array(5).fill([MEGABYTE]));
     expect(backlogReports(ring)).toMatchObject([{ isFull: true }, { isFull: false }]);
+  });
+
+  it("of events that wait for the disks", () => {
+    const ring = JournalRing.formed();
+    const events = countEvents(ring, 1);
+    lowerBacklogLimit();
+    for (const nodeId of [2, 3]) ring.disk(nodeId).stall();
+    command(ring, 1, "announce", new Array(5).fill([MEGABYTE]));
+    expect(command(ring, 2, "add", "held back")()).toBe(POSTPONED);
+    resumeDisk(ring, 2);
+    expect([events(), command(ring, 2, "add", "goes on")()]).toEqual([5, 1]);
   });
 });
 

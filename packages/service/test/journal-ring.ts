@@ -172,6 +172,8 @@ export class JournalRing extends TestRing<TestNode> {
   isQuorate = (members: readonly number[]) => 2 * members.length > this.nodeIds.length;
   /** Decides whether a function hangs on a node. The node's state machine is then killed, as by `command_timeout`. */
   hangs: (nodeId: number, activity: Activity) => boolean = () => false;
+  /** Decides whether the service's process on a node dies in a function, as when the heap is exhausted. */
+  dies: (nodeId: number, activity: Activity) => boolean = () => false;
   readonly #disks = new Map<number, TestDisk>();
   readonly #runners = new Map<number, StallingRunner>();
   readonly #machines = new Map<number, StateMachine>();
@@ -227,6 +229,8 @@ export class JournalRing extends TestRing<TestNode> {
     const machine = new StateMachine(definition, settings, (activity) => {
       if (activity !== null && this.hangs(nodeId, activity))
         this.#runners.get(nodeId)!.fail("A function has hung.", { activity, hasHung: true });
+      else if (activity !== null && this.dies(nodeId, activity))
+        this.#runners.get(nodeId)!.fail("The service's process has died.", { activity, hasHung: false });
     });
     this.#machines.set(nodeId, machine);
     return machine;
@@ -389,6 +393,11 @@ export class JournalRing extends TestRing<TestNode> {
     this.settle();
   }
 
+  /** Lets time pass in steps of 250 ms, between which the nodes exchange their messages. */
+  run(ms: number): void {
+    for (let leftMs = ms; leftMs > 0; leftMs -= 250) this.pass(Math.min(leftMs, 250));
+  }
+
   override install(members: readonly number[], safe?: number) {
     const ring = super.install(members, safe);
     for (const nodeId of members) {
@@ -405,6 +414,12 @@ export class JournalRing extends TestRing<TestNode> {
     do {
       super.settle();
       for (const node of nodes) node.pass(0);
+      // A node without peers sends nothing when its round starts, but needs a token to commit the start.
+      if (nodes.every(({ sent }) => sent.length === 0))
+        for (const node of nodes) {
+          node.token();
+          node.pass(0);
+        }
     } while (nodes.some(({ sent }) => sent.length > 0));
   }
 }

@@ -104,10 +104,10 @@ describe("without requireQuorum, membersChanged", () => {
     expect(linesOfAll(ring)).toEqual(["- +1,2,3", "-3 +", "merged 1,2 and 3", "- +1,2,3"]);
   });
 
-  it("does not make the initial state of crashed nodes a part, or prefer it to that of a survivor", () => {
+  it("does not make the initial state of emptied nodes a part, or prefer it to that of a survivor", () => {
     const ring = JournalRing.formed(merging());
     ring.form(3);
-    for (const nodeId of [1, 2]) ring.start(nodeId);
+    for (const nodeId of [1, 2]) ring.start(nodeId, { hasLostDisk: true });
     for (const members of [[1], [2], [1, 2], [1], [1, 2], [1, 2, 3]]) ring.form(...members);
     expect(linesOfAll(ring)).toEqual(["- +1,2,3", "-1,2 +", "- +1,2"]);
   });
@@ -115,24 +115,22 @@ describe("without requireQuorum, membersChanged", () => {
   it("does not make an initial state a part if the nodes of the cluster are not known", async () => {
     const ring = JournalRing.formed(merging());
     await ring.on(1).add("line");
-    ring.start(3);
+    ring.start(3, { hasLostDisk: true });
     ring.setNodelist(3, []);
     ring.form(3);
     ring.form(1, 2, 3);
     expect(linesOfAll(ring)).toEqual(["- +1,2,3", "line", "-3 +3"]);
   });
 
-  it("does not keep the saved copy from being used after a power cut", async () => {
+  it("does not make the copies of nodes that start alone after a power cut into parts", async () => {
     const ring = JournalRing.formed(merging());
     await ring.on(1).add("saved");
-    await ring.stop(1, 2, 3);
-    await startAgain(ring, [1, 2, 3]);
     for (const nodeId of ring.nodeIds) await startAgain(ring, [nodeId]);
     await ring.formWithDisks(1, 2, 3);
-    expect(linesOfAll(ring)).toEqual(["- +1,2,3", "saved", "-1,2,3 +1,2,3"]);
+    expect(linesOfAll(ring)).toEqual(["- +1,2,3", "saved", "-1,2,3 +1", "- +2,3"]);
   });
 
-  it("does not make an outdated saved copy a part", async () => {
+  it("does not make the older copy of a restarted node a part", async () => {
     const ring = JournalRing.formed(merging());
     await ring.stop(3);
     ring.form(1, 2);

@@ -6,7 +6,6 @@ import { serialize } from "../src/defined/state-slices.ts";
 import { OutcomeUnknownError } from "../src/index.ts";
 import { TestClient } from "../src/testing/index.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
-import { changeStorage } from "./recovery-steps.ts";
 
 const FIRST_DELAY_MS = 250;
 const ALL_SERVING = ["serving", "serving", "serving"];
@@ -27,17 +26,6 @@ describe("a node whose process has ended", () => {
     ring.form(1, 2, 3);
     ring.pass(FIRST_DELAY_MS);
     expect(ring.states).toEqual(ALL_SERVING);
-  });
-
-  it("causes no report of a loss if it was interrupted like the others", async () => {
-    const ring = JournalRing.formed();
-    for (const nodeId of ring.nodeIds) ring.interruptsAt.set(nodeId, "slow");
-    ring.stall(3, "reset");
-    await expect(ring.on(1).add("slow")).rejects.toThrow(OutcomeUnknownError);
-    ring.killProcess(3);
-    ring.pass(FIRST_DELAY_MS);
-    expect(ring.states).toEqual(ALL_SERVING);
-    expect(ring.status(1, "problem")).not.toContain("may be lost");
   });
 
   it("is not made a member by a late introduction", () => {
@@ -91,56 +79,50 @@ describe("a node whose process has ended", () => {
   });
 });
 
-describe("a node that cannot write its record", () => {
-  /** Node 3 has withdrawn with its copy. The test finishes its further writes. */
-  function withdrawn() {
+describe("a node that cannot write its files", () => {
+  /** Node 3 has withdrawn with its copy, because it could not store the start of a round. */
+  function withdrawn(): JournalRing {
     const ring = JournalRing.formed();
-    const writes = ring.startWithSlowDisk(3);
+    ring.disk(3).error = new Error("EIO");
     ring.form(1, 2, 3);
-    writes.pop()!(new Error("EIO"));
-    ring.settle();
-    ring.pass(FIRST_DELAY_MS);
-    return { ring, writes };
+    return ring;
   }
 
   it("does not pause the others for as long as that fails", () => {
-    const { ring, writes } = withdrawn();
-    writes.pop()!(new Error("EIO"));
-    ring.settle();
-    expect(ring.states).toEqual(["serving", "serving", "stopped"]);
+    const ring = withdrawn();
+    ring.run(10_000);
+    expect([ring.states, ring.messages(1, "rejoin")]).toEqual([["serving", "serving", "stopped"], []]);
   });
 
-  it("is joining from its first good write until it is a member", () => {
-    const { ring, writes } = withdrawn();
+  it("is joining from the end of its delay until it is a member", () => {
+    const ring = withdrawn();
     ring.node(3).room = 0;
-    writes.pop()!();
+    ring.disk(3).error = null;
+    ring.run(2 * FIRST_DELAY_MS);
     expect(ring.status(3, "state")).toBe("joining");
     ring.forge(1, { type: "rejoin" });
     expect(ring.status(3, "state")).toBe("joining");
   });
 
-  it("ignores the end of a trial write once it has joined a new ring", () => {
-    const { ring, writes } = withdrawn();
+  it("rejoins once if a new ring forms between its first good write and the end of its delay", () => {
+    const ring = withdrawn();
+    ring.disk(3).error = null;
+    ring.pass(FIRST_DELAY_MS);
     ring.form(1, 2, 3);
-    for (const write of writes.splice(0)) write();
-    ring.settle();
-    expect([ring.states, ring.messages(3, "rejoin")]).toEqual([ALL_SERVING, []]);
+    ring.run(2000);
+    expect([ring.states, ring.messages(3, "rejoin").length]).toEqual([ALL_SERVING, 1]);
   });
 
   it("ends its open calls with the cause", async () => {
     const ring = JournalRing.formed();
-    let isFull = false;
-    changeStorage(ring, 1, (real) => ({
-      save: (text, done) => (isFull ? done(new Error("ENOSPC")) : real.save(text, done)),
-    }));
     ring.flows = false;
     const added = ring.on(1).add("unsent");
     await ring.requests(1);
     ring.node(1).sent.length = 0;
     ring.flows = true;
-    isFull = true;
+    ring.disk(1).error = new Error("ENOSPC");
     ring.form(1, 2, 3);
-    await expect(added).rejects.toThrow(/has stopped on this node.*ENOSPC/);
+    await expect(added).rejects.toThrow(/may have been applied.*ENOSPC/);
   });
 });
 
@@ -155,7 +137,7 @@ describe("while the members announce their copies", () => {
 
   it("no other message stands in for an announcement", () => {
     const ring = announcing();
-    ring.forge(2, { type: "accepted" });
+    ring.forge(2, { type: "stored", position: 1 });
     ring.resume(1);
     expect(ring.states).toEqual(ALL_SERVING);
   });
@@ -191,7 +173,7 @@ it("a node with an outdated copy is joining while it receives the state", async 
   await ring.on(1).add("line");
   ring.stall(3, "prepare");
   ring.form(1, 2, 3);
-  expect(ring.states).toEqual(["synchronizing", "synchronizing", "joining"]);
+  expect(ring.states).toEqual(["serving", "serving", "joining"]);
 });
 
 describe("without requireQuorum", () => {
@@ -278,7 +260,7 @@ describe("a node that sends no introduction", () => {
     const engine = ring.node(1).engines[0]!;
     for (const _ of ring.change(1, 2, 3))
       for (const reason of ["Node 2 is too new.", "It still is."]) engine.messageUnreadable?.(2, reason);
-    expect(ring.status(1, "problem")).toBe("Node 2 is too new.");
+    expect(ring.status(1, "problem")).toBe("Node 2 is too new. That node counts as absent.");
     expect(ring.status(1, "reason")).toContain("is waiting for node 2");
   });
 

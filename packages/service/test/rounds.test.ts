@@ -1,49 +1,33 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, it, vi } from "vitest";
+import { encodeMessage, MESSAGE } from "../src/defined/messages.ts";
 import { OutcomeUnknownError, type SetupContext } from "../src/index.ts";
+import { resumeDisk } from "./direct-calls.ts";
 import { concatenate, ignoringCallers, type Journal, JournalRing, journal } from "./journal-ring.ts";
 
 const recordOf = (ring: JournalRing, nodeId: number) => ring.node(nodeId).storage("journal").load();
 
 describe("while a member has not accepted the state", () => {
-  /** Node 3 joins, and takes no further step once node 1 has begun to send the state. */
-  async function joining() {
+  /** Node 3 joins, and takes no further step once it has received the state. */
+  async function joining(): Promise<JournalRing> {
     const ring = JournalRing.formed();
     await ring.on(1).add("line");
-    ring.start(3);
-    const before = ring.nodeIds.map((nodeId) => recordOf(ring, nodeId));
+    ring.start(3, { hasLostDisk: true });
     ring.stall(3, "prepare");
     ring.form(1, 2, 3);
-    return { ring, before };
+    return ring;
   }
 
-  it("no member records the epoch, and none serves", async () => {
-    const { ring, before } = await joining();
-    expect(ring.nodeIds.map((nodeId) => recordOf(ring, nodeId))).toEqual(before);
-    expect(ring.states).toEqual(["synchronizing", "synchronizing", "joining"]);
+  it("it records no epoch and does not serve, whatever the other members report", async () => {
+    const ring = await joining();
+    for (const sender of ring.nodeIds) ring.forge(sender, { type: "stored", position: 1 });
+    expect([recordOf(ring, 3), ring.status(3, "state")]).toEqual([null, "joining"]);
     ring.resume(3);
-    expect(ring.states).toEqual(["serving", "serving", "serving"]);
-    for (const nodeId of ring.nodeIds) expect(recordOf(ring, nodeId)).not.toBe(before[nodeId - 1]);
-  });
-
-  it.each(["accepted", "recorded"] as const)(
-    "a repeated %s does not stand in for its message",
-    async (type) => {
-      const { ring, before } = await joining();
-      for (const sender of [1, 1, 2, 2]) ring.forge(sender, { type });
-      expect(recordOf(ring, 1)).toBe(before[0]);
-      expect(ring.states).not.toContain("serving");
-    },
-  );
-
-  it.each(["accepted", "recorded"] as const)("it does nothing if all claim to have %s", async (type) => {
-    const { ring, before } = await joining();
-    for (const sender of ring.nodeIds) ring.forge(sender, { type });
-    expect([recordOf(ring, 3), ring.status(3, "state")]).toEqual([before[2], "joining"]);
+    expect([recordOf(ring, 3), ring.status(3, "state")]).toEqual([recordOf(ring, 1), "serving"]);
   });
 
   it("it does not accept it after the round has ended", async () => {
-    const { ring } = await joining();
+    const ring = await joining();
     ring.form(3);
     ring.resume(3);
     ring.form(3);
@@ -63,19 +47,19 @@ describe("while a member has not accepted the state", () => {
   });
 });
 
-it("no member serves until all have recorded the epoch", () => {
+it("no member serves until a majority has stored the round's start, and a repeated report counts once", () => {
   const ring = JournalRing.formed();
-  const writes = ring.startWithSlowDisk(3);
+  for (const nodeId of [2, 3]) ring.disk(nodeId).stall();
   ring.form(1, 2, 3);
+  ring.forge(1, { type: "stored", position: 1 });
   expect(ring.states).not.toContain("serving");
-  for (const write of writes) write();
-  ring.settle();
+  resumeDisk(ring, 2);
   expect(ring.states).toEqual(["serving", "serving", "serving"]);
 });
 
-it("a part in which a command was interrupted does not displace one that has acknowledged it", async () => {
+it("a part in which a command has hung does not displace one that has acknowledged it", async () => {
   const ring = JournalRing.formed(ignoringCallers(journal({ merge: concatenate })));
-  for (const nodeId of [1, 2]) ring.interruptsAt.set(nodeId, "slow");
+  ring.hangs = (nodeId, { type }) => nodeId !== 3 && type === "command";
   ring.flows = false;
   const answer = ring.on(3).add("slow");
   await ring.requests(1);
@@ -86,6 +70,7 @@ it("a part in which a command was interrupted does not displace one that has ack
   ring.form(1, 2);
   ring.form(3);
   expect(await answer).toBe(1);
+  ring.pass(250);
   ring.form(1, 2, 3);
   expect(await ring.on(1).all()).toEqual(["slow"]);
 });
@@ -93,81 +78,70 @@ it("a part in which a command was interrupted does not displace one that has ack
 describe("the write of a record", () => {
   const WRITE_LIMIT_MS = 15_000;
 
-  it("is counted once, even if its message is repeated", () => {
-    const ring = JournalRing.formed();
-    const writes = ring.startWithSlowDisk(3);
-    ring.form(1, 2, 3);
-    ring.forge(1, { type: "accepted" });
-    expect(writes).toHaveLength(1);
-  });
-
-  it("has no time limit in a ring of one", () => {
+  it("that takes long in a ring of one stops the service only until it has finished", () => {
     const ring = new JournalRing(journal(), [1]);
-    const writes = ring.startWithSlowDisk(1);
+    ring.disk(1).stall();
     ring.form(1);
     ring.pass(WRITE_LIMIT_MS);
-    writes[0]!();
-    ring.settle();
-    expect([ring.states, ring.errors(1)]).toEqual([["serving"], []]);
+    resumeDisk(ring, 1);
+    ring.pass(250);
+    expect(ring.states).toEqual(["serving"]);
   });
 
-  it("does not count against a node that waits for another", () => {
+  it("does not count against a node that waits for others", () => {
     const ring = JournalRing.formed();
-    ring.startWithSlowDisk(3);
+    for (const nodeId of [2, 3]) ring.disk(nodeId).stall();
     ring.form(1, 2, 3);
     ring.node(1).pass(WRITE_LIMIT_MS);
     expect(ring.errors(1)).toEqual([]);
   });
 
-  it("neither times out nor fails after its round has ended", () => {
+  it("is part of the round's start, which is not stored without it", () => {
     const ring = JournalRing.formed();
-    const writes = ring.startWithSlowDisk(3);
+    for (const nodeId of [2, 3]) vi.spyOn(ring.disk(nodeId).files, "save").mockReturnValue();
     ring.form(1, 2, 3);
-    ring.form(3);
-    ring.pass(WRITE_LIMIT_MS);
-    writes[0]!(new Error("EIO"));
-    expect(ring.errors(3)).toEqual([]);
+    expect(ring.states).not.toContain("serving");
   });
 
-  it("is not repeated while the nodelist stays the same", () => {
+  it("is not repeated while the nodelist stays the same", async () => {
     const ring = JournalRing.formed();
-    const writes = ring.startWithSlowDisk(3);
+    const save = vi.spyOn(ring.disk(3).files, "save");
     ring.form(1, 2, 3);
-    writes[0]!();
-    ring.settle();
-    expect([ring.status(3, "state"), writes.length]).toEqual(["serving", 1]);
+    await ring.on(3).add("line");
+    expect(save).toHaveBeenCalledTimes(1);
   });
 
-  it("has both nodelists until all members have recorded the new one", () => {
+  it("has both nodelists until a majority of each has recorded the new one", () => {
     const ring = JournalRing.formed();
-    const writes = ring.startWithSlowDisk(3);
     const listsOf = (nodeId: number) => JSON.parse(recordOf(ring, nodeId)!).voterLists;
-    for (const nodeId of ring.nodeIds) ring.setNodelist(nodeId, [1, 2, 3, 4]);
+    for (const nodeId of [2, 3]) ring.disk(nodeId).stall();
+    for (const nodeId of ring.nodeIds) ring.setNodelist(nodeId, [1, 2, 3, 4, 5]);
     ring.form(1, 2, 3);
-    expect(listsOf(1)).toMatchObject([{ length: 4 }, { length: 3 }]);
-    for (const write of writes) write();
-    ring.settle();
-    expect(listsOf(1)).toMatchObject([{ length: 4 }]);
+    resumeDisk(ring, 2);
+    expect(listsOf(1)).toMatchObject([{ length: 5 }, { length: 3 }]);
+    resumeDisk(ring, 3);
+    expect(listsOf(1)).toMatchObject([{ length: 5 }]);
   });
 });
 
 describe("a state transfer", () => {
-  async function withLargeState(): Promise<JournalRing> {
-    const ring = JournalRing.formed();
-    await ring.on(1).add(randomBytes(400_000).toString("base64"));
-    ring.start(3);
-    return ring;
+  /** Delivers the last announcement, and no message after that. Returns the pieces that node 1 has queued by then. */
+  function firstPieces(ring: JournalRing): unknown[] {
+    ring.stall(2, "reset");
+    ring.form(...ring.nodeIds);
+    vi.spyOn(ring, "settle").mockImplementationOnce(() => ring.node(2).pass(0));
+    ring.resume(2);
+    for (const message of ring.node(2).sent.splice(0)) ring.ringOf(2).log.push({ sender: 2, message });
+    for (const node of ring.nodes.values()) ring.catchUp(node);
+    return piecesQueued(ring);
   }
+  const piecesQueued = (ring: JournalRing) => ring.node(1).sent.filter(({ fn }) => fn === MESSAGE.piece);
 
   it("has three pieces under way, and ends with one empty piece", async () => {
-    const ring = await withLargeState();
-    ring.stall(2, "read");
-    ring.stall(1, "write");
-    ring.form(1, 2, 3);
-    ring.node(1).confirmsSafe = false;
-    ring.resume(1);
-    expect(ring.messages(1, "piece")).toHaveLength(3);
-    ring.node(1).confirmsSafe = true;
+    const ring = JournalRing.formed();
+    await ring.on(1).add(randomBytes(400_000).toString("base64"));
+    ring.start(3, { hasLostDisk: true });
+    expect(firstPieces(ring)).toHaveLength(3);
     ring.settle();
     expect(ring.states).toEqual(["serving", "serving", "serving"]);
     expect(
@@ -180,31 +154,36 @@ describe("a state transfer", () => {
     for (const nodeId of ring.nodeIds) ring.form(nodeId);
     await ring.on(1).add(randomBytes(400_000).toString("base64"));
     await ring.on(2).add("line");
-    ring.stall(1, "write");
-    ring.form(1, 2);
-    vi.spyOn(ring, "settle").mockImplementationOnce(() => ring.node(1).pass(0));
-    ring.resume(1);
-    expect(ring.node(1).sent).toHaveLength(3);
+    firstPieces(ring);
+    expect(ring.node(2).sent).not.toEqual([]);
+    for (const message of ring.node(2).sent) ring.node(1).deliver(2, message);
+    expect(piecesQueued(ring)).toHaveLength(3);
   });
 
-  it("is ended once, and takes no piece after its end", () => {
+  it("takes no piece after its end", () => {
     const ring = JournalRing.formed();
-    ring.startWithSlowDisk(3);
+    ring.start(3, { hasLostDisk: true });
+    ring.stall(3, "prepare");
     ring.form(1, 2, 3);
-    expect(ring.messages(1, "piece")).toHaveLength(2);
-    ring.forge(1, { type: "piece", text: "" });
-    expect(ring.errors(3)).toEqual([]);
+    for (const text of ["damaged\n", ""]) ring.forge(1, { type: "piece", text });
+    ring.resume(3);
+    expect([ring.status(3, "state"), ring.errors(3)]).toEqual(["serving", []]);
   });
 
-  it("that is damaged stops only the node that reads it", () => {
+  it("that is damaged stops only the node that reads it, which tries again", () => {
     const ring = JournalRing.formed();
-    ring.start(3);
-    ring.stall(1, "write");
-    ring.form(1, 2, 3);
-    ring.forge(1, { type: "piece", text: "damaged\n" });
-    ring.resume(1);
+    ring.start(3, { hasLostDisk: true });
+    firstPieces(ring);
+    const { fn, bytes } = encodeMessage(ring.messages(1, "announcement")[0]!, {
+      type: "piece",
+      text: "damaged\n",
+    });
+    ring.node(1).sent.unshift({ fn, bytes: bytes.subarray() });
+    ring.settle();
     expect(ring.states).toEqual(["serving", "serving", "stopped"]);
     expect(ring.status(3, "reason")).toContain("This node cannot load the service's state");
+    ring.pass(250);
+    expect(ring.status(3, "state")).toBe("serving");
   });
 
   it("gives merge the members of each part", async () => {
@@ -247,7 +226,10 @@ it.each([
   ["is not reported to a new node", true, 0],
 ])("an earlier loss %s", (_, hasLostDisk, count) => {
   const ring = JournalRing.formed();
-  for (const nodeId of [2, 3]) ring.start(nodeId);
+  for (const nodeId of [2, 3]) {
+    ring.disk(nodeId).changeJournal(() => null);
+    ring.start(nodeId);
+  }
   ring.form(2, 3);
   ring.node(2).map.setString("runtime.force_service.journal", "yes");
   ring.settle();
@@ -342,22 +324,4 @@ it("an administrator's request is ignored while the service serves", () => {
   ring.settle();
   expect(ring.node(1).log.at(-1)).toContain("is ignored");
   expect(ring.node(1).map.has("runtime.force_service.journal")).toBe(false);
-});
-
-describe("a clean stop", () => {
-  it("ends without a ring", async () => {
-    const engine = new JournalRing().node(1).engines[0]!;
-    await expect(engine.prepareStop?.()).resolves.toBeUndefined();
-  });
-
-  it("saves the copy if the ring ends before the withdrawal is delivered", async () => {
-    const ring = JournalRing.formed();
-    await ring.on(1).add("line");
-    const stopped = ring.node(1).engines[0]!.prepareStop?.();
-    ring.node(1).sent.length = 0;
-    ring.form(1, 2, 3);
-    await ring.settleUntil(() => ring.hasSavedCopy(1));
-    await stopped;
-    expect(await ring.on(2).context()).toMatchObject({ members: [2, 3] });
-  });
 });

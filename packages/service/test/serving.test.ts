@@ -1,13 +1,13 @@
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, vi } from "vitest";
 import { encodeCall } from "../src/client/call-queue.ts";
-import { NO_QUORUM } from "../src/defined/plan.ts";
+import { NO_QUORUM } from "../src/defined/newest-copy.ts";
 import { REQUEST } from "../src/defined/protocol.ts";
 import { serialize } from "../src/defined/state-slices.ts";
 import { OutcomeUnknownError } from "../src/index.ts";
 import { DefinedEngine } from "../src/internal.ts";
 import { TestClient } from "../src/testing/index.ts";
-import { eventsOf, JournalRing } from "./journal-ring.ts";
+import { concatenate, eventsOf, JournalRing, journal } from "./journal-ring.ts";
 
 const sendersOf = (ring: JournalRing, type: "tick" | "compare" | "callerLeft") =>
   ring.messages(1, type).map(({ sender }) => sender);
@@ -35,8 +35,10 @@ describe("ticks", () => {
   });
 
   it("are not awaited without a timer", () => {
-    const comparisonMs = 1000;
-    expect(JournalRing.formed().node(1).timers).toMatchObject([{ ms: comparisonMs }]);
+    const ring = JournalRing.formed();
+    // The state is compared and measured once.
+    ring.pass(1000);
+    expect([ring.node(1).timers, sendersOf(ring, "tick")]).toEqual([[], []]);
   });
 
   it("leave no timer behind when the round ends", async () => {
@@ -113,19 +115,6 @@ it("a command waits in its connection while the ring has no room", () => {
   const request = encodeCall(REQUEST.command, `add ${serialize("line")}`, "add");
   node.room = 0;
   expect(new TestClient(node.engines[0]!).ask(request)).toBe("later");
-});
-
-it("a copy counts only up to its first interruption, whose caller is told the cause", async () => {
-  const ring = JournalRing.formed();
-  for (const nodeId of ring.nodeIds) ring.interruptsAt.set(nodeId, nodeId === 1 ? "slow" : "slower");
-  ring.flows = false;
-  const outcomes = Promise.allSettled([ring.on(3).add("slow"), ring.on(3).add("slower")]);
-  await ring.requests(2);
-  ring.flows = true;
-  ring.settle();
-  const message = expect.stringContaining("It was interrupted.");
-  expect(await outcomes).toMatchObject([{ value: 1 }, { reason: { message } }]);
-  expect(await ring.on(1).all()).toEqual(["slow"]);
 });
 
 it("a query waits for the last of its caller's commands", async () => {
@@ -232,11 +221,10 @@ it("withheld events wait for a round whose start is safe", async () => {
   const events = await eventsOf(ring.on(1));
   ring.node(1).confirmsSafe = false;
   await ring.on(2).add("unconfirmed");
-  const writes = ring.startWithSlowDisk(3);
+  ring.stall(3, "reset");
   ring.form(1, 2, 3);
   ring.node(1).confirmsSafe = false;
-  writes[0]!();
-  ring.settle();
+  ring.resume(3);
   ring.form(1);
   await ring.on(1).subscribe();
   expect(events).toEqual([]);
@@ -318,8 +306,16 @@ describe("a comparison", () => {
 });
 
 describe("the collecting of commands", () => {
-  it("is left to the nodes without the caller or a subscriber", async () => {
+  const merging = () => JournalRing.formed(journal({ merge: concatenate }));
+
+  it("is not done with requireQuorum, where the caller waits for the other nodes' disks", async () => {
     const ring = JournalRing.formed();
+    await ring.on(2).add("line");
+    expect(ring.collecting).toEqual([]);
+  });
+
+  it("is left to the nodes without the caller or a subscriber", async () => {
+    const ring = merging();
     expect(ring.collecting).toEqual([]);
     await ring.on(3).subscribe();
     await ring.on(2).add("line");
@@ -327,21 +323,21 @@ describe("the collecting of commands", () => {
   });
 
   it("ends with a query", async () => {
-    const ring = JournalRing.formed();
+    const ring = merging();
     await ring.on(2).add("line");
     await ring.on(1).all();
     expect(ring.collecting).toEqual([3]);
   });
 
   it("is not done by the node that watches timers", async () => {
-    const ring = JournalRing.formed();
+    const ring = merging();
     await ring.on(2).later({ line: "due", ms: 100 });
     await ring.on(2).add("line");
     expect(ring.collecting).toEqual([3]);
   });
 
   it("does not give a new subscriber earlier events", async () => {
-    const ring = JournalRing.formed();
+    const ring = merging();
     ring.stall(3, "command");
     await ring.on(2).add("before");
     const events = await eventsOf(ring.on(3));

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { MESSAGE } from "../src/defined/messages.ts";
-import { concatenate, ignoringCallers, JournalRing, journal } from "./journal-ring.ts";
+import { concatenate, ignoringCallers, type Journal, JournalRing, journal } from "./journal-ring.ts";
 
 const mergingRing = () => JournalRing.formed(journal({ merge: concatenate }));
 
@@ -10,12 +10,12 @@ function piecesSent(ring: JournalRing): number {
 }
 
 describe("when the members change", () => {
-  it("a restarted node gets the state, and its initial state is not merged", async () => {
+  it("a node with an empty disk gets the state, and its initial state is not merged", async () => {
     const ring = mergingRing();
     // Random text is not compressed, and so takes several pieces.
     const long = `😀${randomBytes(200_000).toString("base64")}`;
     for (const line of [long, `x${long}`]) await ring.on(2).add(line);
-    ring.start(1, { settings: new Map([["line", "initial"]]) });
+    ring.start(1, { hasLostDisk: true, settings: new Map([["line", "initial"]]) });
     ring.form(1);
     ring.form(1, 2, 3);
     expect(await ring.on(1).all()).toEqual([long, `x${long}`]);
@@ -24,7 +24,7 @@ describe("when the members change", () => {
   it("the state travels after the synchronization", async () => {
     const ring = JournalRing.formed();
     await ring.on(1).add("line");
-    ring.start(3);
+    ring.start(3, { hasLostDisk: true });
     for (const _ of ring.change(1, 2, 3)) expect(piecesSent(ring)).toBe(0);
     expect(piecesSent(ring)).toBeGreaterThan(0);
   });
@@ -161,7 +161,7 @@ describe("a part that has run no command since the split", () => {
 
   it("is merged if the others have lost the common past", async () => {
     const ring = await split();
-    for (const nodeId of [1, 2]) ring.start(nodeId);
+    for (const nodeId of [1, 2]) ring.start(nodeId, { hasLostDisk: true });
     ring.form(1, 2);
     await ring.on(1).add("new");
     expect(await healed(ring)).toEqual(["new", "old"]);
@@ -238,22 +238,29 @@ describe("a class instance in the state", () => {
     expect(ring.status(2, "problem")).toBeUndefined();
   });
 
-  it("stops the service only on a node that joins", async () => {
+  it("reaches a node that joins, which replays the command", async () => {
     const ring = JournalRing.formed();
     await ring.on(1).addInstance();
-    ring.start(3);
+    ring.start(3, { hasLostDisk: true });
     ring.form(1, 2, 3);
-    await expect(ring.on(3).count()).rejects.toThrow(
-      "has stopped on this node. Node 1 cannot send its state.",
-    );
-    expect(await ring.on(1).add("line")).toBe(2);
+    expect(await ring.on(3).add("line")).toBe(2);
+  });
+
+  it("fails a merge that returns it, and the nodes keep their states", async () => {
+    const ring = JournalRing.formed(journal({ merge: () => ({ lines: [new (class Seat {})()] }) }));
+    ring.form(1);
+    ring.form(2, 3);
+    for (const nodeId of [1, 2]) await ring.on(nodeId).add(nodeId);
+    ring.form(1, 2, 3);
+    await expect(ring.on(1).all()).rejects.toThrow(/cannot be merged: .*an instance of Seat/);
+    expect([ring.linesOf(1), await ring.on(2).all()]).toEqual([[1], [2]]);
   });
 });
 
 it("a node that joins gets the state unchanged", async () => {
   const ring = JournalRing.formed();
   await ring.on(1).add(Object.assign([1], { total: 1 }));
-  ring.start(3);
+  ring.start(3, { hasLostDisk: true });
   ring.form(1, 2, 3);
   expect(await ring.on(3).all()).toHaveProperty("0.total", 1);
 });
@@ -269,6 +276,19 @@ describe("the comparison of states", () => {
     expect(await ring.on(1).all()).toEqual(["b", "a"]);
   });
 
+  it.each([1, 3])("repairs node %i so that the repair outlasts a crash of all nodes", async (nodeId) => {
+    let runs = 0;
+    // The result of this command depends on more than its argument, so a replay gives yet another state.
+    const draw = ({ lines }: Journal) => lines.push(++runs === nodeId || runs > 3 ? `odd ${runs}` : "common");
+    const ring = JournalRing.formed(journal({ timerCommands: { draw } }));
+    await ring.on(1).later({ line: "draw", ms: 1, command: "draw" });
+    for (const ms of [1, 1000]) ring.pass(ms);
+    expect(ring.status(2, "problem")).toContain(`The state on node ${nodeId} differed`);
+    await ring.on(2).add("after");
+    for (const each of ring.nodeIds) ring.start(each);
+    for (const each of ring.nodeIds) expect(ring.linesOf(each)).toEqual(["common", "after"]);
+  });
+
   it("takes a constant of the module for equal to the clone in a received state", async () => {
     const plan = Object.freeze({ seats: 1 });
     const ring = JournalRing.formed(
@@ -279,7 +299,7 @@ describe("the comparison of states", () => {
       for (const ms of [1, 1000]) ring.pass(ms);
     };
     await signUp();
-    ring.start(3);
+    ring.start(3, { hasLostDisk: true });
     ring.form(1, 2, 3);
     await signUp();
     expect(await ring.on(3).count()).toBe(2);
@@ -294,18 +314,19 @@ describe("the comparison of states", () => {
     return ring;
   }
 
-  const bytesOf = (ring: JournalRing) =>
-    ring.node(2).map.number("runtime.defined_services.journal.bytes", "u32");
+  /** The steps of one walk are 300 ms apart. */
+  const isWalking = (ring: JournalRing) => ring.node(2).timers.some(({ ms }) => ms === 300);
 
   it("walks over a large state in steps, between which commands change it", async () => {
     const ring = await walking();
     let steps = 0;
-    for (; bytesOf(ring) === 0; steps++) {
+    for (; isWalking(ring) && steps < 100; steps++) {
       await ring.on(1 + (steps % 3)).removeLast();
       await ring.on(1).add([steps]);
       ring.pass(300);
     }
     expect(steps).toBeGreaterThan(2);
+    expect(steps).toBeLessThan(100);
     expect(ring.errors(1)).toEqual([]);
   });
 
@@ -318,9 +339,11 @@ describe("the comparison of states", () => {
 
   it("begins anew for all when a node joins during a walk", async () => {
     const ring = await walking();
-    ring.start(2);
+    ring.start(2, { hasLostDisk: true });
     ring.form(1, 2, 3);
-    while (bytesOf(ring) === 0) ring.pass(300);
+    ring.pass(1000);
+    expect(isWalking(ring)).toBe(true);
+    while (isWalking(ring)) ring.pass(300);
     expect(ring.errors(1)).toEqual([]);
   });
 

@@ -1,7 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { NO_QUORUM } from "../src/defined/plan.ts";
+import { NO_QUORUM } from "../src/defined/newest-copy.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
-import { changeStorage } from "./recovery-steps.ts";
 
 const SYNCHRONIZED = expect.objectContaining({ type: "synchronized" });
 const unavailable = (reason: string) => ({ type: "unavailable", reason: expect.stringContaining(reason) });
@@ -66,25 +65,21 @@ describe("a subscriber gets unavailable", () => {
     expect(await heard()).toEqual([SYNCHRONIZED]);
   });
 
-  it("when the process falls behind, after the synchronized of a round that the process has not begun", async () => {
+  it("when the process falls behind, and no synchronized for a round that the process has not begun", async () => {
     const ring = JournalRing.formed();
     const heard = await listen(ring, 1);
     ring.stall(1, "start");
     ring.form(1, 2, 3);
     ring.reportStall(1);
-    expect(await heard()).toEqual([SYNCHRONIZED, unavailable("")]);
+    expect(await heard()).toEqual([unavailable("")]);
     ring.resume(1);
     expect(await heard()).toEqual([SYNCHRONIZED]);
   });
 
   it("when its node withdraws because its disk has failed", async () => {
     const ring = JournalRing.formed();
-    let error: Error | null = null;
-    changeStorage(ring, 1, (real) => ({
-      save: (text, done) => (error ? done(error) : real.save(text, done)),
-    }));
     const heard = await listen(ring, 1);
-    error = new Error("EIO");
+    ring.disk(1).error = new Error("EIO");
     ring.form(1, 2, 3);
     expect(await heard()).toEqual([unavailable("EIO")]);
   });
@@ -151,18 +146,18 @@ describe("a subscriber gets only synchronized", () => {
 
 it("a round that starts to serve after its node has lost quorum sends no synchronized", async () => {
   const ring = JournalRing.formed();
-  const writes = ring.startWithSlowDisk(3);
   const heard = await listen(ring, 1);
+  for (const nodeId of [2, 3]) ring.disk(nodeId).stall();
   ring.form(1, 2, 3);
-  writes[0]!();
+  ring.disk(3).resume();
   ring.flows = false;
-  // The last `recorded` is ordered before the request for another round.
-  const recorded = ring
+  // The report that commits the round's start is ordered before the request for another round.
+  const stored = ring
     .node(3)
     .sent.splice(0)
     .map((message) => ({ sender: 3, message }));
   ring.node(1).quorum.suspend();
-  ring.ringOf(1).log.push(...recorded);
+  ring.ringOf(1).log.push(...stored);
   ring.settle();
   expect(await heard()).toEqual([unavailable(NO_QUORUM)]);
 });
@@ -170,11 +165,10 @@ it("a round that starts to serve after its node has lost quorum sends no synchro
 it("a round whose ring ends before its start is safe sends no synchronized", async () => {
   const ring = JournalRing.formed();
   const heard = await listen(ring, 1);
-  const writes = ring.startWithSlowDisk(3);
+  ring.stall(3, "reset");
   ring.form(1, 2, 3);
   ring.node(1).confirmsSafe = false;
-  writes[0]!();
-  ring.settle();
+  ring.resume(3);
   ring.form(1);
   expect(await heard()).toEqual([unavailable(NO_QUORUM)]);
 });

@@ -60,7 +60,8 @@ it.each([false, true])(
     ring.form(1);
     await ring.on(1).add("alone");
     ring.form(1, 2, 3);
-    expect(await ring.on(1).all()).toEqual(["before", "alone"]);
+    const ownLines = hasLostDisk ? ["alone"] : ["before", "alone"];
+    expect(await ring.on(1).all()).toEqual(["before", ...ownLines]);
   },
 );
 
@@ -113,4 +114,27 @@ it("an upgrade that throws leaves the state and its version as they were", async
   );
   expect(await ring.on(1).context()).toMatchObject({ version: 1 });
   expect(await ring.on(1).all()).toEqual(["line"]);
+});
+
+it("an upgraded state is on disk, and is not upgraded again after a crash of all nodes", async () => {
+  const { ring, install } = ringBefore();
+  await ring.on(1).add("before");
+  for (const nodeId of ring.nodeIds) install(nodeId);
+  await ring.on(1).add("after");
+  for (const nodeId of ring.nodeIds) ring.start(nodeId);
+  for (const nodeId of ring.nodeIds) expect(ring.linesOf(nodeId)).toEqual(["before!", "after"]);
+});
+
+it("a node that joins in the round of the upgrade gets the upgraded state", async () => {
+  const { ring, install } = ringBefore();
+  await ring.on(1).add("before");
+  for (const nodeId of [1, 2]) install(nodeId);
+  ring.start(3, { hasLostDisk: true });
+  ring.form(1, 2, 3);
+  await ring.on(1).add("after");
+  ring.start(3);
+  expect([ring.linesOf(3), ring.linesOf(1)]).toEqual([
+    ["before!", "after"],
+    ["before!", "after"],
+  ]);
 });

@@ -1,0 +1,54 @@
+/** Calls a service without promises, so that a test can tell at any point whether an answer has arrived. */
+import { encodeCall, responseText } from "../src/client/call-queue.ts";
+import { REQUEST } from "../src/defined/protocol.ts";
+import { deserialize, serialize } from "../src/defined/state-slices.ts";
+import { TestClient } from "../src/testing/index.ts";
+import type { JournalRing } from "./journal-ring.ts";
+
+export const UNANSWERED = Symbol("unanswered");
+/** The node has left the request in its connection. */
+export const POSTPONED = Symbol("postponed");
+/** An argument of about 1 MB. The command `cancel` takes it without changing the state. */
+export const MEGABYTE = "x".repeat(1_000_000);
+
+/** Returns the call's result, the error that its client would throw, `UNANSWERED` or `POSTPONED`. */
+type Answer = () => unknown;
+
+export const connect = (ring: JournalRing, nodeId: number) => new TestClient(ring.node(nodeId).engines[0]!);
+
+/** Sends a command on a new connection, and settles the ring if its messages flow. */
+export function command(ring: JournalRing, nodeId: number, name: string, argument?: unknown): Answer {
+  return call(ring, nodeId, encodeCall(REQUEST.command, `${name} ${serialize(argument)}`, name));
+}
+
+export function query(ring: JournalRing, nodeId: number, name: string): Answer {
+  return call(ring, nodeId, encodeCall(REQUEST.query, `${name} ${serialize(undefined)}`, name));
+}
+
+/** Subscribes on a node. Returns a function that counts the events `added` which the node has sent since. */
+export function countEvents(ring: JournalRing, nodeId: number): () => number {
+  const client = connect(ring, nodeId);
+  client.ask(encodeCall(REQUEST.subscribe, "", "subscribe"));
+  ring.settle();
+  return () => client.events.filter((event) => Buffer.from(event.copy()).includes('"added"')).length;
+}
+
+function call(ring: JournalRing, nodeId: number, request: Uint8Array): Answer {
+  const client = connect(ring, nodeId);
+  if (client.ask(request) === "later") return () => POSTPONED;
+  if (ring.flows) ring.settle();
+  return () => {
+    if (client.responses.length === 0) return UNANSWERED;
+    try {
+      return deserialize(responseText(client.lastResponse(), "call"));
+    } catch (error) {
+      return error;
+    }
+  };
+}
+
+/** Lets a stalled disk finish its writes. */
+export function resumeDisk(ring: JournalRing, nodeId: number): void {
+  ring.disk(nodeId).resume();
+  ring.settle();
+}

@@ -1,0 +1,162 @@
+import { describe, expect, it, vi } from "vitest";
+import { command, MEGABYTE, query, resumeDisk } from "./direct-calls.ts";
+import { concatenate, JournalRing, journal } from "./journal-ring.ts";
+
+/** A snapshot is due after the state machine has worked for this long. */
+const WORK_MS = 60_000;
+
+/** Adds a line with a command that takes so long that a snapshot is due on these nodes. */
+function addSlowLine(ring: JournalRing, nodeIds = ring.nodeIds, ms = WORK_MS): void {
+  for (const nodeId of nodeIds) ring.stall(nodeId, "command");
+  command(ring, nodeIds[0]!, "add", "slow");
+  for (const nodeId of nodeIds) ring.node(nodeId).nowMs += ms;
+  for (const nodeId of nodeIds) ring.node(nodeId).timers = [];
+  for (const nodeId of nodeIds) ring.resume(nodeId);
+}
+
+/** Returns a function that counts how often each node has replaced its journal since this call. */
+function countSnapshots(ring: JournalRing): () => number[] {
+  const spies = ring.nodeIds.map((nodeId) => vi.spyOn(ring.disk(nodeId).journal, "replace"));
+  return () => spies.map(({ mock }) => mock.calls.length);
+}
+
+function linesAfterCrash(ring: JournalRing, nodeId: number): unknown[] {
+  ring.start(nodeId);
+  expect(ring.errors(nodeId)).toEqual([]);
+  return ring.linesOf(nodeId);
+}
+
+/** Sends commands until the journals have grown by more than 8 MiB. */
+function growJournals(ring: JournalRing): void {
+  for (let count = 0; count < 9; count++) expect(command(ring, 2, "cancel", MEGABYTE)()).toBe(false);
+}
+
+describe("a snapshot", () => {
+  it("replaces a journal that has grown, and later commands are appended to it", () => {
+    const ring = JournalRing.formed(journal(), [2]);
+    command(ring, 2, "add", "before");
+    growJournals(ring);
+    // The only node postpones its snapshot until the snapshot is overdue.
+    growJournals(ring);
+    command(ring, 2, "add", "after");
+    expect(ring.disk(2).journal.bytes!.length).toBeLessThan(3 * MEGABYTE.length);
+    expect(linesAfterCrash(ring, 2)).toEqual(["before", "after"]);
+  });
+
+  it.each([journal(), journal({ merge: concatenate })])(
+    "is taken by one member at a time, while the other members serve (%#)",
+    (service) => {
+      const ring = JournalRing.formed(service);
+      const snapshots = countSnapshots(ring);
+      for (const nodeId of ring.nodeIds) ring.stall(nodeId, "write");
+      growJournals(ring);
+      const turns: number[] = [];
+      for (const count of [1, 2, 3]) {
+        const pausing = ring.nodeIds.filter((nodeId) => ring.isStalled(nodeId));
+        expect(pausing).toHaveLength(1);
+        const [nodeId] = pausing as [number];
+        turns.push(nodeId);
+        expect(command(ring, (nodeId % 3) + 1, "add", count)()).toBe(count);
+        ring.resume(nodeId);
+        command(ring, nodeId, "context");
+      }
+      expect([turns.sort(), snapshots()]).toEqual([ring.nodeIds, [1, 1, 1]]);
+      for (const nodeId of ring.nodeIds) expect(linesAfterCrash(ring, nodeId)).toEqual([1, 2, 3]);
+    },
+  );
+
+  it("is taken after slow commands, although the journal is small", () => {
+    const ring = JournalRing.formed();
+    const snapshots = countSnapshots(ring);
+    addSlowLine(ring);
+    expect(snapshots()).toEqual([1, 1, 1]);
+  });
+
+  it("waits while a node is receiving the state", () => {
+    const ring = JournalRing.formed(journal(), [1, 2, 3, 4, 5]);
+    ring.start(5, { hasLostDisk: true });
+    ring.stall(5, "prepare");
+    ring.form(...ring.nodeIds);
+    const snapshots = countSnapshots(ring);
+    addSlowLine(ring, [1]);
+    expect(snapshots()[0]).toBe(0);
+    ring.resume(5);
+    command(ring, 1, "context");
+    expect(snapshots()[0]).toBe(1);
+  });
+
+  it("waits until it is overdue if the majority needs its node", () => {
+    const ring = JournalRing.formed();
+    ring.form(1, 2);
+    const snapshots = countSnapshots(ring);
+    addSlowLine(ring, [1]);
+    expect(snapshots()).toEqual([0, 0, 0]);
+    addSlowLine(ring, [1]);
+    expect(snapshots()).toEqual([1, 0, 0]);
+  });
+
+  it("does not pause the majority that is left beside a stalled disk", () => {
+    const ring = JournalRing.formed();
+    ring.disk(3).stall();
+    ring.stall(1, "write");
+    growJournals(ring);
+    expect(command(ring, 2, "add", "line")()).toBe(1);
+  });
+
+  it("passes the turn on when its node's process is killed, and loses nothing", () => {
+    const ring = JournalRing.formed();
+    const snapshots = countSnapshots(ring);
+    ring.stall(1, "write");
+    growJournals(ring);
+    command(ring, 2, "add", "line");
+    ring.killProcess(1);
+    ring.pass(250);
+    for (let count = 0; count < 2; count++) command(ring, 2, "context");
+    expect([snapshots().slice(1), query(ring, 1, "all")()]).toEqual([[1, 1], ["line"]]);
+  });
+});
+
+describe("a snapshot that fails loses nothing", () => {
+  it("if the disk has no room for it, and is not repeated at once", () => {
+    const ring = JournalRing.formed();
+    const replace = vi.spyOn(ring.disk(1).journal, "replace");
+    replace.mockImplementation((_chunks, done) => done(new Error("ENOSPC")));
+    addSlowLine(ring);
+    expect(command(ring, 1, "add", "after")()).toBe(2);
+    expect(replace).toHaveBeenCalledTimes(1);
+    expect(ring.node(1).log.at(-1)).toContain("A snapshot cannot be written");
+    expect(linesAfterCrash(ring, 1)).toEqual(["slow", "after"]);
+  });
+
+  it("if the state cannot be serialized", () => {
+    const ring = JournalRing.formed();
+    const snapshots = countSnapshots(ring);
+    command(ring, 1, "addInstance");
+    addSlowLine(ring);
+    expect([command(ring, 1, "add", "after")(), snapshots()]).toEqual([3, [0, 0, 0]]);
+    expect(linesAfterCrash(ring, 1)).toEqual([{}, "slow", "after"]);
+  });
+
+  it("if a new ring cancels it", () => {
+    const ring = JournalRing.formed();
+    ring.stall(1, "write");
+    growJournals(ring);
+    command(ring, 2, "add", "before");
+    ring.form(1, 2, 3);
+    ring.resume(1);
+    expect(command(ring, 1, "add", "after")()).toBe(2);
+    expect(linesAfterCrash(ring, 1)).toEqual(["before", "after"]);
+  });
+
+  it("if its node crashes before the disk has it", () => {
+    const ring = JournalRing.formed();
+    ring.stall(1, "write");
+    command(ring, 2, "add", "before");
+    growJournals(ring);
+    ring.disk(1).stall();
+    ring.resume(1);
+    ring.disk(1).dropWrites();
+    resumeDisk(ring, 1);
+    expect(linesAfterCrash(ring, 1)).toEqual(["before"]);
+  });
+});
