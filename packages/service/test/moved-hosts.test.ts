@@ -1,13 +1,9 @@
 import { describe, expect, it } from "vitest";
 import type { OtherFile } from "../src/index.ts";
-import { concatenate, JournalRing, journal } from "./journal-ring.ts";
-import { diskWith, force, movedDisk, startAgain } from "./recovery-steps.ts";
+import { JournalRing, journal } from "./journal-ring.ts";
+import { diskWith, force, KINDS, movedDisk, startAgain } from "./recovery-steps.ts";
 
 type Service = ReturnType<typeof journal>;
-const KINDS = [
-  { kind: "with requireQuorum", service: journal({ onLoss: "wait" }) },
-  { kind: "without requireQuorum", service: journal({ merge: concatenate }) },
-];
 
 /** A cluster of `founders` that has served, and whose nodelist then grows to `nodeIds`. */
 async function production(service: Service, founders: number[], nodeIds: number[]): Promise<JournalRing> {
@@ -40,7 +36,7 @@ describe.each(KINDS)("$kind, a host from another cluster", ({ service }) => {
     await ring.formWithDisks(1, 2, 3);
     expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
     expect(ring.status(3, "problem")).toMatch(
-      /Rename the files only if they hold this cluster's data.* to journal and journal\.snapshot.*: service_journal_3@staging\.snapshot\.$/,
+      /Rename the files only if they hold this cluster's data.* to journal, keeping the suffix \.journal or \.snapshot.*: service_journal_3@staging\.journal\.$/,
     );
     expect([...ring.errors(1), ...ring.errors(2)]).toEqual([]);
     const logged = ring.errors(3).map((line) => line.replace(/^.*?Service journal: /, ""));
@@ -70,7 +66,7 @@ describe.each(KINDS)("$kind, a host from another cluster", ({ service }) => {
     await ring.stop(1, 2, 3);
     await startAgain(ring, [1, 2, 3]);
     expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
-    expect(ring.status(3, "problem")).toContain("service_journal_3@staging.snapshot");
+    expect(ring.status(3, "problem")).toContain("service_journal_3@staging.journal");
   });
 });
 
@@ -97,7 +93,7 @@ it("the report of foreign files is logged in lines that the daemon's log does no
     expect.stringMatching(
       /Rename the files only if they hold this cluster's data.*unless another node uses them\.$/,
     ),
-    expect.stringContaining(`${recordOf("b")} and ${recordOf("b")}.snapshot.`),
+    expect.stringContaining(`${recordOf("b")}, keeping the suffix .journal or .snapshot.`),
     expect.stringContaining(`The unused files in the state directory are: ${file.name}.`),
   ]);
 });
@@ -115,7 +111,7 @@ it("with requireQuorum, a cluster that has only files of another identity waits 
 
 describe("with requireQuorum, a cluster whose records all count as copies", () => {
   async function restartWith(otherFileOf: (nodeId: number) => OtherFile): Promise<JournalRing> {
-    const ring = JournalRing.formed();
+    const ring = JournalRing.formed(journal({ onLoss: "continue" }));
     await ring.on(1).add("outdated");
     await ring.stop(1, 2, 3);
     for (const nodeId of ring.nodeIds) {
@@ -209,13 +205,15 @@ describe("a state whose start was forced", () => {
   it.each(["is running", "has restarted"])("replaces that of the absent node, which %s", async (how) => {
     const ring = JournalRing.formed(journal(), [1, 2]);
     await ring.on(1).add("old");
+    // The record remains, and so does the cluster id.
+    ring.disk(1).changeJournal(() => null);
     if (how === "has restarted") {
       await ring.stop(2);
       ring.start(2);
     }
     ring.isQuorate = (members) => members.includes(1);
     await ring.formWithDisks(2);
-    ring.start(1, { hasLostDisk: true });
+    ring.start(1);
     ring.form(1);
     force(ring, 1);
     await ring.on(1).add("new");
@@ -326,17 +324,25 @@ describe("a state directory with the files of another node id", () => {
   });
 
   it("does not keep the service from reporting a loss if those nodes have their records", async () => {
-    const ring = await production(journal(), [1, 2], [1, 2, 3]);
-    for (const nodeId of [1, 2]) ring.start(nodeId);
+    const ring = await production(journal({ onLoss: "continue" }), [1, 2], [1, 2, 3]);
+    for (const nodeId of [1, 2]) {
+      ring.disk(nodeId).changeJournal(() => null);
+      ring.start(nodeId);
+    }
     startWithFilesOf(ring, 3, 1);
     ring.form(1, 2, 3);
+    expect(ring.status(1, "problem")).toContain("may be lost");
     expect(ring.states).toEqual(["serving", "serving", "serving"]);
   });
 
   it("does not keep the service from reporting a loss if the node has its own record too", () => {
-    const ring = JournalRing.formed();
-    for (const nodeId of ring.nodeIds) startWithFilesOf(ring, nodeId, 7, { isEmpty: false });
+    const ring = JournalRing.formed(journal({ onLoss: "continue" }));
+    for (const nodeId of ring.nodeIds) {
+      ring.disk(nodeId).changeJournal(() => null);
+      startWithFilesOf(ring, nodeId, 7, { isEmpty: false });
+    }
     ring.form(1, 2, 3);
+    expect(ring.status(1, "problem")).toContain("may be lost");
     expect(ring.states).toEqual(["serving", "serving", "serving"]);
   });
 

@@ -3,7 +3,7 @@ import { assert, describe, expect, it } from "vitest";
 import { OutcomeUnknownError } from "../src/index.ts";
 import { memoryStorage } from "../src/internal.ts";
 import { eventsOf, JournalRing, journal } from "./journal-ring.ts";
-import { force } from "./recovery-steps.ts";
+import { expectLines, force } from "./recovery-steps.ts";
 
 const LOSS = expect.stringContaining("The newest state may be lost");
 
@@ -87,8 +87,8 @@ describe("a command that is not safe when its ring ends", () => {
 
 describe("a quorate ring that may lack the newest state", () => {
   /** Node 3 has missed the second line, and node 1 is cut off. */
-  async function withStaleNode3() {
-    const ring = JournalRing.formed();
+  async function withStaleNode3(service = journal()) {
+    const ring = JournalRing.formed(service);
     await ring.on(1).add("first");
     ring.form(3);
     ring.form(1, 2);
@@ -97,14 +97,41 @@ describe("a quorate ring that may lack the newest state", () => {
     return ring;
   }
 
-  it.each([
-    ["two restarted nodes", { restarted: [2, 3], hasLostDisk: false }],
-    ["a restarted and a stale node", { restarted: [2], hasLostDisk: false }],
-    ["a stale node and one that has lost its disk", { restarted: [2], hasLostDisk: true }],
-    ["two nodes that have lost their disks", { restarted: [2, 3], hasLostDisk: true }],
-  ])("waits for the survivor if it has %s", async (_, { restarted, hasLostDisk }) => {
+  /** Restarts nodes without their journals, or with empty disks. */
+  function loseFiles(ring: JournalRing, nodeIds: number[], hasLostDisk = false): void {
+    for (const nodeId of nodeIds) {
+      ring.disk(nodeId).changeJournal(() => null);
+      ring.start(nodeId, { hasLostDisk });
+    }
+  }
+
+  it.each([[[2]], [[2, 3]]])(
+    "continues without the survivor if nodes %j have only crashed",
+    async (nodeIds) => {
+      const ring = await withStaleNode3();
+      for (const nodeId of nodeIds) ring.start(nodeId);
+      ring.form(2, 3);
+      await expectLines(ring, ["first", "second"], [2, 3]);
+    },
+  );
+
+  it("waits for the survivor if two nodes have lost their disks, and then for an administrator", async () => {
     const ring = await withStaleNode3();
-    for (const nodeId of restarted) ring.start(nodeId, { hasLostDisk });
+    loseFiles(ring, [2, 3], true);
+    ring.form(2, 3);
+    expect(ring.status(2, "reason")).toContain("is waiting for node 1, which may have a newer state.");
+    ring.form(1, 2, 3);
+    expect(ring.status(2, "reason")).toContain("To continue with the copy on node 1,");
+    force(ring, 2);
+    await expectLines(ring, ["first", "second"]);
+  });
+
+  it.each([
+    ["a stale node and one that has lost its journal", false],
+    ["a stale node and one that has lost its disk", true],
+  ])("waits for the survivor if it has %s", async (_, hasLostDisk) => {
+    const ring = await withStaleNode3();
+    loseFiles(ring, [2], hasLostDisk);
     ring.form(2, 3);
     expect(ring.status(2, "reason")).toContain("is waiting for node 1, which may have a newer state.");
     const calls = Promise.all([ring.on(2).count(), ring.on(2).add("third")]);
@@ -115,7 +142,7 @@ describe("a quorate ring that may lack the newest state", () => {
 
   it("goes on with what is left when an administrator says so, and logs the loss", async () => {
     const ring = await withStaleNode3();
-    ring.start(2);
+    loseFiles(ring, [2]);
     ring.form(2, 3);
     force(ring, 2);
     expect(await ring.on(2).all()).toEqual(["first"]);
@@ -125,16 +152,16 @@ describe("a quorate ring that may lack the newest state", () => {
   it("does not act on an administrator's request from before it waited", async () => {
     const ring = await withStaleNode3();
     force(ring, 3);
-    ring.start(2);
+    loseFiles(ring, [2]);
     ring.form(2, 3);
     expect(ring.status(3, "state")).toBe("waiting");
   });
 
   it.each([false, true])(
-    "logs the loss when all nodes are present and none has it (disks lost: %s)",
+    'with onLoss: "continue", logs the loss when all nodes are present and none has the state (disks lost: %s)',
     async (hasLostDisk) => {
-      const ring = await withStaleNode3();
-      for (const nodeId of [1, 2]) ring.start(nodeId, { hasLostDisk });
+      const ring = await withStaleNode3(journal({ onLoss: "continue" }));
+      loseFiles(ring, [1, 2], hasLostDisk);
       ring.form(1, 2, 3);
       expect(await ring.on(1).all()).toEqual(["first"]);
       expect(ring.errors(1)).toEqual([LOSS]);
@@ -209,7 +236,7 @@ it("a node whose disk stalls is left out after a limit, and the others serve", a
   ring.start(3);
   ring.form(1, 2, 3);
   ring.pass(15_000);
-  expect(ring.status(3, "reason")).toContain("the write has not finished after 15 s");
+  expect(ring.status(3, "reason")).toContain("the disk has not answered for 15 s");
   expect(await ring.on(1).add("line")).toBe(1);
 });
 

@@ -10,6 +10,8 @@ export class TestDisk {
   isCopied = false;
   /** The writes that are waiting, or null if the disk is not stalled. */
   #stalled: (() => void)[] | null = null;
+  /** The number of writes that may still finish before the disk stalls. */
+  #writesLeft = Number.POSITIVE_INFINITY;
 
   get journal(): MemoryJournalFile {
     return this.files.journal as MemoryJournalFile;
@@ -43,10 +45,20 @@ export class TestDisk {
     this.#stalled ??= [];
   }
 
+  /** Lets `writes` further writes finish, and then stalls. */
+  stallAfter(writes: number): void {
+    this.#writesLeft = writes;
+  }
+
+  get isStalled(): boolean {
+    return this.#stalled !== null;
+  }
+
   /** Finishes the waiting writes. Call `settle` of the ring afterwards. */
   resume(): void {
     const writes = this.#stalled ?? [];
     this.#stalled = null;
+    this.#writesLeft = Number.POSITIVE_INFINITY;
     for (const write of writes) write();
   }
 
@@ -77,6 +89,7 @@ export class TestDisk {
 
   #write(done: (error: Error) => void, write: () => void): void {
     const attempt = () => (this.error === null ? write() : done(this.error));
+    if (this.#writesLeft-- <= 0) this.stall();
     if (this.#stalled === null) attempt();
     else this.#stalled.push(attempt);
   }

@@ -1,99 +1,27 @@
-import { assert, describe, expect, it } from "vitest";
-import { OUTLINE as outline } from "../../test/idle-host.ts";
-import type { Copy, EpochRecord } from "./messages.ts";
+import { describe, expect, it } from "vitest";
 import {
-  type Announced,
-  decide,
-  isAhead,
-  LOSS_NOTICE,
-  NO_QUORUM,
-  type Plan,
-  type RoundFacts,
-} from "./plan.ts";
-
-const MERGING = { outline: { ...outline, requireQuorum: false } };
-
-const epochOf = (sequence: number, round = 1) => ({ sequence, round, id: `${sequence}.${round}` });
-const releaseOf = (version: number, ...operations: string[]) => ({ version, operations });
-const votersOf = (...nodeIds: number[]) => nodeIds.map((nodeId) => ({ nodeId, votes: 1 }));
-const historyOf = (...rounds: [sequence: number, commands: number][]) =>
-  rounds.map(([sequence, commands]) => ({ epochId: epochOf(sequence).id, commands, nodeIds: [1, 2, 3] }));
-
-const recordOf = (fields: Partial<EpochRecord> = {}): EpochRecord => ({
-  format: 3,
-  members: [1, 2, 3],
-  epoch: epochOf(4),
-  release: releaseOf(1),
-  voterLists: [votersOf(1, 2, 3)],
-  ...fields,
-});
-
-/** A node of three that has served in the ring 4. Without `copy` it has restarted since. */
-function member(nodeId: number, copy: Partial<Copy> | null = {}, fields: Partial<Announced> = {}): Announced {
-  const epoch = copy?.epoch ?? epochOf(4);
-  const defaults: Copy = {
-    epoch,
-    applied: 5,
-    baseId: "base",
-    release: releaseOf(1),
-    members: [1, 2, 3],
-    lastCommands: [{ nodeId: 1, incarnation: 1, number: 1 }],
-    quorateSequence: 4,
-    history: [{ epochId: epoch.id, commands: 1, nodeIds: [1, 2, 3] }],
-    lostCopies: [],
-    hasTimers: false,
-    interruption: null,
-    loss: null,
-  };
-  return {
-    type: "announcement",
-    nodeId,
-    release: releaseOf(1),
-    copy: copy && { ...defaults, ...copy },
-    record: recordOf({ epoch }),
-    unusedFileNodeIds: [],
-    finalProgress: [],
-    nowMs: 0,
-    timeOfDayMs: 0,
-    hasCallers: false,
-    isQuorate: true,
-    isForced: false,
-    waitsAfterLoss: false,
-    voters: votersOf(1, 2, 3),
-    ...fields,
-  };
-}
-
-const blank = (nodeId: number, fields: Partial<Announced> = {}) =>
-  member(nodeId, null, { record: null, ...fields });
-
-function decision(members: Announced[], facts: Partial<RoundFacts> = {}) {
-  return decide({ outline, epoch: epochOf(100), members, withoutService: [], ...facts });
-}
-
-function plan(members: Announced[], facts?: Partial<RoundFacts>): Plan {
-  const result = decision(members, facts);
-  assert(result.type === "serve", JSON.stringify(result));
-  return result;
-}
-
-const sendersOf = ({ parts }: Plan) => parts.map(({ sender }) => sender);
-const waiting = (text: string) => ({ type: "wait", reason: expect.stringContaining(text) });
-const interruptedAt = (at: number, nodeId: number, applied = 9) => ({
-  applied,
-  interruption: { at, nodeId },
-});
+  blank,
+  decision,
+  epochOf,
+  historyOf,
+  MERGING,
+  member,
+  plan,
+  recordOf,
+  releaseOf,
+  sendersOf,
+  votersOf,
+} from "../../test/announcements.ts";
+import type { Copy, EpochRecord } from "./messages.ts";
+import type { Announced } from "./round-facts.ts";
 
 describe("with requireQuorum, the state that continues", () => {
   it.each<[string, Partial<Copy>, Partial<Copy>]>([
     ["is of the later ring", { epoch: epochOf(8), applied: 1 }, { epoch: epochOf(4, 7) }],
     ["is of the later round", { epoch: epochOf(4, 2), applied: 1 }, {}],
     ["has more entries", { applied: 6 }, {}],
-    ["has completed an entry at which another was interrupted", {}, interruptedAt(5, 0)],
-    ["has more entries before its interruption than another has at all", interruptedAt(7, 0), {}],
-    ["was not interrupted, if both have the same complete entries", {}, interruptedAt(6, 0)],
-    ["was interrupted later", interruptedAt(4, 0, 4), interruptedAt(3, 1)],
-    ["has more entries after the same interruption", interruptedAt(3, 0), interruptedAt(3, 1, 8)],
+    ["has more entries, although it has diverged", { applied: 6, divergedOn: 9 }, {}],
+    ["has not diverged, if both have the same entries", {}, { divergedOn: 9 }],
   ])("%s", (_, better, worse) => {
     for (const sender of [1, 2, 3]) {
       const members = [1, 2, 3].map((nodeId) => member(nodeId, nodeId === sender ? better : worse));
@@ -112,22 +40,19 @@ describe("with requireQuorum, the state that continues", () => {
     expect(plan(members).parts).toMatchObject([{ holders: [2] }]);
   });
 
-  it("is sent to nodes that were interrupted at the same entry", () => {
-    const members = [1, 2, 3].map((nodeId) => member(nodeId, interruptedAt(3, nodeId)));
-    expect(plan(members)).toMatchObject({
-      parts: [{ holders: [1] }],
-      copy: { loss: null, interruption: null },
-    });
+  it("is sent to nodes that have diverged at the same entry", () => {
+    const members = [1, 2, 3].map((nodeId) => member(nodeId, { divergedOn: nodeId }));
+    expect(plan(members)).toMatchObject({ parts: [{ holders: [1] }], copy: { loss: null } });
+    expect(plan(members).copy.divergedOn).toBeUndefined();
   });
 
   it("is made by the lowest node at the first start", () => {
     const { parts, copy } = plan([blank(1), blank(2), blank(3)]);
-    expect(parts).toEqual([{ copy: null, holders: [], sender: 1 }]);
+    expect(parts).toEqual([{ copy: null, holders: [], sender: 1, needsSnapshot: false }]);
     expect(copy).toMatchObject({
       baseId: "100.1",
       lastCommands: [],
       history: [],
-      lostCopies: [],
       loss: null,
       hasTimers: false,
     });
@@ -135,7 +60,7 @@ describe("with requireQuorum, the state that continues", () => {
 
   it("keeps its name, its last commands and its loss", () => {
     const loss = { epoch: epochOf(2), text: "earlier" };
-    const { copy } = plan([member(1, { loss }), member(2, null)]);
+    const { copy } = plan([member(1, { loss }), member(2, { applied: 4 })]);
     expect(copy).toMatchObject({
       baseId: "4.1/5",
       applied: 0,
@@ -143,6 +68,20 @@ describe("with requireQuorum, the state that continues", () => {
       lastCommands: [{ number: 1 }],
       loss,
     });
+  });
+
+  it("is sent as a new snapshot if a member lacks a command that the journal may contain", () => {
+    const declaring = (...names: string[]) => ({ release: releaseOf(1, ...names) });
+    const needsSnapshot = (...names: string[]) =>
+      plan([member(1, declaring("a"), declaring("a")), member(2, { applied: 4 }, declaring(...names))])
+        .parts[0].needsSnapshot;
+    expect([needsSnapshot("a", "b"), needsSnapshot("b")]).toEqual([false, true]);
+  });
+
+  it("drops only the culprits that its own holders name", () => {
+    const naming = (caller: string) => ({ culprits: [{ type: "callerLeft" as const, caller }] });
+    const members = [member(1, {}, naming("first")), member(2, { applied: 4 }, naming("second"))];
+    expect(plan(members).culprits).toEqual(naming("first").culprits);
   });
 
   it("sets the time, whatever an outdated copy says", () => {
@@ -163,231 +102,11 @@ describe("the epoch", () => {
   });
 });
 
-describe("with requireQuorum, a round waits", () => {
-  it("unless one member is quorate", () => {
-    const without = (nodeId: number) => member(nodeId, {}, { isQuorate: false });
-    expect(decision([without(1), without(2)])).toEqual({
-      type: "wait",
-      reason: NO_QUORUM,
-      isInactive: false,
-    });
-    expect(plan([without(1), member(2)]).copy.quorateSequence).toBe(100);
-  });
-
-  it("if the nodes of the cluster are not known", () => {
-    expect(decision([member(1, {}, { voters: [] })])).toMatchObject(waiting("Configure a nodelist"));
-  });
-
-  it.each<[string, Announced[]]>([
-    [
-      "a member has recorded a later epoch",
-      [member(1), member(2, null, { record: recordOf({ epoch: epochOf(4, 2) }) })],
-    ],
-    ["no member has a copy", [member(1, null), member(2, null)]],
-    ["a member has lost its disk", [member(1), blank(2)]],
-    ["a member has a copy but no record", [member(1), member(2, {}, { record: null })]],
-    ["it is the first start", [blank(1), blank(2)]],
-    ["the copies were interrupted", [member(1, interruptedAt(3, 1)), member(2, interruptedAt(3, 2))]],
-  ])("for the absent node if %s", (_, members) => {
-    expect(decision(members)).toMatchObject({ ...waiting("is waiting for node 3,"), isInactive: false });
-  });
-
-  it("for the absent members of a former nodelist", () => {
-    expect(decision([member(3, {}, { voters: votersOf(3) })])).toMatchObject(
-      waiting("is waiting for nodes 1, 2,"),
-    );
-  });
-
-  it("for an administrator after a loss, if one member's code says so", () => {
-    const members = [member(1, null), member(2, null, { waitsAfterLoss: true }), member(3, null)];
-    expect(decision(members)).toMatchObject(waiting("is waiting for an administrator"));
-    expect(plan(members.with(0, member(1, null, { isForced: true }))).copy.loss).not.toBeNull();
-  });
-
-  it("and is inactive while most nodes run without the service", () => {
-    expect(decision([member(1)], { withoutService: [2, 3] })).toMatchObject({
-      ...waiting("majority"),
-      isInactive: true,
-    });
-    const members = [1, 2].map((nodeId) =>
-      blank(nodeId, { isQuorate: nodeId === 1, voters: votersOf(1, 2, 3, 4, 5) }),
-    );
-    expect(decision(members, { withoutService: [3] })).toMatchObject({ isInactive: true });
-  });
-
-  it.each<[string, Announced[], number[]]>([
-    ["the others are absent", [member(1)], []],
-    ["the ring is not quorate", [member(1, {}, { isQuorate: false })], [2]],
-    [
-      "the node without it has no vote",
-      [member(1, {}, { voters: [...votersOf(1, 2, 3), { nodeId: 4, votes: 0 }] })],
-      [4],
-    ],
-    [
-      "a majority runs it",
-      [1, 2, 3].map((nodeId) => blank(nodeId, { voters: votersOf(1, 2, 3, 4, 5) })),
-      [4],
-    ],
-  ])("and is not inactive if %s", (_, members, withoutService) => {
-    expect(decision(members, { withoutService })).toMatchObject({ type: "wait", isInactive: false });
-  });
-});
-
-describe("a loss", () => {
-  const later = { record: recordOf({ epoch: epochOf(8) }) };
-
-  it.each<[string, Announced[], Partial<RoundFacts>?]>([
-    [
-      "stopped without saving it. The service is continuing with its initial state",
-      [1, 2, 3].map((nodeId) => member(nodeId, null)),
-    ],
-    [
-      "The service is continuing with the newest state that is left",
-      [member(1), member(2, null, later), member(3, null, later)],
-    ],
-    ["not to wait for node 3", [member(1), blank(2, { isForced: true })]],
-    ["state directory of nodes 2, 3", [member(1), blank(2), blank(3)]],
-    ["state directory of nodes 1, 3", [blank(1), member(2, { history: [] }), blank(3)]],
-    ["state directory of nodes 1, 2", [blank(1), blank(2), member(3, {}, { record: null })]],
-    [
-      "state directory of nodes 1, 2, 3",
-      [blank(1), blank(2), blank(3, { saved: { copy: member(3, { history: [] }).copy!, nowMs: 0 } })],
-    ],
-    [
-      "nodes 2, 3 may have completed it",
-      [member(1, interruptedAt(3, 1)), member(2, null), member(3, { epoch: epochOf(2) })],
-    ],
-    [
-      "a majority of the former nodelist",
-      [member(3, {}, { voters: votersOf(3) })],
-      { withoutService: [1, 2] },
-    ],
-    ["stopped without saving it", [member(1, null), blank(2), blank(3)], MERGING],
-  ])('is reported with "%s"', (text, members, facts) => {
-    const { loss } = plan(members, facts).copy;
-    expect(loss).toEqual({ epoch: epochOf(100), text: expect.stringContaining(text) });
-    expect(loss?.text).toContain(LOSS_NOTICE);
-  });
-
-  it("is reported if one of several former nodelists lacks a majority", () => {
-    const record = recordOf({ voterLists: [votersOf(1, 2, 3), votersOf(3, 4)] });
-    const members = [member(3, {}, { record, voters: votersOf(3) })];
-    expect(plan(members, { withoutService: [1, 2] }).copy.loss).not.toBeNull();
-  });
-
-  it.each([
-    ["is not reported", "the entries before it", { epochId: epochOf(4).id, completed: 2 }],
-    ["is reported", "that entry", { epochId: epochOf(4).id, completed: 3 }],
-    ["is reported", "nothing of another round", { epochId: epochOf(2).id, completed: 0 }],
-  ])("%s after an interruption if a lost state machine had completed %s", (verdict, _, progress) => {
-    const interrupted = [1, 2].map((nodeId) => member(nodeId, interruptedAt(3, nodeId)));
-    const { loss } = plan([
-      ...interrupted,
-      member(3, null, { finalProgress: [{ nodeId: 3, ...progress }] }),
-    ]).copy;
-    expect(loss === null ? "is not reported" : "is reported").toBe(verdict);
-  });
-
-  const five = { voters: votersOf(1, 2, 3, 4, 5) };
-
-  it.each<[string, Announced[], Partial<RoundFacts>?]>([
-    ["a majority has its records", [member(1), member(2, null), blank(3)]],
-    ["the nodes without records are new", [member(1, { members: [1] }), blank(2), blank(3)]],
-    [
-      "the nodes without records have copies",
-      [member(1), ...[2, 3].map((id) => member(id, {}, { record: null }))],
-    ],
-    [
-      "new nodes outnumber the others",
-      [
-        member(1, { members: [1, 2] }, five),
-        member(2, null, five),
-        ...[3, 4, 5].map((id) => blank(id, five)),
-      ],
-    ],
-    ["a merging service starts", [blank(1), blank(2), blank(3)], MERGING],
-    ["an absent node may have the state of a merging service", [member(1, null), member(2, null)], MERGING],
-    ["a member has the state of a merging service", [member(1, null), member(2, null), member(3)], MERGING],
-  ])("is not reported if %s", (_, members, facts) => {
-    expect(plan(members, facts).copy.loss).toBeNull();
-  });
-});
-
-describe("without requireQuorum, a round whose members have lost their copies", () => {
-  const crashed = (nodeId: number, ...members: number[]) =>
-    member(nodeId, null, { record: recordOf({ epoch: epochOf(8), members }) });
-  const lacking = (...otherNodeIds: number[]) => [{ epochId: "8.1", otherNodeIds }];
-
-  it.each<[string, Announced[], string]>([
-    ["their records", [member(1), crashed(2, 2, 3), crashed(3, 2, 3)], "the newest state that is left"],
-    [
-      "a later copy",
-      [member(2, { lostCopies: lacking(3) }), crashed(3, 2, 3)],
-      "the newest state that is left",
-    ],
-    [
-      "one of several records",
-      [crashed(2, 2), member(3, null, { record: recordOf({ members: [1, 3] }) })],
-      "its initial state",
-    ],
-  ])("is a loss by %s", (_, members, remainder) => {
-    const { loss, lostCopies } = plan(members, MERGING).copy;
-    expect(loss?.text).toContain(`without saving it. The service is continuing with ${remainder}.`);
-    expect(lostCopies).not.toContainEqual(lacking()[0]);
-  });
-
-  it("is remembered while all its other members are absent", () => {
-    const members = [crashed(1, 1, 2, 3), crashed(2, 1, 2, 3)];
-    expect(plan(members, MERGING).copy).toMatchObject({ loss: null, lostCopies: lacking(3) });
-  });
-
-  it("is forgotten when one of them has kept its copy", () => {
-    const members = [member(1), crashed(2, 1, 2, 3)];
-    expect(plan(members, MERGING).copy).toMatchObject({ loss: null, lostCopies: [] });
-  });
-});
-
-describe("a saved copy", () => {
-  const copyOf = (fields: Partial<Copy>) => member(1, fields).copy!;
-  const saved = { copy: copyOf({ epoch: epochOf(2) }), nowMs: 0 };
-
-  it("does not replace a live state, even in a minority", () => {
-    expect(plan([member(1, {}, { saved }), member(2, null)]).parts).toMatchObject([{ holders: [1] }]);
-    expect(plan([member(1)], MERGING).copy.isProvisional).toBe(false);
-  });
-
-  it("is merged with the commands of a provisional state, once a majority runs the service", () => {
-    const members = [member(1, { isProvisional: true }), member(2, null, { saved }), member(3, null)];
-    expect(sendersOf(plan(members, MERGING))).toEqual([1, 2]);
-    const { postponement } = plan([blank(1, { saved })], { ...MERGING, withoutService: [2, 3] });
-    expect(postponement).toContain("because the other nodes may");
-  });
-
-  it("counts as restored until it meets a live state, or all nodes", () => {
-    const restored = (nodeId: number) => member(nodeId, { isRestored: true, epoch: epochOf(8) });
-    const rounds = [[restored(1)], [restored(1), member(2)], [1, 2, 3].map(restored), [blank(1)]];
-    expect(rounds.map((each) => plan(each, MERGING).copy.isRestored)).toEqual([true, false, false, false]);
-  });
-
-  it("that was interrupted is ahead only of a state without commands", () => {
-    const interrupted = copyOf({ history: historyOf([4, 2]), ...interruptedAt(2, 1) });
-    const initial = copyOf({ history: [], ...interruptedAt(1, 2) });
-    expect([isAhead(interrupted, initial), isAhead(interrupted, copyOf({}))]).toEqual([true, false]);
-    expect(isAhead(initial, initial)).toBe(false);
-  });
-
-  it("is a loss if all nodes come from backups", () => {
-    const record = recordOf({ epoch: epochOf(2), isCopied: true });
-    const { copy } = plan([1, 2, 3].map((nodeId) => member(nodeId, null, { saved, record })));
-    expect(copy.loss?.text).toContain("such as a backup");
-  });
-});
-
 describe("the nodelist", () => {
   const four = votersOf(1, 2, 3, 4);
 
   it("is that of the holder of the state, and the recorded one is a former list", () => {
-    const members = [member(1, null), member(2, {}, { voters: four }), member(3, null)];
+    const members = [member(1), member(2, { applied: 6 }, { voters: four }), member(3)];
     expect(plan(members)).toMatchObject({ voters: four, formerVoters: [votersOf(1, 2, 3)] });
   });
 
@@ -395,7 +114,7 @@ describe("the nodelist", () => {
     ["an earlier epoch", { epoch: epochOf(2), voterLists: [four] }],
     ["the same epoch that still has both lists", { voterLists: [votersOf(1, 2, 3), four] }],
   ])("of a record of %s no longer counts", (_, fields) => {
-    const outdated = (nodeId: number) => member(nodeId, null, { record: recordOf(fields) });
+    const outdated = (nodeId: number) => member(nodeId, { applied: 1 }, { record: recordOf(fields) });
     for (const members of [
       [outdated(1), member(2)],
       [member(1), outdated(2)],
@@ -467,14 +186,6 @@ describe("the parts of a merge", () => {
     expect(sendersOf(plan(members, MERGING))).toEqual([1, 2]);
   });
 
-  it("include a part that an interrupted one seems to contain, but not an earlier one", () => {
-    const interrupted = member(1, { ...active, ...interruptedAt(3, 1) });
-    const completed = member(2, inRing(12, { history: historyOf([8, 1]), members: [2] }));
-    const { parts, copy } = plan([interrupted, completed, member(3, { members: [3] })], MERGING);
-    expect(parts.map(({ sender }) => sender)).toEqual([1, 2]);
-    expect(copy.history).toContainEqual({ epochId: "8.1/9/1", commands: 0, nodeIds: [1, 2, 3] });
-  });
-
   it("are one state with timers if no command has run, and otherwise a new one", () => {
     const unused = (nodeId: number, hasTimers: boolean) =>
       member(nodeId, inRing(nodeId, { history: [], hasTimers }));
@@ -485,6 +196,52 @@ describe("the parts of a merge", () => {
   it("start at the latest time at which a command may have been answered", () => {
     const unused = member(3, inRing(16, { history: [] }), { nowMs: 900 });
     expect(plan([member(1, active), member(2, idle, { nowMs: 7 }), unused], MERGING).nowMs).toBe(7);
+  });
+});
+
+describe("without requireQuorum", () => {
+  const backup = (nodeId: number) => member(nodeId, { epoch: epochOf(2), isOutdated: true });
+
+  it("an outdated copy is passed over while another copy has commands", () => {
+    const result = plan([backup(1), member(2), blank(3)], MERGING);
+    expect(result).toMatchObject({ parts: [{ sender: 2 }], passedOver: [1], copy: { loss: null } });
+  });
+
+  it("an outdated copy is not reported as passed over if the state contains its commands", () => {
+    const current = member(2, { history: historyOf([2, 1], [4, 1]) });
+    expect(plan([backup(1), current], MERGING).passedOver).toEqual([]);
+  });
+
+  it("a state that starts from an outdated copy stays outdated while a node is absent", () => {
+    const result = plan([backup(1), blank(2)], MERGING);
+    expect(result).toMatchObject({ parts: [{ sender: 1 }], copy: { loss: null, isOutdated: true } });
+  });
+
+  it.each<[string, Announced[]]>([
+    ["the copy on node 1", [backup(1), blank(2), blank(3)]],
+    ["its initial state", [member(1, null), blank(2), blank(3)]],
+  ])("a loss is reported if all nodes are present, and only %s is left", (remainder, members) => {
+    const { loss, isOutdated } = plan(members, MERGING).copy;
+    expect(loss?.text).toContain(`restored from a backup. The service is continuing with ${remainder}`);
+    expect(isOutdated).toBe(false);
+  });
+
+  it.each<[string, Announced[]]>([
+    ["the service starts for the first time", [blank(1), blank(2), blank(3)]],
+    ["an absent node may have the state", [member(1, null), member(2, null)]],
+    ["a member has the state", [member(1, null), member(2, null), member(3)]],
+  ])("no loss is reported if %s", (_, members) => {
+    expect(plan(members, MERGING).copy.loss).toBeNull();
+  });
+
+  it("a state counts as restored until it meets a running state, or all nodes", () => {
+    const restored = (nodeId: number) => member(nodeId, { isRestored: true, epoch: epochOf(8) });
+    const rounds = [[restored(1)], [restored(1), member(2)], [1, 2, 3].map(restored), [blank(1)]];
+    expect(rounds.map((each) => plan(each, MERGING).copy.isRestored)).toEqual([true, false, false, false]);
+  });
+
+  it("a state has no cluster id", () => {
+    expect(plan([blank(1), blank(2), blank(3)], MERGING).copy.clusterId).toBeUndefined();
   });
 });
 
@@ -527,10 +284,4 @@ describe("the release", () => {
     const upgraded = member(2, { ...declaring(2), epoch: epochOf(8), members: [2] }, declaring(2));
     expect(decision([member(1), upgraded], MERGING)).toMatchObject({ type: "exclude", nodeIds: [2] });
   });
-});
-
-it("does not wait for the files of another node id if it has a state and no loss", () => {
-  const served = member(1, {}, { record: recordOf({ voterLists: [] }), voters: votersOf(1, 2, 3) });
-  const added = [2, 3].map((nodeId) => blank(nodeId, { unusedFileNodeIds: [9] }));
-  expect(plan([{ ...served, copy: { ...served.copy!, members: [1] } }, ...added]).copy.loss).toBeNull();
 });
