@@ -97,12 +97,6 @@ export function chooseNewest(announced: RoundFacts): Choice | Wait {
   const listsInDoubt = [voters, ...formerVoters].filter((list) => !isMajority(list, intact));
   if (listsInDoubt.length === 0) return choice;
 
-  // Without a majority of intact members, nothing shows that the data with the cluster id is this cluster's data.
-  const strangers = announced.members.filter(({ copy }, at) => copy?.history.length && !members[at]!.copy);
-  if (strangers.length > 0)
-    return {
-      reason: describeClusters(facts, [members.filter(({ record }) => record?.clusterId), strangers]),
-    };
   const absent = absentOf(facts, listsInDoubt.flat());
   if (absent.length > 0) {
     const nodes = describeNodes(absent);
@@ -115,6 +109,12 @@ export function chooseNewest(announced: RoundFacts): Choice | Wait {
   if (!isMajority(voters, idsOf(members)))
     return {
       reason: `Service ${outline.name} is not running on a majority of the cluster's nodes. Load the service on more nodes.`,
+    };
+  // Without a majority of intact members, nothing shows that the data with the cluster id is this cluster's data.
+  const strangers = announced.members.filter(({ copy }, at) => copy?.history.length && !members[at]!.copy);
+  if (strangers.length > 0)
+    return {
+      reason: describeClusters(facts, [members.filter(({ record }) => record?.clusterId), strangers]),
     };
   const cause = causeOfLoss(choice, formerVoters);
   return cause === null ? choice : afterLoss(facts, choice, cause);
