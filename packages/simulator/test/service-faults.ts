@@ -1,8 +1,9 @@
-import type { ServiceHost } from "@corosync/service";
-import { type Activity, InlineRunner, type Task } from "@corosync/service/internal";
+import { CsError, type DefinedService, type ServiceHost } from "@corosync/service";
+import { type Activity, InlineRunner, type Machine, type Task } from "@corosync/service/internal";
 import type { Cluster } from "../src/cluster.ts";
 import type { SimulatedNode } from "../src/node/simulated-node.ts";
 import { SeededRandom } from "../src/runtime/seeded-random.ts";
+import { type ServiceSimulation, ServiceWorkload } from "../src/workloads/service-workload.ts";
 
 const MEAN_PROCESS_LIFE_MS = 12_000;
 /** The share of the commands and of the timers that hang on some or all nodes. */
@@ -121,5 +122,41 @@ export class ServiceFaults {
     };
     this.#stopping.add(node);
     void node.executive.prepareClose().then(() => queue.after(0, leave));
+  }
+}
+
+/** Runs a service and its callers under `ServiceFaults`. */
+export class FaultyWorkload<State, Client, Told> extends ServiceWorkload<State, Client, Told> {
+  constructor(
+    service: DefinedService<State, Client>,
+    options: ServiceSimulation<State, Client, Told>,
+    readonly faults: ServiceFaults,
+  ) {
+    super(service, options, faults.run);
+  }
+
+  protected override runner(createMachine: () => Machine, delayMs: () => number): InlineRunner {
+    return this.faults.runner(createMachine, delayMs);
+  }
+
+  protected override hangs(task: Task, activity: Activity): boolean {
+    return this.faults.hangs(task, activity);
+  }
+
+  /** A node refuses calls while its disk is full or stalled. */
+  protected override isExpected(error: unknown): boolean {
+    const isDiskFault =
+      error instanceof CsError && error.message.includes("cannot write to the state directory");
+    return isDiskFault || super.isExpected(error);
+  }
+
+  override start(cluster: Cluster): void {
+    super.start(cluster);
+    this.faults.start(cluster);
+  }
+
+  override end(): void {
+    super.end();
+    this.faults.end();
   }
 }

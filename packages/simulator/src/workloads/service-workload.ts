@@ -322,13 +322,13 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
         (error) => {
           this.lastRejection = error;
           // An operation that began before a loss of the state compares its answers with those of the lost one.
-          if (!this.#isExpected(error) && history === this.#history) scheduler.fail(error);
+          if (!this.isExpected(error) && history === this.#history) scheduler.fail(error);
         },
       )
       .finally(() => this.#unanswered.delete(call));
   }
 
-  #isExpected(error: unknown): boolean {
+  protected isExpected(error: unknown): boolean {
     if (!(error instanceof CsError)) return error instanceof ServiceError;
     const isUpgrade = this.options.upgradeFrom !== undefined;
     return EXPECTED_CODES.includes(error.code) || (isUpgrade && error.code === "CS_ERR_NOT_SUPPORTED");
