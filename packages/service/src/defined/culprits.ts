@@ -26,7 +26,7 @@ const MEMBERS_RETURN_MS = 60_000;
 
 export class Culprits {
   list: Culprit[] = [];
-  /** The function that was running when the process last died. */
+  /** The timer or callback that was running when the process last died in one. */
   #suspected: Culprit | null = null;
   #cancelExpiry: (() => void) | null = null;
 
@@ -40,7 +40,12 @@ export class Culprits {
   note({ activity, hasHung }: Suspect): boolean {
     if (activity.type === "command" || activity.type === "query") return false;
     // A process may die for reasons of its own, so it has to die in the same function twice.
-    const isCertain = hasHung || isDeepStrictEqual(activity, this.#suspected);
+    // The members of a call of `membersChanged` differ from round to round, as the nodes return one by one.
+    const isAgain =
+      activity.type === "membersChanged"
+        ? this.#suspected?.type === activity.type
+        : isDeepStrictEqual(activity, this.#suspected);
+    const isCertain = hasHung || isAgain;
     this.#suspected = activity;
     if (!isCertain) return false;
     if (activity.type === "membersChanged") this.#forgetMembersChanged();
@@ -54,8 +59,6 @@ export class Culprits {
    * @param dropped the culprits that the round's start entry has handled
    */
   roundStarted(dropped: readonly Culprit[], memberIds: readonly number[]): void {
-    // A timer or `callerLeft` may run after the start entry, so it stays suspected.
-    if (this.#suspected?.type === "membersChanged") this.#suspected = null;
     this.list = this.list.filter(
       (culprit) =>
         culprit.type === "membersChanged" &&

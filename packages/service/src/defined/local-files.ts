@@ -134,7 +134,9 @@ export class LocalFiles {
       // majority's clocks instead. Without `requireQuorum`, the node may run alone at first, and `merge` may compare
       // times.
       const startMs = outline.requireQuorum ? nowMs : Math.max(nowMs, host.timeOfDayMs());
-      const isOutdated = copy.isOutdated || !coversRecord(copy, replica.record);
+      // The first record is written after the journal, and before any command.
+      const isUnused = replica.record === null && copy.history.length === 0;
+      const isOutdated = copy.isOutdated || !(isUnused || coversRecord(copy, replica.record));
       replica.accept({ ...copy, isRestored: true, isOutdated }, startMs - host.nowMs());
       replica.hasEntries = true;
       done();

@@ -17,6 +17,8 @@ export class SnapshotTurns {
   /** The id of the member that is taking a snapshot, or null. */
   #holder: number | null = null;
   #hasAsked = false;
+  /** The position that this node had stored when it could first have asked. Null while it has no reason to ask. */
+  #dueAt: number | null = null;
   #hasEnded = false;
 
   constructor(
@@ -28,10 +30,11 @@ export class SnapshotTurns {
   check(): void {
     const { replica, members, self, outline, send } = this.round;
     if (this.#hasAsked || this.#holder !== null || replica.snapshotUrgency < 1) return;
-    const ready = this.commit.storedUpTo(START_POSITION);
-    if (ready.length < members.size) return;
-    const isSpare =
-      !outline.requireQuorum || this.commit.isMajority(ready.filter((nodeId) => nodeId !== self.nodeId));
+    if (this.commit.storedUpTo(START_POSITION).length < members.size) return;
+    // Only the members that keep up can commit entries while this node pauses.
+    this.#dueAt ??= this.commit.stored.get(self.nodeId)!;
+    const others = this.commit.storedUpTo(this.#dueAt).filter((nodeId) => nodeId !== self.nodeId);
+    const isSpare = !outline.requireQuorum || this.commit.isMajority(others);
     if (!isSpare && replica.snapshotUrgency < OVERDUE) return;
     this.#hasAsked = true;
     send({ type: "snapshot", isDone: false });
@@ -39,6 +42,7 @@ export class SnapshotTurns {
 
   deliver(nodeId: number, isDone: boolean): void {
     const { replica, self, send } = this.round;
+    this.#dueAt = null;
     if (nodeId === self.nodeId) this.#hasAsked = false;
     if (isDone && this.#holder === nodeId) this.#holder = null;
     if (isDone || this.#holder !== null) return;

@@ -124,7 +124,14 @@ export class StateExchange {
     }));
     const view = { epochId: epoch.id, members: [...members.values()], operations: release.operations };
     tasks.run(
-      { type: "prepare", parts, version: release.version, view, startMs: this.plan.nowMs },
+      {
+        type: "prepare",
+        parts,
+        version: release.version,
+        view,
+        startMs: this.plan.nowMs,
+        culprits: this.plan.culprits,
+      },
       (result) => {
         if (result.withStack !== undefined)
           status.log(
@@ -176,7 +183,8 @@ export class StateExchange {
         if (failure !== null) tasks.runner.fail(`The state cannot be serialized: ${failure}.`);
       });
     else if (!this.#keepsOwnState) replica.replaceJournal(linesOf(this.#received.splice(0)), copy);
-    this.listener.completed(copy, this.#takeHeld());
+    // The round has ended for this node if the disk has failed at once.
+    if (!this.#hasEnded) this.listener.completed(copy, this.#takeHeld());
   }
 
   /** Keeps this node's journal under another name if the journal may have commands that the new state lacks. */

@@ -113,7 +113,7 @@ export class StateMachine {
     snapshot.nowMs = Math.max(snapshot.nowMs, entry.nowMs);
     // Run `membersChanged` before the timers, so that it can cancel an overdue timer for a node that has returned.
     if (entry.type === "start") {
-      this.#dropCulprits(entry.culprits);
+      dropCulprits(snapshot, entry.culprits);
       this.#tellMembers(entry.culprits, effects);
     }
     this.#runDueTimers(effects);
@@ -150,19 +150,6 @@ export class StateMachine {
 
   #announce(activity: Activity | null): void {
     this.running(this.#isReplaying ? null : activity);
-  }
-
-  /** Removes the causes of the timers and of the calls of `callerLeft` that have hung; see culprits.ts. */
-  #dropCulprits(culprits: readonly Culprit[]): void {
-    const { timers, callers } = this.snapshot;
-    for (const culprit of culprits) {
-      if (culprit.type === "callerLeft") callers.delete(culprit.caller);
-      if (culprit.type !== "timer") continue;
-      const timer = timers.inOrder.find(
-        ({ atMs, key }) => atMs === culprit.atMs && crc32(key) === culprit.keyHash,
-      );
-      if (timer !== undefined) cancelTimer(timers, timer.key);
-    }
   }
 
   #call<Context>(
@@ -346,7 +333,7 @@ export class StateMachine {
     return reader;
   }
 
-  #prepare({ parts, version, view, startMs }: Prepare): TaskResult<Prepare> {
+  #prepare({ parts, version, view, startMs, culprits = [] }: Prepare): TaskResult<Prepare> {
     this.#enter(view);
     const [first, ...others] = parts.map(({ source, members }) => ({
       snapshot: source === null ? this.snapshot : this.#ensureReader(source).finish(),
@@ -354,6 +341,7 @@ export class StateMachine {
     }));
     if (first === undefined) return invariantViolated("a state is prepared from no parts");
     const isMerge = others.length > 0;
+    if (isMerge) for (const { snapshot } of [first, ...others]) dropCulprits(snapshot, culprits);
     try {
       this.#prepared = isMerge
         ? this.#merged(first, others, version, startMs)
@@ -416,6 +404,18 @@ export class StateMachine {
 interface ReceivedPart {
   readonly snapshot: Snapshot;
   readonly members: readonly number[];
+}
+
+/** Removes the causes of the timers and of the calls of `callerLeft` that have hung; see culprits.ts. */
+function dropCulprits({ timers, callers }: Snapshot, culprits: readonly Culprit[]): void {
+  for (const culprit of culprits) {
+    if (culprit.type === "callerLeft") callers.delete(culprit.caller);
+    if (culprit.type !== "timer") continue;
+    const timer = timers.inOrder.find(
+      ({ atMs, key }) => atMs === culprit.atMs && crc32(key) === culprit.keyHash,
+    );
+    if (timer !== undefined) cancelTimer(timers, timer.key);
+  }
 }
 
 function activityOf({ text, atMs, key }: Timer): Activity {

@@ -81,6 +81,8 @@ export interface Prepare {
   readonly view: RoundView;
   /** The agreed time at which the round starts. The `upgrades` functions see it as `now`. */
   readonly startMs: number;
+  /** The culprits that the round drops. A merge must not run their `callerLeft` either. */
+  readonly culprits?: readonly Culprit[];
 }
 
 export type Task =
