@@ -101,7 +101,7 @@ export function listSuites(root, firstSeed = "1") {
   const differential = simulation("differential", "simulates bad lines, and compares the delays with C", 200);
   const linearizability = inLab(
     "linearizability",
-    "a map's reads and writes under faults",
+    "a map and a service under faults",
     "linearizability",
     ...seed,
   );

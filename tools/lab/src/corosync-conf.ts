@@ -22,8 +22,8 @@ export interface ConfigOptions {
   readonly totem?: Readonly<Record<string, string | number>>;
   /** Further keys of the system section, written verbatim. */
   readonly system?: Readonly<Record<string, string | number>>;
-  /** The name or path of a service to load. */
-  readonly service?: string;
+  /** The name or path of a service to load, or a list of them. */
+  readonly service?: string | readonly string[];
   /** Whether corosync_votequorum is configured. Default false. */
   readonly votequorum?: boolean;
   /** Keys of the quorum section, written verbatim. They override `votequorum`. */
@@ -94,7 +94,7 @@ export function corosyncConf(
     nodelist: { node: hosts.map(node) },
     system: options.realTime === true ? options.system : { sched_rr: "no", ...options.system },
     quorum: quorum && { ...quorum, device: options.quorumDevice },
-    service: options.service === undefined ? undefined : { name: options.service },
+    service: [options.service ?? []].flat().map((name) => ({ name })),
   });
 }
 

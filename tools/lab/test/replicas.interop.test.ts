@@ -80,7 +80,9 @@ it.each([
   "has linearizable reads and writes under one fault of each kind, %s",
   async (_, kinds, storage) => {
     const result = await runLinearizability({ kinds, storage, seed: 1, seconds: 0, report: () => undefined });
-    expect(result.problems).toEqual([]);
-    expect(Math.min(result.reads, result.writes)).toBeGreaterThan(500);
+    for (const { problems, reads, writes } of result.histories) {
+      expect(problems).toEqual([]);
+      expect(Math.min(reads, writes)).toBeGreaterThan(500);
+    }
   },
 );

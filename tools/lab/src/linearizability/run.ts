@@ -1,4 +1,4 @@
-import { rmSync } from "node:fs";
+import { readdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { LabProcess } from "@corosync/lab-process";
@@ -7,7 +7,8 @@ import type { DaemonKind } from "../daemon-node.ts";
 import { createLab } from "../lab.ts";
 import { checkRegister, type Operation } from "./register-checker.ts";
 
-const CLIENT = resolve(import.meta.dirname, "../../dist/linearizability/map-client.js");
+const CLIENT = resolve(import.meta.dirname, "../../dist/linearizability/register-client.js");
+const SERVICE = resolve(import.meta.dirname, "../../dist/linearizability/register-service.js");
 const HOSTS = [1, 2, 3];
 /** The wall clock of the first host is an hour ahead, and that of the second an hour behind. */
 const SKEWS_MS = [3_600_000, -3_600_000, 0];
@@ -26,13 +27,19 @@ export interface RunOptions {
 
 export interface RunResult {
   readonly faults: number;
+  /** The history of the map, and then that of the service, unless a host runs C Corosync. */
+  readonly histories: readonly History[];
+}
+
+export interface History {
+  readonly target: "map" | "service";
   readonly reads: number;
   readonly writes: number;
   readonly unknownWrites: number;
   readonly problems: readonly string[];
 }
 
-/** Runs clients of a replicated map on three hosts under faults, and checks their history. */
+/** Runs clients of a replicated map and of a service on three hosts under faults, and checks their history. */
 export async function runLinearizability({
   kinds,
   storage,
@@ -41,7 +48,9 @@ export async function runLinearizability({
   report,
 }: RunOptions): Promise<RunResult> {
   await using lab = await createLab();
-  lab.writeConfig({ tokenTimeoutMs: 1000 });
+  const hasService = !kinds?.includes("c");
+  const targets = hasService ? (["map", "service"] as const) : (["map"] as const);
+  lab.writeConfig({ tokenTimeoutMs: 1000, service: hasService ? SERVICE : [] });
   const random = new SeededRandom(seed);
   const everyClient: LabProcess[] = [];
   const clients = new Map<number, LabProcess>();
@@ -49,7 +58,8 @@ export async function runLinearizability({
   const hold = () => pause(200 + random.below(3000));
   const addressesOf = (hosts: readonly number[]) => hosts.map((host) => lab.host(host).address);
   const startClient = (host: number) => {
-    const args = [`c${everyClient.length}`, `${SKEWS_MS[host - 1]}`, ...(storage ? [directoryOf(host)] : [])];
+    const args = [`c${everyClient.length}`, `${SKEWS_MS[host - 1]}`, targets.join()];
+    if (storage) args.push(directoryOf(host));
     if (kinds === null) args.push(...addressesOf([host, ...HOSTS]));
     const client = lab.host(host).spawn([process.execPath, CLIENT, ...args], args[0]);
     everyClient.push(client);
@@ -64,13 +74,13 @@ export async function runLinearizability({
   };
   const powerOn = (hosts: readonly number[]) =>
     Promise.all(hosts.map((host) => startDaemon(host).then(() => startClient(host))));
-  const cutPower = async (hosts: readonly number[]) => {
+  const cutPower = async (hosts: readonly number[], meanwhile: () => unknown = hold) => {
     await Promise.all(
       hosts
         .flatMap((host) => [clients.get(host)!, ...(kinds === null ? [] : [lab.node(host).process])])
         .map((each) => each.kill("SIGKILL")),
     );
-    await hold();
+    await meanwhile();
     await powerOn(hosts);
   };
   const suspend = async ({ pid }: LabProcess) => {
@@ -86,6 +96,10 @@ export async function runLinearizability({
     await lab.partition(...parts);
     await pause(2000).then(hold);
     await lab.heal();
+  };
+  const eraseServiceFiles = (host: number) => {
+    const directory = join(lab.host(host).directory, "lib");
+    for (const name of readdirSync(directory)) if (name.startsWith("service_")) rmSync(join(directory, name));
   };
   const faults: Record<string, (host: number) => Promise<unknown>> = {
     "kill a program": (host) => restartClient(host, "SIGKILL"),
@@ -128,12 +142,19 @@ export async function runLinearizability({
       "erase a disk": (host) =>
         restartClient(host, "SIGKILL", () => rmSync(directoryOf(host), { recursive: true })),
     }),
+    // An embedded instance has these files on the disk of its map.
+    ...(hasService &&
+      kinds !== null && {
+        "erase the service's files": (host) => cutPower([host], () => eraseServiceFiles(host)),
+      }),
   };
   /** No fault may keep any client from writing once it is over. */
   const allWrite = () =>
     Promise.all(
-      [...clients.values()].map((client) =>
-        client.waitForLog(/^written/, { from: client.log.lines.length, ...LIMIT }),
+      [...clients.values()].flatMap((client) =>
+        targets.map((target) =>
+          client.waitForLog(new RegExp(`^${target} written`), { from: client.log.lines.length, ...LIMIT }),
+        ),
       ),
     );
 
@@ -151,14 +172,22 @@ export async function runLinearizability({
   await allWrite();
   await pause(500);
   await Promise.all([...clients.values()].map((client) => client.kill("SIGKILL")));
-  return { faults: count, ...checkHistory(everyClient.flatMap(({ log }) => log.lines)) };
+  const lines = everyClient.flatMap(({ log }) => log.lines);
+  return { faults: count, histories: targets.map((target) => checkHistory(target, lines)) };
 }
 
-function checkHistory(lines: readonly string[]): Omit<RunResult, "faults"> {
+function checkHistory(target: History["target"], allLines: readonly string[]): History {
+  const lines = allLines.flatMap((line) => (line.startsWith(target) ? line.slice(target.length + 1) : []));
+  const valuesByNumber = new Map<string, string>();
   const problems = lines.filter((line) => line.startsWith("stopped"));
   const calls = new Map<string, Operation & { readonly key: string }>();
   for (const [i, line] of lines.entries()) {
-    const [type, key = "", value = "", start, end] = line.split(" ");
+    const [type, key = "", value = "", start, end, number] = line.split(" ");
+    if (number) {
+      const other = valuesByNumber.get(number);
+      if (other !== undefined) problems.push(`${other} or ${value} was lost: both have the number ${number}`);
+      valuesByNumber.set(number, value);
+    }
     const call = { key, value: value === "-" ? null : value, startMs: Number(start), endMs: Number(end) };
     if (type === "read") calls.set(`${i}`, { type: "read", ...call });
     else if (type === "refused") calls.delete(value);
@@ -170,5 +199,5 @@ function checkHistory(lines: readonly string[]): Omit<RunResult, "faults"> {
       problems.push(`key ${key}: ${problem}`);
   const reads = all.filter(({ type }) => type === "read").length;
   const unknownWrites = all.filter(({ endMs }) => endMs === Infinity).length;
-  return { reads, writes: all.length - reads - unknownWrites, unknownWrites, problems };
+  return { target, reads, writes: all.length - reads - unknownWrites, unknownWrites, problems };
 }
