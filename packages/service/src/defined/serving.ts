@@ -304,7 +304,12 @@ export class Serving {
       if (entry.type === "tick" && this.#ticker.state === "sent") this.#ticker = { state: "idle" };
       if (effects.nextTimerMs !== undefined) this.#tickAt(effects.nextTimerMs);
       if (effects.callers !== undefined) this.#reportClosedClients(effects.callers);
-      if (entry.type === "start") this.#commit.after(position, () => this.#establish());
+      // The other members may have committed the entry already, so queue its write before anything that follows it.
+      if (entry.type !== "start") replica.store(entry, this.copy, () => this.#storedHere(position));
+      else {
+        this.#storeStart(entry);
+        this.#commit.after(position, () => this.#establish());
+      }
       if (own !== undefined || effects.events || effects.lostEvent || effects.mistakes)
         this.#commit.after(
           position,
@@ -314,8 +319,6 @@ export class Serving {
           },
           effects.events?.reduce((sum, text) => sum + eventBytesOf(text), 0),
         );
-      if (entry.type === "start") this.#storeStart(entry);
-      else replica.store(entry, this.copy, () => this.#storedHere(position));
     };
     // With `requireQuorum`, the caller is waiting for this node's disk too.
     tasks.run(entry, applied, isUnwatched && !outline.requireQuorum);
