@@ -102,6 +102,12 @@ export function chooseNewest(announced: RoundFacts): Choice | Wait {
     const nodes = describeNodes(absent);
     if (members.some(({ isForced }) => isForced))
       return afterLoss(facts, choice, `an administrator told the service not to wait for ${nodes}`);
+    // Such nodes may be serving, so this message must not advise a forced start.
+    const toUpgrade = absent.filter((nodeId) => facts.withOtherFormat.includes(nodeId));
+    if (toUpgrade.length > 0)
+      return {
+        reason: `Service ${outline.name} is waiting for ${nodes}, which may have a newer state. The service has another format on ${describeNodes(toUpgrade)}. Continue the upgrade, and stop each node cleanly.`,
+      };
     return {
       reason: `Service ${outline.name} is waiting for ${nodes}, which may have a newer state. Start or reconnect ${nodes}, or follow the advice in the log there. If that is impossible, make sure that the service is not running there, and accept the loss of that state with: ${forceCommand(facts)}`,
     };
