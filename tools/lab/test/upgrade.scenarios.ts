@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
@@ -10,6 +10,12 @@ import { createLab, type Host, type LabProcess } from "../src/index.ts";
 const PINNED_COMMIT = "f70de4bc6eb7e272a70112c633606db7ec71e384";
 const PRESENT = join(import.meta.dirname, "../../..");
 const MEMBER = join(import.meta.dirname, "upgrade-member.mjs");
+const CALLER = join(import.meta.dirname, "upgrade-caller.mjs");
+/** A service of each kind. Both keep a set of values. */
+const SERVICES = {
+  strict: "id: 20, requireQuorum: true",
+  loose: "id: 21, merge: (parts) => new Set(parts.flatMap(({ state }) => [...state]))",
+};
 
 const folder = mkdtempSync(join(tmpdir(), "upgrade-"));
 const pinned = join(folder, "pinned");
@@ -78,5 +84,115 @@ it.each(["daemons", "instances"])(
       const keys = new Set((await member.ask("keys", /^keys /)).split(" "));
       expect(written.filter((key) => !keys.has(key))).toEqual([]);
     }
+  },
+);
+
+/** Makes a project that has the services' modules and the packages of a checkout, and returns its folder. */
+function createProject(checkout: string): string {
+  const project = mkdtempSync(join(folder, "project-"));
+  symlinkSync(join(checkout, "node_modules"), join(project, "node_modules"));
+  for (const [name, fields] of Object.entries(SERVICES))
+    writeFileSync(
+      join(project, `${name}.mjs`),
+      `import { defineService } from "@corosync/service";
+      export const service = defineService({
+        name: "${name}", ${fields}, initial: () => new Set(),
+        commands: { add: (state, value) => state.add(value).size },
+        queries: { all: (state) => [...state] },
+      });`,
+    );
+  return project;
+}
+
+const added = (name: string, { log }: LabProcess) =>
+  log.lines.flatMap((line) => new RegExp(`^${name} acknowledged (.*)`).exec(line)?.[1] ?? []);
+const ask = async (caller: LabProcess, line: string) =>
+  JSON.parse((await caller.ask(line, /^answer /)).slice("answer ".length));
+
+async function expectServes(name: string, callers: readonly LabProcess[]): Promise<void> {
+  for (const caller of callers) {
+    const wanted = added(name, caller).length + 20;
+    await waitFor(() => expect(!caller.running || added(name, caller).length >= wanted).toBe(true));
+    expect(caller.running, caller.log.text.slice(-3000)).toBe(true);
+  }
+}
+
+it.each(["daemons", "instances"])(
+  "%s with services are upgraded one by one under load, lose no command, and refuse a downgrade",
+  { timeout: 600_000 },
+  async (kind) => {
+    await using lab = await createLab(3);
+    const [oldProject, newProject] = [createProject(pinned), createProject(PRESENT)];
+    const names = Object.keys(SERVICES);
+    lab.writeConfig({
+      transport: "knet",
+      crypto: { cipher: "aes256", hash: "sha256" },
+      votequorum: true,
+      service: names.map((name) => join(oldProject, `${name}.mjs`)),
+    });
+    const peers = kind === "instances" ? lab.hosts.map(({ address }) => address) : [];
+    const all: LabProcess[] = [];
+    const startCaller = (host: Host, project: string) => {
+      const directory = join(folder, `services-${kind}-${host.number}`);
+      mkdirSync(directory, { recursive: true });
+      all.push(host.spawn([process.execPath, CALLER, project, directory, host.address, ...peers]));
+      return all.at(-1)!;
+    };
+    const start = async (host: Host, checkout: string) => {
+      if (kind === "daemons") await host.start("ts", { checkout }).waitForLog(/ready to provide service/);
+      // The first daemon keeps its old client.
+      const isOld = checkout === pinned || (kind === "daemons" && host.number === 1);
+      return startCaller(host, isOld ? oldProject : newProject);
+    };
+    const callers = await Promise.all(lab.hosts.map((host) => start(host, pinned)));
+    const stop = async (host: Host) => {
+      expect(await callers[host.number - 1]!.kill("SIGTERM")).toMatchObject({ code: 0 });
+      if (kind === "daemons") expect(await host.node.stop()).toMatchObject({ code: 0 });
+    };
+    const startUpgraded = async (host: Host) => {
+      const caller = await start(host, PRESENT);
+      callers[host.number - 1] = caller;
+      await waitFor(async () => expect(await ask(caller, "health")).toMatchObject({ ready: true }));
+    };
+    const expectProblems = async (caller: LabProcess, problem: unknown) =>
+      waitFor(async () =>
+        expect((await ask(caller, "health")).services).toMatchObject([{ problem }, { problem }]),
+      );
+    const expectNoLoss = async () => {
+      for (const name of names) {
+        await expectServes(name, callers);
+        const written = all.flatMap((caller) => added(name, caller));
+        // A service that merges also answers before its node has met the others.
+        for (const caller of callers)
+          await waitFor(async () => {
+            const values = new Set(await ask(caller, name));
+            expect(written.filter((value) => !values.has(value))).toEqual([]);
+          });
+      }
+    };
+
+    await expectNoLoss();
+    for (const host of lab.hosts) {
+      await stop(host);
+      await startUpgraded(host);
+      const [upgraded, others] = [callers.slice(0, host.number), callers.slice(host.number)];
+      await expectServes("strict", upgraded.length > others.length ? upgraded : others);
+      await expectServes("loose", callers);
+      for (const caller of others) await expectProblems(caller, expect.stringMatching(/format 4.*format 3/));
+      for (const caller of upgraded)
+        await expectProblems(caller, others.length > 0 ? expect.stringMatching(/format 3.*format 4/) : null);
+    }
+    await expectNoLoss();
+
+    const first = lab.host(1);
+    await stop(first);
+    const downgraded =
+      kind === "daemons" ? first.start("ts", { checkout: pinned }).process : startCaller(first, oldProject);
+    expect((await downgraded.exited).code).toBeGreaterThan(0);
+    expect(downgraded.log.text + downgraded.errors.text).toMatch(
+      /service_strict_\S+ in the state directory has format 4, which is from a newer release/,
+    );
+    await startUpgraded(first);
+    await expectNoLoss();
   },
 );
