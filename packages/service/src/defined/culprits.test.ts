@@ -39,11 +39,15 @@ it("the process has to die in the same function twice in a row", () => {
   expect(culprits.list).toEqual([TIMER]);
 });
 
-it("a round that has started ends a suspicion", () => {
+it.each([
+  [TIMER, TIMER],
+  [CALLER_LEFT, CALLER_LEFT],
+  [ALL_CHANGED, membersChanged(1, 2)],
+])("a $type stays suspected although a round starts before the process dies again", (first, second) => {
   const { culprits, die } = setUp();
-  die(TIMER);
+  die(first);
   culprits.roundStarted([], [1]);
-  expect(die(TIMER)).toBe(false);
+  expect([die(second), culprits.list]).toEqual([true, [second]]);
 });
 
 it.each([[[TIMER, CALLER_LEFT]], [[]]])(
