@@ -26,9 +26,9 @@ function once(type: Activity["type"], nodeIds: number[]) {
 const restartsOf = (ring: JournalRing, nodeId: number) =>
   ring.errors(nodeId).filter((line) => line.includes("is restarting the process")).length;
 
-/** Lets the nodes restart their processes, one node after another, for ten seconds. */
+/** Lets the nodes restart their processes, one node after another, for five seconds. */
 function recover(ring: JournalRing, order: number[] | "together" = "together"): void {
-  for (let step = 0; step < 40; step++) {
+  for (let step = 0; step < 20; step++) {
     if (order === "together") ring.pass(RESTART_MS);
     else
       for (const nodeId of order) {
@@ -197,7 +197,7 @@ describe.each<[string, Options]>([
       return ring;
     }
 
-    describe.each(["hangs", "dies"] as const)("or kills the process (%s)", (fault) => {
+    describe.each(["hangs", "dies"] as const)("or kills the process (%s)", { tags: "slow" }, (fault) => {
       it.each(ORDERS)("is dropped for each caller that disconnects (return: %j)", async (order) => {
         const ring = await withCallers([1, 2]);
         ring[fault] = always("callerLeft", [1, 2, 3]);
@@ -238,7 +238,7 @@ describe.each<[string, Options]>([
       void lines.push(`-${left} +${joined}`);
     const noting = () => journal({ ...options, membersChanged });
 
-    describe.each(["hangs", "dies"] as const)("or kills the process (%s)", (fault) => {
+    describe.each(["hangs", "dies"] as const)("or kills the process (%s)", { tags: "slow" }, (fault) => {
       it.each(ORDERS)("in every call does not block the service (return: %j)", (order) => {
         const ring = JournalRing.formed(ignoringCallers(noting()));
         command(ring, 1, "add", "before");
@@ -296,4 +296,16 @@ describe.each<[string, Options]>([
       expect(last).toMatch(/\+.*2/);
     });
   });
+});
+
+it.each(["hangs", "dies"] as const)("a callerLeft that %s before a merge is dropped", (fault) => {
+  const ring = JournalRing.formed(journal({ merge: concatenate }));
+  ring.form(3);
+  ring.form(1, 2);
+  for (const nodeId of [1, 3]) command(ring, nodeId, "add", nodeId);
+  ring[fault] = always("callerLeft", [1, 2, 3]);
+  ring.start(3);
+  ring.form(1, 2, 3);
+  recover(ring);
+  expect(servedLines(ring)).toEqual([1, 3]);
 });

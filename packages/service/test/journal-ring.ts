@@ -256,8 +256,10 @@ export class JournalRing extends TestRing<TestNode> {
     this.settle();
   }
 
-  resume(nodeId: number): void {
+  /** @param nextStall the type of task before which the state machine pauses again */
+  resume(nodeId: number, nextStall?: Task["type"]): void {
     this.#runners.get(nodeId)!.resume();
+    if (nextStall !== undefined) this.stall(nodeId, nextStall);
     this.settle();
   }
 

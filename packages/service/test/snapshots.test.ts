@@ -1,17 +1,32 @@
 import { describe, expect, it, vi } from "vitest";
-import { command, MEGABYTE, query, resumeDisk } from "./direct-calls.ts";
+import { command, MEGABYTE, query } from "./direct-calls.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 
 /** A snapshot is due after the state machine has worked for this long. */
 const WORK_MS = 60_000;
 
-/** Adds a line with a command that takes so long that a snapshot is due on these nodes. */
-function addSlowLine(ring: JournalRing, nodeIds = ring.nodeIds, ms = WORK_MS): void {
+/**
+ * Adds the line "slow" with a command that takes so long that a snapshot is due on these nodes.
+ *
+ * @param pausing the nodes that then pause at the beginning of their snapshots
+ */
+function addSlowLine(ring: JournalRing, nodeIds = ring.nodeIds, pausing: number[] = []): void {
   for (const nodeId of nodeIds) ring.stall(nodeId, "command");
   command(ring, nodeIds[0]!, "add", "slow");
-  for (const nodeId of nodeIds) ring.node(nodeId).nowMs += ms;
-  for (const nodeId of nodeIds) ring.node(nodeId).timers = [];
-  for (const nodeId of nodeIds) ring.resume(nodeId);
+  for (const nodeId of nodeIds) ring.node(nodeId).pass(WORK_MS);
+  for (const nodeId of nodeIds) ring.resume(nodeId, pausing.includes(nodeId) ? "write" : undefined);
+  keepBusy(ring, nodeIds.at(-1)!);
+}
+
+/** Sends some commands, because a member asks for its turn only when it has seen the other members keep up. */
+function keepBusy(ring: JournalRing, nodeId: number): void {
+  for (let count = 0; count < 6; count++) command(ring, nodeId, "context");
+}
+
+/** Leaves node 1 at the beginning of its snapshot. */
+function pauseInSnapshot(ring: JournalRing): void {
+  addSlowLine(ring, [1], [1]);
+  expect(ring.isStalled(1)).toBe(true);
 }
 
 /** Returns a function that counts how often each node has replaced its journal since this call. */
@@ -48,20 +63,19 @@ describe("a snapshot", () => {
     (service) => {
       const ring = JournalRing.formed(service);
       const snapshots = countSnapshots(ring);
-      for (const nodeId of ring.nodeIds) ring.stall(nodeId, "write");
-      growJournals(ring);
+      addSlowLine(ring, ring.nodeIds, ring.nodeIds);
       const turns: number[] = [];
       for (const count of [1, 2, 3]) {
         const pausing = ring.nodeIds.filter((nodeId) => ring.isStalled(nodeId));
         expect(pausing).toHaveLength(1);
         const [nodeId] = pausing as [number];
         turns.push(nodeId);
-        expect(command(ring, (nodeId % 3) + 1, "add", count)()).toBe(count);
+        expect(command(ring, (nodeId % 3) + 1, "add", count)()).toBe(count + 1);
         ring.resume(nodeId);
-        command(ring, nodeId, "context");
+        keepBusy(ring, nodeId);
       }
       expect([turns.sort(), snapshots()]).toEqual([ring.nodeIds, [1, 1, 1]]);
-      for (const nodeId of ring.nodeIds) expect(linesAfterCrash(ring, nodeId)).toEqual([1, 2, 3]);
+      for (const nodeId of ring.nodeIds) expect(linesAfterCrash(ring, nodeId)).toEqual(["slow", 1, 2, 3]);
     },
   );
 
@@ -81,7 +95,7 @@ describe("a snapshot", () => {
     addSlowLine(ring, [1]);
     expect(snapshots()[0]).toBe(0);
     ring.resume(5);
-    command(ring, 1, "context");
+    keepBusy(ring, 1);
     expect(snapshots()[0]).toBe(1);
   });
 
@@ -98,21 +112,23 @@ describe("a snapshot", () => {
   it("does not pause the majority that is left beside a stalled disk", () => {
     const ring = JournalRing.formed();
     ring.disk(3).stall();
-    ring.stall(1, "write");
-    growJournals(ring);
-    expect(command(ring, 2, "add", "line")()).toBe(1);
+    addSlowLine(ring, [1], [1]);
+    expect(command(ring, 2, "add", "line")()).toBe(2);
   });
 
   it("passes the turn on when its node's process is killed, and loses nothing", () => {
     const ring = JournalRing.formed();
     const snapshots = countSnapshots(ring);
-    ring.stall(1, "write");
-    growJournals(ring);
-    command(ring, 2, "add", "line");
+    pauseInSnapshot(ring);
+    addSlowLine(ring, [2, 3]);
+    expect(snapshots()).toEqual([0, 0, 0]);
     ring.killProcess(1);
     ring.pass(250);
-    for (let count = 0; count < 2; count++) command(ring, 2, "context");
-    expect([snapshots().slice(1), query(ring, 1, "all")()]).toEqual([[1, 1], ["line"]]);
+    keepBusy(ring, 2);
+    expect([snapshots().slice(1), query(ring, 1, "all")()]).toEqual([
+      [1, 1],
+      ["slow", "slow"],
+    ]);
   });
 });
 
@@ -139,24 +155,18 @@ describe("a snapshot that fails loses nothing", () => {
 
   it("if a new ring cancels it", () => {
     const ring = JournalRing.formed();
-    ring.stall(1, "write");
-    growJournals(ring);
-    command(ring, 2, "add", "before");
+    pauseInSnapshot(ring);
     ring.form(1, 2, 3);
     ring.resume(1);
     expect(command(ring, 1, "add", "after")()).toBe(2);
-    expect(linesAfterCrash(ring, 1)).toEqual(["before", "after"]);
+    expect(linesAfterCrash(ring, 1)).toEqual(["slow", "after"]);
   });
 
   it("if its node crashes before the disk has it", () => {
     const ring = JournalRing.formed();
-    ring.stall(1, "write");
-    command(ring, 2, "add", "before");
-    growJournals(ring);
+    pauseInSnapshot(ring);
     ring.disk(1).stall();
     ring.resume(1);
-    ring.disk(1).dropWrites();
-    resumeDisk(ring, 1);
-    expect(linesAfterCrash(ring, 1)).toEqual(["before"]);
+    expect(linesAfterCrash(ring, 1)).toEqual(["slow"]);
   });
 });
