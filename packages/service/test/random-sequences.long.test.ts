@@ -1,6 +1,7 @@
 /**
  * Takes random sequences of the steps of `SequenceRun`. They are longer than those of all-sequences.long.test.ts, and
- * include lost disks, moved hosts and forced starts. The nightly suite `sweep service-sequences` raises their number.
+ * include lost and restored disks, moved hosts and forced starts. The nightly suite `sweep service-sequences` raises
+ * their number.
  */
 import fc from "fast-check";
 import { expect, it } from "vitest";
@@ -15,7 +16,7 @@ const choices = fc.array(fc.noBias(fc.record({ isAdministrative: fc.boolean(), i
 });
 
 it.each(SEQUENCE_SERVICES)(
-  "$kind requireQuorum, no loss of one disk, moved host or forced start loses an acknowledged command without a report",
+  "$kind requireQuorum, no replacement of one disk loses an acknowledged command, and no forced start does without a report",
   async ({ service }) => {
     const kindsTaken = new Set<string>();
     const property = fc.asyncProperty(choices, async (sequence) => {
@@ -36,6 +37,8 @@ it.each(SEQUENCE_SERVICES)(
       for (const step of taken) kindsTaken.add(step.replace(/ \d+$/, ""));
     });
     await fc.assert(property, { numRuns: SEQUENCE_COUNT });
-    expect([...kindsTaken]).toEqual(expect.arrayContaining(["lose disk", "move in", "force"]));
+    expect([...kindsTaken]).toEqual(expect.arrayContaining(["lose disk", "move in", "restore"]));
+    // Without `requireQuorum`, a service never waits for an administrator.
+    expect(kindsTaken.has("force")).toBe(service.definition.requireQuorum);
   },
 );

@@ -1,22 +1,28 @@
 import assert from "node:assert/strict";
 import { CS_OK } from "@corosync/ipc/internal";
-import { encodeCall } from "../src/client/call-queue.ts";
-import { compareEpochs, FORCE_PREFIX } from "../src/defined/plan.ts";
-import { REQUEST } from "../src/defined/protocol.ts";
-import { LOSS_NOTICE, memoryStorage, serialize } from "../src/internal.ts";
-import { TestClient, type TestNode } from "../src/testing/index.ts";
+import { compareEpochs, type Epoch } from "../src/defined/messages.ts";
+import { FORCE_PREFIX } from "../src/defined/newest-copy.ts";
+import { LOSS_NOTICE } from "../src/defined/round-facts.ts";
+import type { TestClient, TestNode } from "../src/testing/index.ts";
 import { ignoringCallers, JournalRing, journal } from "./journal-ring.ts";
-import { force, movedDisk } from "./recovery-steps.ts";
+import { force, LONGEST_DELAY_MS, movedDisk, sendLine } from "./recovery-steps.ts";
+import { TestDisk } from "./test-disk.ts";
 
 const NODES = [1, 2, 3];
 const PARTITIONS = ["123", "1|23", "2|13", "3|12", "1|2|3"];
-const WITHDRAWAL_TIMEOUT_MS = 10_000;
-/** The fields that are constant here, or that decide nothing but the outcome of open calls and the text of reports. */
-const IGNORED_FIELDS = ["release", "voters", "voterLists", "nowMs", "lastCommands", "text"];
-/** Those that have no effect with `requireQuorum`. */
-const MERGE_FIELDS = ["history", "quorateSequence", "isRestored", "hasCallers"];
-/** Those that have none either unless a copy is interrupted, because all others of an epoch are equal between steps. */
-const PROGRESS_FIELDS = ["applied", "baseId", "members", "finalProgress"];
+/** The longest time that a clean stop takes, and the time after which a node gives up on a stalled disk. */
+const DISK_TIMEOUT_MS = 15_000;
+const RESTART_DELAY_MS = 250;
+/**
+ * The fields that are constant here, or that decide nothing but the outcome of open calls and the text of reports. The
+ * lines that a copy holds stand for its progress.
+ */
+const IGNORED_FIELDS = [
+  ...["release", "voters", "voterLists", "clusterId", "randomId"],
+  ...["nowMs", "timeMs", "timeOfDayMs", "lastCommands", "text", "baseId", "applied"],
+];
+/** The fields that have no effect with `requireQuorum`. */
+const MERGE_FIELDS = ["history", "quorateSequence", "isRestored", "hasCallers", "members"];
 
 const merging = journal({
   merge: (parts) => ({ lines: [...new Set(parts.flatMap(({ state }) => state.lines))] }),
@@ -27,25 +33,33 @@ export const SEQUENCE_SERVICES = [
   { kind: "without", service: ignoringCallers(merging) },
 ];
 
+/** Returns the disk of a host that has been this node in a cluster with another identity. */
+function movedHostDisk(nodeId: number): TestDisk {
+  const disk = new TestDisk();
+  const { inspect } = movedDisk(nodeId)();
+  const own = disk.files.inspect;
+  disk.files.inspect = () => ({ ...inspect(), ...own() });
+  return disk;
+}
+
 /** One sequence of steps on three nodes, and what their callers have been told. */
 export class SequenceRun {
   readonly #ring: JournalRing;
   readonly #requiresQuorum: boolean;
   /** The last incarnation of each node, whether or not it runs. */
   readonly #nodes: Map<number, TestNode>;
-  readonly #savedLines = new Map<number, unknown[]>();
+  /** A copy of each disk from the time when its node first went down. */
+  readonly #backups = new Map<number, TestDisk>();
   readonly #openCalls = new Map<string, TestClient>();
   #acknowledged: string[] = [];
-  /** The nodes on which a command is running that they will interrupt, after the next step. */
+  /** The nodes on which a command is running that will exceed its time limit after the next step. */
   #looping: number[] = [];
   #partition = "123";
   #commandCount = 0;
-  /** Whether a node has crashed or lost its disk, or a start was forced. Only then may a loss be reported. */
+  /** Whether a start was forced. Only then may a loss be reported. */
   #mayReportLoss = false;
   /** The node whose disk has been replaced. If a majority loses its disks, a loss cannot be detected. */
   #replacedNodeId: number | null = null;
-  #hasMovedHost = false;
-  hasReportedLoss = false;
 
   constructor(service: JournalRing["service"]) {
     this.#ring = JournalRing.formed(service);
@@ -63,18 +77,22 @@ export class SequenceRun {
       }
       steps.set(`stop ${id}`, () => this.#stop(id, true));
       steps.set(`crash ${id}`, () => this.#crash(id));
+      if (this.#ring.disk(id).isStalled) steps.set(`resume disk ${id}`, () => this.#resumeDisk(id));
+      else steps.set(`stall disk ${id}`, () => this.#ring.disk(id).stall());
       if (!this.#serves(id)) continue;
       steps.set(`command on ${id}`, () => this.#command(id));
-      // Without quorum an acknowledgement does not say that any other node has the command.
-      if (!this.#requiresQuorum) continue;
-      steps.set(`stop ${id} unheard`, () => this.#stop(id, false));
+      // Without `requireQuorum`, no answer depends on another node, so an unheard stop is like any other stop.
+      if (this.#requiresQuorum) steps.set(`stop ${id} unheard`, () => this.#stop(id, false));
       if (this.#looping.length > 0) continue;
       const { members } = this.#ring.ringOf(id);
       const others = members.filter((other) => other !== id);
-      steps.set("interrupt all", () => this.#interrupt(id, members));
-      steps.set(`interrupt all but ${id}`, () => this.#interrupt(id, others));
-      steps.set(`interrupt ${id}`, () => this.#interrupt(others[0]!, [id]));
+      steps.set("hang all", () => this.#hang(id, members));
+      if (others.length === 0) continue;
+      if (this.#requiresQuorum) steps.set(`hang all but ${id}`, () => this.#hang(id, others));
+      steps.set(`hang ${id}`, () => this.#hang(others[0]!, [id]));
     }
+    steps.set("power cut", () => this.#powerCut());
+    if (this.#hasStalledDisk) steps.set("wait", () => this.#ring.pass(DISK_TIMEOUT_MS));
     for (const sides of PARTITIONS)
       if (sides !== this.#partition) steps.set(`partition ${sides}`, () => this.#formRings(sides));
     return steps;
@@ -87,8 +105,9 @@ export class SequenceRun {
       if (this.#ring.nodes.has(id)) {
         if (this.#advisesForce(id)) steps.set(`force ${id}`, () => this.#force(id));
       } else if ((this.#replacedNodeId ?? id) === id) {
-        steps.set(`lose disk ${id}`, () => this.#replaceDisk(id, "empty"));
-        steps.set(`move in ${id}`, () => this.#replaceDisk(id, "moved"));
+        steps.set(`lose disk ${id}`, () => this.#replaceDisk(id, new TestDisk()));
+        steps.set(`move in ${id}`, () => this.#replaceDisk(id, movedHostDisk(id)));
+        steps.set(`restore ${id}`, () => this.#replaceDisk(id, this.#backups.get(id)!.backUp()));
       }
     }
     return steps;
@@ -104,44 +123,39 @@ export class SequenceRun {
   async finish(): Promise<void> {
     await this.#run(() => this.#formRings("123"));
     for (const id of NODES) if (!this.#ring.nodes.has(id)) await this.take(`start ${id}`);
-    // The moved host's files might be the missing ones, so a loss needs an administrator's consent.
-    if (this.#hasMovedHost && this.#ring.status(1, "reason")?.includes("of another cluster"))
-      await this.take("force 1");
+    await this.#run(() => {
+      for (const id of NODES) this.#resumeDisk(id);
+    });
     for (const id of NODES) {
       assert.ok(this.#serves(id), `node ${id} does not serve: ${this.#ring.status(id, "reason")}`);
-      if (this.#requiresQuorum || !this.hasReportedLoss) this.#checkLines(id);
+      this.#checkLines(id);
     }
   }
 
   /**
    * Describes all that decides the future of the run, with epochs and lines renamed so that equal situations give equal
-   * texts. It spoils the run, because it makes the nodes announce their copies. Returns null while a command is running.
+   * texts. It spoils the run, because it makes the nodes announce their copies. Returns null while a command is
+   * running or a disk is stalled.
    */
   situation(): string | null {
-    if (this.#looping.length > 0) return null;
+    if (this.#looping.length > 0 || this.#hasStalledDisk) return null;
     const ring = this.#ring;
-    const lines = NODES.flatMap((id) => [
-      ring.nodes.has(id) ? ring.linesOf(id) : [],
-      this.#savedLines.get(id) ?? [],
-    ]);
+    const running = NODES.filter((id) => ring.nodes.has(id));
+    const states = running.map((id) => ring.status(id, "state"));
+    for (const id of NODES) if (!running.includes(id)) this.#boot(id);
+    const lines = NODES.map((id) => ring.linesOf(id));
     const holders = (line: string) => lines.map((held) => Number(held.includes(line))).join("");
     const calls = [this.#acknowledged, [...this.#openCalls.keys()]].map((list) =>
       [...new Set(list.map(holders))].sort(),
     );
-    const running = NODES.filter((id) => ring.nodes.has(id));
-    for (const id of NODES) if (!running.includes(id)) this.#boot(id);
     for (const id of NODES) ring.stall(id, "prepare");
     ring.form(...NODES);
     const announced = ring
       .messages(1, "announcement")
       .sort((a, b) => a.sender - b.sender)
       .map(({ message }) => message);
-    const ignored = this.#requiresQuorum
-      ? [...IGNORED_FIELDS, ...MERGE_FIELDS]
-      : [...IGNORED_FIELDS, "baseId", "finalProgress"];
-    if (this.#requiresQuorum && !JSON.stringify(announced).includes('"interruption":{'))
-      ignored.push(...PROGRESS_FIELDS);
-    const epochs = new Map<string, Parameters<typeof compareEpochs>[0]>();
+    const ignored = this.#requiresQuorum ? [...IGNORED_FIELDS, ...MERGE_FIELDS] : IGNORED_FIELDS;
+    const epochs = new Map<string, Epoch>();
     const text = JSON.stringify(announced, (key, value) => {
       if (key === "epoch") epochs.set(value.id, value);
       if (ignored.includes(key)) return undefined;
@@ -152,16 +166,18 @@ export class SequenceRun {
       /\d+\.\d+\.\d+\.\d+/g,
       (id) => `${ids.includes(id) ? ids.indexOf(id) : ids.push(id) - 1}`,
     );
-    return (
-      JSON.stringify([running, this.#partition, this.#mayReportLoss, this.hasReportedLoss, calls]) + renamed
-    );
+    return JSON.stringify([running, states, this.#partition, calls]) + renamed;
+  }
+
+  get #hasStalledDisk(): boolean {
+    return NODES.some((id) => this.#ring.disk(id).isStalled);
   }
 
   async #run(action: () => unknown): Promise<void> {
     const looping = this.#looping.splice(0);
     await action();
-    for (const id of looping) if (this.#ring.nodes.has(id)) this.#ring.resume(id);
-    await this.#ring.settleWithDisks();
+    this.#exceedTimeLimit(looping.filter((id) => this.#ring.nodes.has(id)));
+    this.#ring.settle();
     for (const [line, client] of this.#openCalls) {
       if (client.responses.length === 0) continue;
       if (client.error() === CS_OK) this.#acknowledged.push(line);
@@ -170,8 +186,7 @@ export class SequenceRun {
     for (const [id, { log }] of this.#nodes) {
       const report = log.splice(0).find((line) => line.includes(LOSS_NOTICE));
       if (report === undefined) continue;
-      assert.ok(this.#mayReportLoss, `nothing has crashed, but node ${id} reports: ${report}`);
-      this.hasReportedLoss = true;
+      assert.ok(this.#mayReportLoss, `no start was forced, but node ${id} reports: ${report}`);
       // A report excuses only what is missing now.
       this.#acknowledged = this.#acknowledged.filter((line) => this.#ring.linesOf(id).includes(line));
     }
@@ -189,43 +204,67 @@ export class SequenceRun {
   }
 
   #command(id: number, line = `<${++this.#commandCount}>`): void {
-    const client = new TestClient(this.#ring.node(id).engines[0]!);
-    client.ask(encodeCall(REQUEST.command, `add ${serialize(line)}`, "add"));
-    this.#openCalls.set(line, client);
+    this.#openCalls.set(line, sendLine(this.#ring, id, line));
     this.#ring.settle();
   }
 
-  #interrupt(caller: number, interrupted: readonly number[]): void {
-    const line = `<${++this.#commandCount}>`;
-    for (const id of interrupted) {
-      this.#ring.interruptsAt.set(id, line);
-      this.#ring.stall(id, "command");
-      this.#looping.push(id);
-    }
-    this.#command(caller, line);
+  #hang(caller: number, nodeIds: readonly number[]): void {
+    for (const id of nodeIds) this.#ring.stall(id, "command");
+    this.#looping.push(...nodeIds);
+    this.#command(caller);
   }
 
-  /** @param isHeard false if the ring does not order its withdrawal, and the others run a command after it has saved */
+  /** Kills the processes in which a command is still running, and lets their nodes restart them. */
+  #exceedTimeLimit(nodeIds: readonly number[]): void {
+    const ring = this.#ring;
+    // Only the running command hangs. A node may get the same command later, from a node that has completed it.
+    const hanging = new Set(nodeIds.filter((id) => ring.isStalled(id)));
+    ring.hangs = (id, { type }) => type === "command" && hanging.delete(id);
+    for (const id of nodeIds) ring.resume(id);
+    if (nodeIds.length > 0) ring.pass(RESTART_DELAY_MS);
+  }
+
+  #resumeDisk(id: number): void {
+    const ring = this.#ring;
+    ring.disk(id).resume();
+    ring.settle();
+    if (ring.status(id, "state") === "stopped") ring.pass(LONGEST_DELAY_MS);
+  }
+
+  /** @param isHeard false if the ring does not order the node's withdrawal, and the other nodes then run a command */
   async #stop(id: number, isHeard: boolean): Promise<void> {
     const [ring, node] = [this.#ring, this.#ring.node(id)];
-    const header = () => node.storage("journal").inspect().snapshotHeader;
-    const before = header();
     if (!isHeard) node.room = 0;
-    const stopped = ring.stop(id);
-    if (!isHeard) node.pass(WITHDRAWAL_TIMEOUT_MS);
+    const stopped = node.engines[0]!.prepareStop!();
+    ring.settle();
     ring.resume(id);
+    node.pass(DISK_TIMEOUT_MS);
     await stopped;
-    if (header() !== before) this.#savedLines.set(id, ring.linesOf(id));
+    node.engines[0]!.stop!();
+    ring.settle();
     const other = NODES.find((each) => this.#serves(each));
     if (!isHeard && other !== undefined) this.#command(other);
-    ring.remove(id);
-    this.#formRings(this.#partition);
+    this.#crash(id);
   }
 
   #crash(id: number): void {
-    this.#mayReportLoss = true;
-    this.#ring.remove(id);
+    this.#switchOff(id);
     this.#formRings(this.#partition);
+  }
+
+  /** Crashes all nodes at the same time, and starts them again. */
+  #powerCut(): void {
+    for (const id of NODES) this.#switchOff(id);
+    for (const id of NODES) this.#boot(id);
+    this.#formRings(this.#partition);
+  }
+
+  #switchOff(id: number): void {
+    const disk = this.#ring.disk(id);
+    this.#ring.remove(id);
+    disk.dropWrites();
+    disk.resume();
+    if (!this.#backups.has(id)) this.#backups.set(id, disk.backUp());
   }
 
   #advisesForce(id: number): boolean {
@@ -237,19 +276,22 @@ export class SequenceRun {
     force(this.#ring, id);
   }
 
-  /** Starts a stopped node with an empty disk, or with that of a host from another cluster. */
-  #replaceDisk(id: number, disk: "empty" | "moved"): void {
-    this.#mayReportLoss = true;
+  /** Starts a stopped node with another disk. */
+  #replaceDisk(id: number, disk: TestDisk): void {
     this.#replacedNodeId = id;
-    this.#hasMovedHost = disk === "moved";
-    this.#nodes.get(id)!.storage = disk === "moved" ? movedDisk(id) : memoryStorage();
-    this.#savedLines.delete(id);
-    // Without `requireQuorum`, a loss is not detected if the disk had the last copy; see lost-copies.ts.
-    const held = NODES.flatMap((other) =>
-      this.#ring.nodes.has(other) ? this.#ring.linesOf(other) : (this.#savedLines.get(other) ?? []),
-    );
-    if (!this.#requiresQuorum) this.#acknowledged = this.#acknowledged.filter((line) => held.includes(line));
-    this.#start(id);
+    // Without `requireQuorum`, a command may have been only on the disk that is replaced.
+    if (!this.#requiresQuorum) {
+      const stored = NODES.filter((other) => other !== id).flatMap((other) => this.#linesOnDisk(other));
+      this.#acknowledged = this.#acknowledged.filter((line) => stored.includes(line));
+    }
+    this.#boot(id, disk);
+    this.#formRings(this.#partition);
+  }
+
+  #linesOnDisk(id: number): unknown[] {
+    const reader = new JournalRing(this.#ring.service, []);
+    reader.start(id, { disk: this.#ring.disk(id).backUp() });
+    return reader.linesOf(id);
   }
 
   #start(id: number): void {
@@ -257,10 +299,8 @@ export class SequenceRun {
     this.#formRings(this.#partition);
   }
 
-  #boot(id: number): void {
-    // The new node takes its disk from the one that it replaces.
-    this.#ring.add(this.#nodes.get(id)!);
-    this.#ring.start(id);
+  #boot(id: number, disk = this.#ring.disk(id)): void {
+    this.#ring.start(id, { disk });
     this.#nodes.set(id, this.#ring.node(id));
   }
 
