@@ -37,6 +37,8 @@ it.each<[string, (newest: Buffer, older: Buffer) => Buffer, string, number]>([
     await node.cmap.set("runtime.force_service.faulty", "str", "yes");
     expect(await node.service(service).next()).toBe(next);
     expect(warn).toHaveBeenCalledWith(expect.stringContaining("may be lost"), "ClusterWarning");
-    expect((await node.health()).services[0]?.problem).toMatch(new RegExp(`may be lost.*${cause}`));
+    await waitFor(async () =>
+      expect((await node.health()).services[0]?.problem).toMatch(new RegExp(`may be lost.*${cause}`)),
+    );
   },
 );

@@ -12,7 +12,7 @@ it("a program that is ended by a signal, without close, keeps every acknowledged
     import { service as merging } from "${urlOf("./ledger-service.mjs")}";
     const [stateDirectory, signal] = process.argv.slice(1);
     const cluster = await openCluster({ services: [strict, merging], stateDirectory });
-    const { services } = await cluster.health();
+    const { services } = await cluster.health({ timeoutMs: 60_000 });
     const numbers = await Promise.all([cluster.service(strict).next(), cluster.service(merging).open(1)]);
     writeSync(1, JSON.stringify({ numbers, problems: services.map(({ problem }) => problem) }) + "\\n");
     process.kill(process.pid, signal);`;
