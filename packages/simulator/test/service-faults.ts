@@ -1,6 +1,8 @@
 import { CsError, type DefinedService, type ServiceHost } from "@corosync/service";
 import { type Activity, InlineRunner, type Machine, type Task } from "@corosync/service/internal";
 import type { Cluster } from "../src/cluster.ts";
+import { FaultInjector } from "../src/faults/fault-injector.ts";
+import { powerCut } from "../src/faults/fault-schedule.ts";
 import type { SimulatedNode } from "../src/node/simulated-node.ts";
 import { SeededRandom } from "../src/runtime/seeded-random.ts";
 import { type ServiceSimulation, ServiceWorkload } from "../src/workloads/service-workload.ts";
@@ -13,17 +15,21 @@ const MEAN_DISK_FAULT_INTERVAL_MS = 2500;
 const LONG_STALL_MS = 17_000;
 const POLL_MS = 5;
 
-/** The faults of a service itself: killed processes, hanging commands and timers, bad disks, and a clean stop of all nodes. */
+/** The faults of a service itself: killed processes, hanging commands and timers, bad disks, and stops of all nodes. */
 export class ServiceFaults {
   readonly counts = { kills: 0, hangs: 0, diskFaults: 0, cleanStops: 0 };
   readonly #random: SeededRandom;
   /** For each command and timer that has run, the chance that it hangs on a node. */
   readonly #hangChances = new Map<string, number>();
   readonly #stopping = new Set<SimulatedNode>();
+  #injector!: FaultInjector;
+  /** The time from which the next answer causes a power cut. */
+  #powerCutFromMs: number;
   #hasEnded = false;
 
   constructor(readonly run: { readonly seed: number; readonly durationMs: number }) {
     this.#random = new SeededRandom(run.seed ^ 0xfa17);
+    this.#powerCutFromMs = run.durationMs * (0.1 + 0.4 * this.#random.next());
   }
 
   /** Returns a runner whose state machine is killed from time to time. */
@@ -59,6 +65,15 @@ export class ServiceFaults {
     return true;
   }
 
+  /** Call it for each acknowledged command. A power cut at a random time would often find no node serving. */
+  answered(): void {
+    const { ids, context } = this.#injector.cluster;
+    const { nowMs } = context.scheduler;
+    if (nowMs < this.#powerCutFromMs) return;
+    this.#powerCutFromMs = nowMs + this.run.durationMs / 2;
+    this.#injector.start(powerCut(this.#random, ids.length, nowMs));
+  }
+
   /** All nodes stop in a random order, at once or one by one, and then start in another. */
   start(cluster: Cluster): void {
     const { queue } = cluster.context.scheduler;
@@ -69,12 +84,14 @@ export class ServiceFaults {
       const restartAtMs = beginMs + spreadMs + 1000 * random.next();
       queue.after(beginMs + spreadMs * random.next(), () => this.#stop(cluster, nodeId, restartAtMs));
     }
+    this.#injector = new FaultInjector(cluster);
     this.#poll(cluster);
     this.#disturbDiskLater(cluster);
   }
 
   end(): void {
     this.#hasEnded = true;
+    this.#injector.end();
     for (const node of this.#stopping) if (node.alive) node.crash();
   }
 

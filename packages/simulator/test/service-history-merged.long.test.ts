@@ -1,8 +1,6 @@
 import assert from "node:assert/strict";
 import { defineService } from "@corosync/service";
 import { it } from "vitest";
-import { drawPowerCut } from "../src/faults/fault-schedule.ts";
-import { SeededRandom } from "../src/runtime/seeded-random.ts";
 import { runService, SERVICE_PROFILE } from "../src/simulate-service.ts";
 import { FaultyWorkload, ServiceFaults } from "./service-faults.ts";
 
@@ -43,6 +41,7 @@ it.each(runs)(
   async ({ seed, nodeCount, isUpgraded, callChance }) => {
     const acknowledged: number[] = [];
     let lastId = 0;
+    const faults = new ServiceFaults({ seed, durationMs: DURATION_MS });
     const workload = new FaultyWorkload(
       growingSet(2),
       {
@@ -51,6 +50,7 @@ it.each(runs)(
           const id = ++lastId;
           await client.add(id);
           acknowledged.push(id);
+          faults.answered();
         },
         checkAtEnd({ ids }) {
           const missing = acknowledged.filter((id) => !ids.has(id));
@@ -58,12 +58,11 @@ it.each(runs)(
         },
         ...(isUpgraded && { upgradeFrom: growingSet(1) }),
       },
-      new ServiceFaults({ seed, durationMs: DURATION_MS }),
+      faults,
     );
     await runService(workload, {
       nodeCount,
       profile: { ...SERVICE_PROFILE, crashes: 0.3 },
-      addedFaults: drawPowerCut(new SeededRandom(seed ^ 0xc07), nodeCount, DURATION_MS),
     });
   },
 );

@@ -4,12 +4,11 @@ import { QuorumDevice } from "@corosync/votequorum/internal";
 import { afterAll, expect, it } from "vitest";
 import { formed } from "../src/checkers/liveness-checker.ts";
 import type { Cluster } from "../src/cluster.ts";
-import { drawPowerCut } from "../src/faults/fault-schedule.ts";
 import { configurationText } from "../src/node/configuration-text.ts";
 import { PLAIN_QUORUM, type QuorumSettings } from "../src/node/quorum-settings.ts";
 import type { SimulatedNode } from "../src/node/simulated-node.ts";
 import type { Profile } from "../src/profile.ts";
-import { SeededRandom } from "../src/runtime/seeded-random.ts";
+import type { SeededRandom } from "../src/runtime/seeded-random.ts";
 import { runService, SERVICE_PROFILE } from "../src/simulate-service.ts";
 import type { ServiceSimulation } from "../src/workloads/service-workload.ts";
 import { CallHolders } from "./call-holders.ts";
@@ -233,8 +232,10 @@ it.each(runs)(
         ),
       );
       for (const outcome of outcomes) {
-        if (outcome.status === "fulfilled") totals.answers++;
-        else if (outcome.reason instanceof assert.AssertionError) throw outcome.reason;
+        if (outcome.status === "fulfilled") {
+          totals.answers++;
+          faults.answered();
+        } else if (outcome.reason instanceof assert.AssertionError) throw outcome.reason;
       }
       const readers = workload.programs.filter(({ node }) => node.alive && !node.paused);
       if (readers.length === 0) return;
@@ -253,7 +254,6 @@ it.each(runs)(
     await runService(workload, {
       nodeCount: cluster.nodeCount,
       profile,
-      addedFaults: drawPowerCut(new SeededRandom(seed ^ 0xc07), cluster.nodeCount, DURATION_MS),
       quorum: { ...PLAIN_QUORUM, ...cluster.quorum },
     });
     for (const kind of ["kills", "hangs", "diskFaults", "cleanStops"] as const)

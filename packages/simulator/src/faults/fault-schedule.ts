@@ -149,14 +149,15 @@ export function drawFaults(
   }
 }
 
-/**
- * Draws a power cut of all nodes, unless the run is too short for faults. The disks are slow just before the cut, so
- * that the cut finds unfinished writes.
- */
+/** Draws a power cut of all nodes, unless the run is too short for faults. */
 export function drawPowerCut(random: SeededRandom, nodeCount: number, durationMs: number): Fault[] {
+  const spanMs = durationMs - FIRST_FAULT_MS - BEFORE_POWER_CUT.forMs;
+  return spanMs <= 0 ? [] : powerCut(random, nodeCount, FIRST_FAULT_MS + 0.8 * random.next() * spanMs);
+}
+
+/** Returns faults that slow all disks from `atMs` on, and then cut the power, so that the cut finds unfinished writes. */
+export function powerCut(random: SeededRandom, nodeCount: number, atMs: number): Fault[] {
   const { writeMs, forMs } = BEFORE_POWER_CUT;
-  if (durationMs <= FIRST_FAULT_MS + forMs) return [];
-  const atMs = FIRST_FAULT_MS + 0.8 * random.next() * (durationMs - FIRST_FAULT_MS - forMs);
   const slowDisk = (node: number): Fault => ({ kind: "disk", atMs, node, writeMs, forMs: forMs + writeMs });
   return [
     ...Array.from({ length: nodeCount }, (_, index) => slowDisk(index + 1)),
