@@ -180,7 +180,7 @@ export class SequenceRun {
     this.#ring.settle();
     for (const [line, client] of this.#openCalls) {
       if (client.responses.length === 0) continue;
-      if (client.error() === CS_OK) this.#acknowledged.push(line);
+      if (client.error() === CS_OK) this.#acknowledge(line);
       this.#openCalls.delete(line);
     }
     for (const [id, { log }] of this.#nodes) {
@@ -192,6 +192,15 @@ export class SequenceRun {
     }
     if (!this.#requiresQuorum) return;
     for (const id of NODES) if (this.#serves(id) && !this.#looping.includes(id)) this.#checkLines(id);
+  }
+
+  #acknowledge(line: string): void {
+    this.#acknowledged.push(line);
+    // Other disks finish their writes at once. After a forced start, fewer disks than a majority may be enough.
+    if (!this.#hasStalledDisk || this.#mayReportLoss) return;
+    const disks = NODES.filter((id) => this.#linesOnDisk(id).includes(line));
+    const isEnough = disks.length >= (this.#requiresQuorum ? 2 : 1);
+    assert.ok(isEnough, `${line} is acknowledged, but is only on the disks [${disks}]`);
   }
 
   #checkLines(id: number): void {
@@ -289,6 +298,7 @@ export class SequenceRun {
   }
 
   #linesOnDisk(id: number): unknown[] {
+    if (this.#ring.disk(id).journal.bytes === null) return [];
     const reader = new JournalRing(this.#ring.service, []);
     reader.start(id, { disk: this.#ring.disk(id).backUp() });
     return reader.linesOf(id);
