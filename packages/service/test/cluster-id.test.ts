@@ -24,6 +24,14 @@ function expectOneId(ring: JournalRing, id: unknown = clusterIds(ring)[0]): void
   expect(clusterIds(ring)).toEqual(ring.nodeIds.map(() => id));
 }
 
+it("a node records the id although the others have committed the start before the node has applied it", () => {
+  const ring = new JournalRing();
+  ring.stall(3, "start");
+  ring.form(1, 2, 3);
+  ring.resume(3);
+  expectOneId(ring);
+});
+
 describe("a first round that is cut short causes neither a loss nor two ids", () => {
   /** A new node writes the state, the round's start, its record, and its record with the cluster id. */
   const WRITES = [0, 1, 2, 3, 4];
