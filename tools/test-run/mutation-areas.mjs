@@ -106,16 +106,18 @@ export const AREAS = {
     tests: ["packages/embedded/test/peer-service.test.ts"],
   },
   "service-plan": {
-    files: ["packages/service/src/defined/{plan,history,lost-copies,voters,agreed-time}.ts"],
+    files: ["packages/service/src/defined/{plan,newest-copy,round-facts,history,voters,agreed-time}.ts"],
     tests: [
-      "packages/service/src/defined/{plan,history,voters,agreed-time}.test.ts",
-      "packages/service/test/{saved-copy,recovery,moved-hosts}.test.ts",
+      "packages/service/src/defined/{plan,newest-copy,history,voters,agreed-time}.test.ts",
+      "packages/service/test/{power-cut,replaced-disks,cluster-id,older-files,recovery,moved-hosts}.test.ts",
     ],
     maxTurns: 1000,
   },
   "service-machine": {
-    files: ["packages/service/src/defined/{state-machine,timer-queue,snapshot,definition,caller}.ts"],
-    tests: ["packages/service/src/defined/{state-machine,snapshot,messages,definition,caller}.test.ts"],
+    files: [
+      "packages/service/src/defined/{state-machine,outcomes,walk,timer-queue,snapshot,definition,caller}.ts",
+    ],
+    tests: ["packages/service/src/defined/{state-machine*,snapshot,messages,definition,caller}.test.ts"],
   },
   "service-formats": {
     files: ["packages/service/src/defined/{state-slices,state-digest,value-kinds,messages,protocol}.ts"],
@@ -123,20 +125,20 @@ export const AREAS = {
   },
   "service-parts": {
     files: [
-      "packages/service/src/defined/{local-replica,calls,subscribers,back-off,service-status,tasks}.ts",
+      "packages/service/src/defined/{local-replica,task-queue,calls,subscribers,back-off,service-status,tasks}.ts",
     ],
     tests: [
-      "packages/service/src/defined/{local-replica,calls,subscribers,back-off,service-status,tasks}.test.ts",
+      "packages/service/src/defined/{local-replica,task-queue,calls,subscribers,back-off,service-status,tasks}.test.ts",
     ],
     maxTurns: 1000,
   },
   "service-rounds": {
-    files: ["packages/service/src/defined/{state-exchange,serving,state-comparison}.ts"],
+    files: ["packages/service/src/defined/{state-exchange,part-sender,serving,commit,state-comparison}.ts"],
     tests: ["packages/service/test/!(*.long).test.ts"],
     maxTurns: 1000,
   },
   "service-member": {
-    files: ["packages/service/src/defined/{service-member,ring-view,saved-copy,defined-engine}.ts"],
+    files: ["packages/service/src/defined/{service-member,phase,ring-view,local-files,defined-engine}.ts"],
     tests: ["packages/service/test/!(*.long).test.ts"],
     maxTurns: 1000,
   },
