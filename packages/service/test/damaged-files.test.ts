@@ -28,6 +28,22 @@ async function withTwoLines(service = journal(), nodeIds = [1, 2, 3]): Promise<J
   return ring;
 }
 
+it("a journal that has lost its end after a crash is reported, and makes no majority", async () => {
+  const ring = JournalRing.formed();
+  crash(ring, 3);
+  ring.form(1, 2);
+  await ring.on(1).add("first");
+  const { length } = ring.disk(2).journal.bytes!;
+  await ring.on(1).add("second");
+  ring.pass(2000);
+  crash(ring, 1, 2);
+  ring.disk(2).changeJournal((bytes) => bytes.subarray(0, length));
+  await startAgain(ring, [2, 3], "waiting");
+  expect(ring.status(2, "problem")).toContain("journal.journal lacks entries that this node has stored");
+  await startAgain(ring, [1, 2, 3]);
+  await expectLines(ring, ["first", "second"]);
+});
+
 describe.each(KINDS)("$kind", ({ service }) => {
   it.each<[string, Change]>([
     ["ends in its header", (bytes) => bytes.subarray(0, lastLineAt(bytes) + 5)],

@@ -317,6 +317,28 @@ describe("a state directory with the files of another node id", () => {
     );
   });
 
+  it.each([
+    {
+      when: "two nodes have swapped their ids",
+      pairs: [
+        [1, 2],
+        [2, 1],
+      ],
+      problem: expect.stringContaining("service_journal_2.journal"),
+    },
+    { when: "two nodes share a directory", pairs: [[1, 2]], problem: undefined },
+  ])("without requireQuorum, a journal is a problem only if it is unused: $when", ({ pairs, problem }) => {
+    const ring = new JournalRing(KINDS[1]!.service);
+    for (const [nodeId = 0, owner = 0] of pairs) {
+      const name = `service_journal_${owner}.journal`;
+      ring.node(nodeId).storage = diskWith({ name, nodeId: owner, isForeign: false, isSnapshot: true });
+      ring.start(nodeId);
+      ring.form(nodeId);
+    }
+    ring.form(1, 2, 3);
+    expect(ring.status(1, "problem")).toEqual(problem);
+  });
+
   it("is none for a node that has its own record", () => {
     const ring = JournalRing.formed(KINDS[1]!.service);
     startWithFilesOf(ring, 1, 2, { isEmpty: false });

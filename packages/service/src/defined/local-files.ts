@@ -3,6 +3,7 @@ import { hasFormat3, readSnapshot } from "./format-3.ts";
 import { coversRecord, type Head } from "./messages.ts";
 import { describeThrown } from "./protocol.ts";
 import type { ServiceParts } from "./round.ts";
+import type { Announced } from "./round-facts.ts";
 import { piecesOf } from "./snapshot.ts";
 import { votersOf } from "./voters.ts";
 
@@ -12,6 +13,10 @@ const KEEPS_FILE = "The node keeps the file, and takes the state from the other 
 export class LocalFiles {
   /** The node ids in the names of this service's files that belong to another cluster or node id. */
   readonly unusedNodeIds: readonly number[];
+  /** True if this node has begun anew next to the journal of another node; see `announced`. */
+  hasBegunAnew = false;
+  /** The journals of other nodes next to which this node has begun anew, until it has reported them. */
+  #journalsInDoubt: OtherFile[] = [];
   /** Whether the node has a snapshot of format 3, and whether that snapshot still has to be converted. */
   #oldSnapshot: "none" | "unconverted" | "obsolete" = "none";
 
@@ -25,6 +30,21 @@ export class LocalFiles {
     replica.journal.exists = hasJournal;
     if (snapshotHeader !== null)
       this.#oldSnapshot = hasFormat3(replica.record) || !hasJournal ? "unconverted" : "obsolete";
+  }
+
+  /**
+   * Called with the announcements of a round. Another node's journal is normal if the two nodes share a directory. But
+   * if that node has also found only the files of other nodes, the node ids have changed, and the data is not in use.
+   */
+  announced(members: readonly Announced[]): void {
+    const { status, host } = this.parts;
+    const lacksFiles = ({ nodeId }: OtherFile) =>
+      members.some((member) => member.nodeId === nodeId && member.unusedFileNodeIds.length > 0);
+    if (this.#journalsInDoubt.some(lacksFiles))
+      status.reportIncident(
+        "files",
+        describeOtherFiles(this.#journalsInDoubt.splice(0), host.storage.fileName),
+      );
   }
 
   /** True if the node has a copy of the state on disk. */
@@ -134,6 +154,12 @@ export class LocalFiles {
       // majority's clocks instead. Without `requireQuorum`, the node may run alone at first, and `merge` may compare
       // times.
       const startMs = outline.requireQuorum ? nowMs : Math.max(nowMs, host.timeOfDayMs());
+      const { record } = replica;
+      if (record !== null && !record.isCopied && !hasFormat3(record) && !coversRecord(copy, record))
+        this.parts.status.reportIncident("damage", [
+          `The file ${host.storage.journal.name} lacks entries that this node has stored, so it has been truncated or replaced.`,
+          "The node takes the state from the other nodes if they have it. Check the node's disk.",
+        ]);
       // The first record is written after the journal, and before any command.
       const isUnused = replica.record === null && copy.history.length === 0;
       const isOutdated = copy.isOutdated || !(isUnused || coversRecord(copy, replica.record));
@@ -176,14 +202,21 @@ export class LocalFiles {
     // Files of another node in this cluster's nodelist are usually harmless, because nodes on one machine may share a
     // state directory.
     const suspect = files.filter(
-      ({ isForeign, nodeId, isSnapshot }) =>
-        isForeign || !listed.includes(nodeId) || (beginsAnew && isSnapshot),
+      ({ name, isForeign, nodeId, isSnapshot }) =>
+        isForeign || !listed.includes(nodeId) || (beginsAnew && isSnapshot && !isJournal(name)),
     );
+    if (beginsAnew && suspect.length === 0)
+      this.#journalsInDoubt = files.filter(({ name }) => isJournal(name));
+    this.hasBegunAnew = this.#journalsInDoubt.length > 0;
     if (suspect.length > 0)
       status.reportIncident("files", describeOtherFiles(suspect, host.storage.fileName));
     else if (files.length > 0 && replica.record === null)
       status.log("warning", describeOtherFiles(files, host.storage.fileName));
   }
+}
+
+function isJournal(name: string): boolean {
+  return name.endsWith(".journal");
 }
 
 /**

@@ -6,14 +6,7 @@ import type { Call, Client, SentCommand } from "./calls.ts";
 import { Commit, START_POSITION } from "./commit.ts";
 import type { Caller } from "./definition.ts";
 import { dropEarlierStates, noteCommand } from "./history.ts";
-import {
-  type CommandMessage,
-  type Copy,
-  encodeCommandHeader,
-  MESSAGE,
-  type Message,
-  type Voters,
-} from "./messages.ts";
+import { type CommandMessage, type Copy, encodeCommandHeader, MESSAGE, type Message } from "./messages.ts";
 import type { Plan } from "./plan.ts";
 import { decodeText, eventBytesOf, REQUEST } from "./protocol.ts";
 import type { Round } from "./round.ts";
@@ -22,6 +15,9 @@ import { SnapshotTurns } from "./snapshot-turns.ts";
 import { StateComparison } from "./state-comparison.ts";
 import type { Effects, Entry } from "./tasks.ts";
 import { namesAllNodes } from "./voters.ts";
+
+/** How long after a write the record is brought up to date, so that the record reveals a journal that has lost its end. */
+const RECORD_DELAY_MS = 2000;
 
 /**
  * A reusable span that is pointed at the text of each outgoing command, so that sending a command allocates no span.
@@ -84,6 +80,7 @@ export class Serving {
   /** The length of the history at the start of the round, or null once all members have stored the round's state. */
   #earlierHistoryLength: number | null;
   #hasEnded = false;
+  #cancelRecordTimer: (() => void) | null = null;
 
   /**
    * @param copy the description of this node's copy, shared with the replica. This class updates it as entries are
@@ -122,6 +119,7 @@ export class Serving {
     this.#comparison.end();
     this.#snapshots.end();
     this.#size.end();
+    this.#cancelRecordTimer?.();
     if (this.#ticker.state === "armed") this.#ticker.cancel();
     this.#ticker = { state: "off" };
   }
@@ -198,6 +196,11 @@ export class Serving {
     if (this.#hasEnded) return;
     this.#trimHistory();
     this.#snapshots.check();
+    if (position === START_POSITION) return;
+    this.#cancelRecordTimer ??= this.round.host.setTimer(RECORD_DELAY_MS, () => {
+      this.#cancelRecordTimer = null;
+      this.#saveRecord();
+    });
   }
 
   /** Drops the members' earlier states from the history, once no member can return to such a state by a crash. */
@@ -211,28 +214,37 @@ export class Serving {
   /** Stores the entry that starts the round. The entry counts as stored only together with the record. */
   #storeStart(entry: Entry): void {
     const { replica } = this.round;
-    const { voters, formerVoters, isIdRecorded } = this.plan;
     replica.store(entry, this.copy, () => undefined);
-    this.#saveRecord([voters, ...formerVoters], isIdRecorded);
+    this.#saveRecord();
     replica.journal.afterWrites(() => {
       this.listener.recorded();
       this.#storedHere(START_POSITION);
     });
   }
 
-  #saveRecord(lists: readonly Voters[], hasId: boolean): void {
+  /**
+   * Once the start is committed, a majority of each nodelist has stored the round. The former lists are then obsolete,
+   * and the cluster id is final.
+   */
+  #saveRecord(isCommitted = this.isEstablished): void {
     const { epoch, applied, release, clusterId } = this.copy;
+    const { voters, formerVoters, isIdRecorded } = this.plan;
+    const lists = isCommitted && namesAllNodes(voters) ? [voters] : [voters, ...formerVoters];
     const voterLists = lists.filter(namesAllNodes);
-    this.round.replica.saveRecord({ epoch, applied, release, voterLists, ...(hasId && { clusterId }) });
+    this.round.replica.saveRecord({
+      epoch,
+      applied,
+      release,
+      voterLists,
+      ...((isCommitted || isIdRecorded) && { clusterId }),
+    });
   }
 
   #establish(): void {
-    const { voters, formerVoters, isIdRecorded } = this.plan;
+    const { formerVoters, isIdRecorded } = this.plan;
     if (this.#hasEnded) return;
-    // A majority of each nodelist has stored the round, so the former lists are obsolete and the cluster id is final.
-    const lists = namesAllNodes(voters) ? [voters] : formerVoters;
     if (formerVoters.length > 0 || (!isIdRecorded && this.copy.clusterId !== undefined))
-      this.#saveRecord(lists, true);
+      this.#saveRecord(true);
     this.#concludeEarlierCalls();
     this.isEstablished = true;
     this.listener.established();
