@@ -75,9 +75,9 @@ describe.each(Object.entries(RUNS))("a service of %s", (_, run) => {
   });
 
   it("keeps its state if the snapshot at the stop cannot be written", async () => {
-    const obstacle = join(stateDirectory, "service_counter_1.journal.new");
-    await run(() => mkdirSync(obstacle));
-    rmSync(obstacle, { recursive: true });
+    const temporaryPath = join(stateDirectory, "service_counter_1.journal.new");
+    await run(() => mkdirSync(temporaryPath));
+    rmSync(temporaryPath, { recursive: true });
     expect(await run()).toEqual({ number: 2, problem: null });
   });
 
