@@ -325,3 +325,17 @@ it("an administrator's request is ignored while the service serves", () => {
   expect(ring.node(1).log.at(-1)).toContain("is ignored");
   expect(ring.node(1).map.has("runtime.force_service.journal")).toBe(false);
 });
+
+it("a record has no nodelist whose node ids are not all known", () => {
+  const ring = new JournalRing();
+  for (const nodeId of ring.nodeIds) {
+    ring.setNodelist(nodeId, []);
+    ring.node(nodeId).map.setNumber("quorum.expected_votes", "u32", 3);
+  }
+  ring.form(1, 2, 3);
+  ring.form(1, 2);
+  expect(ring.status(1, "state")).toBe("serving");
+  // Only the first ring has shown the ids of all three nodes.
+  const voterLists = [[1, 2, 3].map((nodeId) => ({ nodeId, votes: 1 }))];
+  expect(JSON.parse(ring.disk(1).files.load()!)).toMatchObject({ epoch: { sequence: 8 }, voterLists });
+});
