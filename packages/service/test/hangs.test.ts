@@ -101,6 +101,52 @@ describe.each<[string, Options]>([
       expect([servedLines(ring), events()]).toEqual([["slow", "next"], 0]);
     });
 
+    it("is noticed on a node that reaches it only after the next round has begun", () => {
+      const ring = JournalRing.formed(journal(options));
+      ring.hangs = once("command", [1, 2]);
+      ring.stall(2, "command");
+      command(ring, 3, "add", "slow");
+      expect(ring.status(3, "state")).toBe("synchronizing");
+      ring.resume(2);
+      recover(ring);
+      expect([servedLines(ring), restartsOf(ring, 2)]).toEqual([["slow"], 1]);
+    });
+
+    it("is undone if the process of the last node is killed before it reaches the command", () => {
+      const ring = JournalRing.formed(journal(options));
+      command(ring, 1, "add", "before");
+      ring.hangs = once("command", [1, 2]);
+      ring.stall(3, "command");
+      expect(command(ring, 1, "add", "hangs")()).toBeInstanceOf(OutcomeUnknownError);
+      ring.killProcess(3);
+      recover(ring);
+      expect(servedLines(ring)).toEqual(["before"]);
+    });
+
+    it("holds up neither the clean stop of a node on which it runs, nor the other nodes", async () => {
+      const ring = JournalRing.formed(journal(options));
+      command(ring, 1, "add", "before");
+      ring.hangs = once("command", [1, 2, 3]);
+      ring.stall(3, "command");
+      command(ring, 1, "add", "hangs");
+      const stopped = ring.stop(3);
+      ring.resume(3);
+      await stopped;
+      ring.form(1, 2);
+      recover(ring);
+      expect(servedLines(ring, [1, 2])).toEqual(["before"]);
+    });
+
+    it("is kept if another node has completed it and hangs in the next one, and the caller is told the cause", () => {
+      const ring = JournalRing.formed(journal(options));
+      const commandsUntilHang = [1, 2, 2];
+      ring.hangs = (nodeId, { type }) => type === "command" && --commandsUntilHang[nodeId - 1]! === 0;
+      const answers = ["slow", "slower"].map((line) => command(ring, 3, "add", line)());
+      expect(answers).toMatchObject([1, { message: expect.stringContaining("A function has hung.") }]);
+      recover(ring);
+      expect(servedLines(ring)).toEqual(["slow"]);
+    });
+
     it("does not prolong the restart when it is repeated", () => {
       const ring = JournalRing.formed(journal(options));
       for (let count = 0; count < 4; count++) {
