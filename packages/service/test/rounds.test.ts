@@ -103,6 +103,31 @@ describe("the write of a record", () => {
     expect(ring.states).not.toContain("serving");
   });
 
+  it("does not name a round whose state the node has received but not accepted", async () => {
+    const ring = JournalRing.formed();
+    ring.form(3);
+    ring.form(1, 2);
+    await ring.on(1).add("line");
+    const before = recordOf(ring, 3);
+    ring.stall(3, "prepare");
+    ring.form(1, 2, 3);
+    ring.form(3);
+    ring.resume(3);
+    expect([recordOf(ring, 3), ring.linesOf(3)]).toEqual([before, []]);
+  });
+
+  it("is left out at a clean stop if the journal lacks entries that the record names", async () => {
+    const ring = JournalRing.formed();
+    const earlier = Uint8Array.from(ring.disk(2).journal.bytes!);
+    await ring.on(1).add("line");
+    await ring.stop(2);
+    const before = JSON.parse(recordOf(ring, 2)!);
+    ring.disk(2).changeJournal(() => earlier);
+    ring.start(2);
+    await ring.stop(2);
+    expect(JSON.parse(recordOf(ring, 2)!)).toEqual(before);
+  });
+
   it("is not repeated while the nodelist stays the same", async () => {
     const ring = JournalRing.formed();
     const save = vi.spyOn(ring.disk(3).files, "save");
@@ -158,6 +183,14 @@ describe("a state transfer", () => {
     expect(ring.node(2).sent).not.toEqual([]);
     for (const message of ring.node(2).sent) ring.node(1).deliver(2, message);
     expect(piecesQueued(ring)).toHaveLength(3);
+  });
+
+  it("of the initial state is ended once", () => {
+    const pieces = JournalRing.formed().messages(1, "piece");
+    expect(pieces.map(({ message }) => message)).toEqual([
+      { type: "piece", text: expect.stringMatching(/.\n$/) },
+      { type: "piece", text: "" },
+    ]);
   });
 
   it("takes no piece after its end", () => {

@@ -98,6 +98,31 @@ describe("a node that shuts down", () => {
     expect([ring.disk(1).journal.bytes, ring.disk(1).files.load(), ring.errors(1)]).toEqual([null, null, []]);
   });
 
+  it("writes no file and logs no error if it is still loading its first state", async () => {
+    const ring = JournalRing.formed();
+    ring.start(1, { hasLostDisk: true });
+    ring.stall(1, "prepare");
+    ring.form(1, 2, 3);
+    const ended = beginStop(ring, 1);
+    ring.settle();
+    ring.resume(1);
+    await ended();
+    expect([ring.disk(1).journal.bytes, ring.disk(1).files.load(), ring.errors(1)]).toEqual([null, null, []]);
+  });
+
+  it("stores a command that was ordered before its withdrawal, although it has not run the command yet", async () => {
+    const ring = JournalRing.formed();
+    for (const nodeId of [2, 3]) ring.stall(nodeId, "command");
+    sendLine(ring, 1, "last");
+    ring.settle();
+    const stopped = ring.stop(2, 3);
+    await ring.settleWithDisks();
+    for (const nodeId of [2, 3]) ring.resume(nodeId);
+    await stopped;
+    await startAgain(ring, [2, 3]);
+    await expectLines(ring, ["last"], [2, 3]);
+  });
+
   it.each([0, 1, 2])("loses nothing if the power fails after %i writes of the stop", async (writes) => {
     const ring = JournalRing.formed(journal(), [1]);
     await ring.on(1).add("line");
