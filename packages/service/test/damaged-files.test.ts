@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { JournalRing, journal } from "./journal-ring.ts";
 import {
   changeStorage,
@@ -98,6 +98,27 @@ describe.each(KINDS)("$kind", ({ service }) => {
     await startAgain(ring, [1, 3]);
     await expectLines(ring, ["first", "second"], [1, 3]);
     expect([ring.errors(1), ring.errors(3)]).toEqual([[], []]);
+  });
+
+  it("the only journal is kept unchanged if it cannot be read, and the service continues without it", async () => {
+    const ring = await withTwoLines(service, [1]);
+    const { journal: file } = ring.disk(1);
+    const unread = Uint8Array.from(file.bytes!);
+    const setAside = file.setAside.bind(file);
+    const kept: Uint8Array[] = [];
+    vi.spyOn(file, "setAside").mockImplementation((done) => {
+      kept.push(Uint8Array.from(file.bytes!));
+      setAside(done);
+    });
+    vi.spyOn(file, "read").mockImplementationOnce((_offset, _length, done) => done(new Error("EIO")));
+    ring.start(1);
+    ring.form(1);
+    if (service.definition.requireQuorum) force(ring, 1);
+    await ring.on(1).add("new");
+    await ring.stop(1);
+    expect([kept, keptFiles(ring, 1), lossReports(ring).length]).toEqual([[unread], KEPT, 1]);
+    await startAgain(ring, [1]);
+    await expectLines(ring, ["new"]);
   });
 
   it("a node whose record is damaged takes part again without a loss", async () => {

@@ -2,7 +2,7 @@
  * Upgrades clusters from format 3, which wrote a record in each round and a snapshot at a clean stop. The files are
  * built here, so that any combination can be tested.
  */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { piecesOf, writeLines } from "../src/defined/snapshot.ts";
 import type { ServiceEngine } from "../src/index.ts";
 import { outlineOf } from "../src/internal.ts";
@@ -15,6 +15,7 @@ import {
   force,
   KINDS,
   keptFiles,
+  LONGEST_DELAY_MS,
   lossReports,
   startAgain,
   unreadable,
@@ -39,11 +40,14 @@ interface OldFiles {
   readonly lines?: string[];
   /** The ring of the snapshot, if the node has served since and has then crashed. */
   readonly savedIn?: number;
+  /** The ring of the snapshot's last command, if the node has been idle since. */
+  readonly lastCommandIn?: number;
   readonly interruption?: { at: number; nodeId: number };
   readonly origin?: string | undefined;
 }
 
-async function oldDisk({ ring, lines, savedIn = ring, interruption, origin }: OldFiles): Promise<TestDisk> {
+async function oldDisk(files: OldFiles): Promise<TestDisk> {
+  const { ring, lines, savedIn = ring, lastCommandIn = savedIn, interruption, origin } = files;
   const disk = new TestDisk();
   const record = {
     format: 3,
@@ -65,7 +69,7 @@ async function oldDisk({ ring, lines, savedIn = ring, interruption, origin }: Ol
     members: NODES,
     lastCommands: [],
     quorateSequence: savedIn,
-    history: [...new Set([OUTDATED.ring, savedIn])].map((each) => ({
+    history: [...new Set([OUTDATED.ring, lastCommandIn])].map((each) => ({
       epochId: epochOf(each).id,
       commands: 1,
       nodeIds: NODES,
@@ -308,6 +312,21 @@ describe.each(KINDS)("$kind, the files of format 3", ({ service }) => {
     expect(hasSnapshot(ring.disk(1))).toBe(false);
   });
 
+  it("are read again, and not reported as unusable, if the process ends while they are read", async () => {
+    const ring = await upgraded([RECORD_ONLY, RECORD_ONLY, RECORD_ONLY], service);
+    const disk = await oldDisk(CURRENT);
+    const read = vi.spyOn(disk.files, "readSnapshot").mockImplementationOnce(unreadable);
+    ring.start(1, { disk });
+    ring.killProcess(1);
+    await ring.settleWithDisks();
+    ring.pass(LONGEST_DELAY_MS);
+    await ring.settleWithDisks();
+    await ring.formWithDisks(...NODES);
+    await expectLines(ring, LINES);
+    expect(read).toHaveBeenCalledTimes(2);
+    expect(ring.errors(1)).toEqual([expect.stringContaining("process was killed")]);
+  });
+
   it("are reported and kept if the snapshot cannot be read, and the node fetches the state", async () => {
     const ring = await upgraded([CURRENT, CURRENT, CURRENT], service);
     const disk = await oldDisk(CURRENT);
@@ -331,4 +350,11 @@ it("without requireQuorum, an upgraded node serves alone, and is merged with the
   }
   expect((await ring.on(3).all()).sort()).toEqual(["alone", "first", "first", "second"]);
   expect(lossReports(ring)).toEqual([]);
+});
+
+it("without requireQuorum, an interrupted copy is merged with a copy that it seems to contain, but not an earlier one", async () => {
+  const idle = { ...CURRENT, ring: 84, lastCommandIn: 80 };
+  const ring = await upgraded([interrupted(1), idle, OUTDATED], KINDS[1]!.service);
+  await ring.formWithDisks(...NODES);
+  expect((await ring.on(3).all()).sort()).toEqual(["first", "first", "half", "second", "second"]);
 });

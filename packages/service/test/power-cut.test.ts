@@ -175,6 +175,18 @@ describe("without requireQuorum, a crash is like a partition", () => {
     },
   );
 
+  it("in that nodes which only start alone and stop have nothing to merge", async () => {
+    const ring = JournalRing.formed(service);
+    await ring.on(1).add("line");
+    for (const nodeId of ring.nodeIds) {
+      await startAgain(ring, [nodeId]);
+      await ring.stop(nodeId);
+    }
+    await startAgain(ring, [1, 2, 3]);
+    await expectLines(ring, ["line"]);
+    expect(lossReports(ring)).toEqual([]);
+  });
+
   it("in that an older copy stays older if its node has stopped last", async () => {
     const ring = JournalRing.formed(service);
     await ring.on(1).add("old");

@@ -207,6 +207,13 @@ describe("without requireQuorum", () => {
     expect(result).toMatchObject({ parts: [{ sender: 2 }], passedOver: [1], copy: { loss: null } });
   });
 
+  it("a copy that was read from disk does not replace a running state that contains it, even in a minority", () => {
+    const five = { voters: votersOf(1, 2, 3, 4, 5), isQuorate: false };
+    const running = member(2, { epoch: epochOf(8), members: [2], history: historyOf([4, 1], [8, 1]) }, five);
+    const result = plan([member(1, { isRestored: true }, five), running], MERGING);
+    expect(result).toMatchObject({ parts: [{ holders: [2] }], passedOver: [], copy: { loss: null } });
+  });
+
   it("an outdated copy is not reported as passed over if the state contains its commands", () => {
     const current = member(2, { history: historyOf([2, 1], [4, 1]) });
     expect(plan([backup(1), current], MERGING).passedOver).toEqual([]);
