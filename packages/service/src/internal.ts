@@ -9,6 +9,7 @@ export { createEngineOf } from "./create-engine.ts";
 export { DefinedEngine } from "./defined/defined-engine.ts";
 export { outlineOf } from "./defined/definition.ts";
 export { LOSS_NOTICE } from "./defined/round-facts.ts";
+export { comparedPartOf } from "./defined/snapshot.ts";
 export { digestOf } from "./defined/state-digest.ts";
 export { StateMachine } from "./defined/state-machine.ts";
 export { deserialize, serialize } from "./defined/state-slices.ts";
@@ -19,3 +20,4 @@ export { answer, answerWith, reserveEvent, reserveResponse, writeResponseHeader 
 export { VALUES } from "./serializer.ts";
 export { CLUSTER } from "./service-package.ts";
 export { memoryStorage } from "./service-storage.ts";
+export { plainCopyOf } from "./transaction/copy.ts";

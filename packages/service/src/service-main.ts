@@ -18,6 +18,7 @@ import {
   type ToProcess,
 } from "./process/process-messages.ts";
 import { reportsOf } from "./process/reports.ts";
+import { installWrappers } from "./transaction/determinism.ts";
 
 disableDebugSignal();
 
@@ -43,7 +44,7 @@ let lastActivity: Activity | null = null;
 
 /** Tells the node which function is about to run. Repeated calls of the same command or query are named only once. */
 function reportActivity(activity: Activity | null): void {
-  if (activity === null) reportProgress();
+  if (activity === null || activity.type === "timer") reportProgress();
   if (isSameCall(activity, lastActivity)) return;
   lastActivity = activity;
   writeSync(ACTIVITY_FD, `${JSON.stringify(activity)}\n`);
@@ -65,6 +66,7 @@ function reportProgress(): void {
 async function load({ url, settings, commandTimeoutMs }: Load): Promise<void> {
   // Stacks then name the author's files instead of a bundle.
   process.setSourceMapsEnabled(true);
+  installWrappers();
   const { service } = await import(/* webpackIgnore: true */ url);
   const definition: ServiceDefinition | undefined = service?.definition;
   try {

@@ -1,5 +1,5 @@
 /** Calls a service without promises, so that a test can tell at any point whether an answer has arrived. */
-import { encodeCall, responseText } from "../src/client/call-queue.ts";
+import { encodeCall, responseText } from "../src/client/call-codec.ts";
 import { REQUEST } from "../src/defined/protocol.ts";
 import { deserialize, serialize } from "../src/defined/state-slices.ts";
 import { TestClient } from "../src/testing/index.ts";
@@ -18,11 +18,11 @@ export const connect = (ring: JournalRing, nodeId: number) => new TestClient(rin
 
 /** Sends a command on a new connection, and settles the ring if its messages flow. */
 export function command(ring: JournalRing, nodeId: number, name: string, argument?: unknown): Answer {
-  return call(ring, nodeId, encodeCall(REQUEST.command, `${name} ${serialize(argument)}`, name));
+  return call(ring, nodeId, encodeCall(REQUEST.command, `\n${name} ${serialize(argument)}`, name));
 }
 
 export function query(ring: JournalRing, nodeId: number, name: string): Answer {
-  return call(ring, nodeId, encodeCall(REQUEST.query, `${name} ${serialize(undefined)}`, name));
+  return call(ring, nodeId, encodeCall(REQUEST.query, `\n${name} ${serialize(undefined)}`, name));
 }
 
 /** Subscribes on a node. Returns a function that counts the events `added` which the node has sent since. */

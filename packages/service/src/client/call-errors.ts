@@ -42,16 +42,24 @@ export class TooLargeError extends CsError {
 brandError(TooLargeError, "TooLargeError");
 
 /**
- * Thrown by a service's client when the command or query itself threw an error. `message` and `code` are copied from
- * the original error, and `cause` holds the original stack trace.
+ * Thrown by a service's client when the command or query itself threw an error. `message`, `code` and `data` are copied
+ * from the original error, and `cause` holds the original stack trace.
  */
 export class ServiceError extends Error {
   override readonly name = "ServiceError";
   readonly code: string | undefined;
+  /** The `data` property of the original error, such as the amount that is missing. Undefined if it had none. */
+  readonly data: unknown;
 
-  constructor(thrown: { message: string; code: string | undefined; stack: string | undefined }) {
+  constructor(thrown: {
+    message: string;
+    code: string | undefined;
+    stack: string | undefined;
+    data?: unknown;
+  }) {
     super(thrown.message, { cause: thrown.stack });
     this.code = thrown.code;
+    this.data = thrown.data;
   }
 }
 brandError(ServiceError, "ServiceError");

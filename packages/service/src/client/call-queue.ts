@@ -1,44 +1,37 @@
-import { type ClientConnection, CsError } from "@corosync/ipc";
-import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
+import type { ClientConnection } from "@corosync/ipc";
+import { csErrorCode } from "@corosync/ipc/internal";
 import { whenAborted } from "@corosync/support";
-import {
-  decodeText,
-  encodeText,
-  MAX_BYTES,
-  REPLY_CODES,
-  REQUEST,
-  REQUEST_FORMATS,
-  type ThrownError,
-} from "../defined/protocol.ts";
+import { formatRequest, REPLY_CODES, REQUEST, RETRY_WINDOW_MS, type Request } from "../defined/protocol.ts";
 import { deserialize } from "../defined/state-slices.ts";
-import {
-  requestHeader,
-  responseError,
-  responseHeader,
-  stampRequest,
-  writeRequestHeader,
-} from "../message-header.ts";
-import { NotAppliedError, OutcomeUnknownError, ServiceError, TooLargeError } from "./call-errors.ts";
+import { responseError } from "../message-header.ts";
+import { encodeCall, responseText, textOf } from "./call-codec.ts";
+import { NotAppliedError, OutcomeUnknownError } from "./call-errors.ts";
 import type { ServiceConnector } from "./service-connector.ts";
 
 /** Calls `expired` once after `ms`. */
 export type SetTimer = (ms: number, expired: () => void) => unknown;
 
-interface CallRequest {
+interface CallRequest extends Request {
   /** One of `REQUEST`. */
   readonly id: number;
   readonly operation: string;
   readonly signal: AbortSignal | undefined;
+  /** True if the queue repeats the command when its outcome is unknown. */
+  readonly isRepeatable: boolean;
   resolve(result: unknown): void;
   reject(error: unknown): void;
 }
 
 interface Call {
   readonly request: CallRequest;
-  /** Null while an asynchronous validator runs. */
-  text: string | null;
   /** Whether the node has it, and has not deferred it. */
   isSent: boolean;
+  /** The time of day at which a repeatable command was first sent. */
+  firstSentMs: number | null;
+  /** True if the outcome of an earlier attempt is unknown. */
+  isRepeated: boolean;
+  /** The last connection that was lost during an attempt. */
+  lostConnection?: ClientConnection;
   /** The value of `#seconds` when it was made. */
   readonly second: number;
   forgetSignal: (() => void) | null;
@@ -53,12 +46,16 @@ const CALL_BYTES = 256;
  */
 const LIMIT_SECONDS = 30;
 const DEFERRED = csErrorCode(REPLY_CODES.deferred);
+const REPEATABLE = csErrorCode(REPLY_CODES.repeatable);
+/** The errors that show that the service has run the command, in this attempt or in an earlier one. */
+const HAS_RUN: readonly number[] = [csErrorCode(REPLY_CODES.thrown), csErrorCode(REPLY_CODES.unsendable)];
 
 /**
  * Sends the calls of one connector in order, and keeps them below the limits of its connection.
  *
  * Calls wait here and not in the node, so that one that is given up is certain never to run. A node that cannot serve
- * defers a call and all that follow it. The queue then asks to be told when it can, and sends them again.
+ * defers a call and all that follow it. The queue then asks to be told when it can, and sends them again. A
+ * command with an idempotency key is treated in the same way if its outcome is unknown.
  */
 export class CallQueue {
   /** The calls that have not ended, in their order. */
@@ -78,18 +75,22 @@ export class CallQueue {
   constructor(
     readonly connector: ServiceConnector,
     readonly setTimer: SetTimer = (ms, expired) => setTimeout(expired, ms).unref(),
+    readonly timeOfDayMs: () => number = () => Date.now(),
   ) {}
 
-  add(request: CallRequest, text: string | Promise<string>): void {
-    const call: Call = { request, text: null, isSent: false, second: this.#seconds, forgetSignal: null };
+  add(request: CallRequest): void {
+    const second = this.#seconds;
+    const call: Call = {
+      request,
+      isSent: false,
+      firstSentMs: null,
+      isRepeated: false,
+      second,
+      forgetSignal: null,
+    };
     this.#calls.add(call);
     this.#unsent.push(call);
-    const validated = (validText: string) => {
-      call.text = validText;
-      this.#sendSoon();
-    };
-    if (typeof text === "string") validated(text);
-    else text.then(validated, (error) => this.#reject(call, error));
+    this.#sendSoon();
 
     const { signal } = request;
     if (signal === undefined) this.#countSeconds();
@@ -115,11 +116,9 @@ export class CallQueue {
     while (this.#deferral === null && this.#unansweredBytes < WINDOW_BYTES) {
       const call = this.#unsent[this.#next];
       if (call === undefined) break;
-      const awaitsValidator = call.text === null && this.#calls.has(call);
-      if (awaitsValidator) break;
       this.#next++;
       try {
-        if (call.text !== null) this.#send(connection, call, call.text);
+        this.#send(connection, call);
       } catch (error) {
         this.#reject(call, error);
       }
@@ -130,9 +129,9 @@ export class CallQueue {
     this.#next = 0;
   }
 
-  #send(connection: ClientConnection, call: Call, text: string): void {
+  #send(connection: ClientConnection, call: Call): void {
     if (!this.#calls.has(call)) return;
-    const request = encodeCall(call.request.id, text, call.request.operation);
+    const request = encodeCall(call.request.id, this.#textOfAttempt(call), call.request.operation);
     const bytes = Math.max(CALL_BYTES, request.length);
     const responding = connection.request(request);
     const freeWindow = () => {
@@ -147,16 +146,50 @@ export class CallQueue {
         freeWindow();
       },
       (error) => {
-        this.#giveUp(call, error);
+        this.#connectionLost(connection, call, error);
         freeWindow();
       },
     );
   }
 
+  /** @throws OutcomeUnknownError if it is too late to repeat the command */
+  #textOfAttempt(call: Call): string {
+    const { options, text, operation, isRepeatable } = call.request;
+    if (!isRepeatable) return formatRequest(call.request);
+    const nowMs = Math.floor(this.timeOfDayMs());
+    if (!call.isRepeated || call.firstSentMs === null) {
+      call.firstSentMs = nowMs;
+      return formatRequest(call.request);
+    }
+    const { firstSentMs } = call;
+    if (nowMs - firstSentMs <= RETRY_WINDOW_MS)
+      return formatRequest({ options: { ...options, firstSentMs }, text });
+    const advice =
+      "The command may have been applied. It was not repeated, because its idempotency key may expire.";
+    throw new OutcomeUnknownError(operation, advice);
+  }
+
+  #connectionLost(connection: ClientConnection, call: Call, error: unknown): void {
+    // A connector that does not reconnect hands out the same connection again.
+    if (!call.request.isRepeatable || call.lostConnection === connection) {
+      this.#giveUp(call, error);
+      return;
+    }
+    call.isSent = false;
+    call.isRepeated = true;
+    call.lostConnection = connection;
+    if (this.#deferral !== null) return;
+    this.#deferral = "The connection to the node has been lost.";
+    void connection.closed.then(() => this.#resume());
+  }
+
   #responded(connection: ClientConnection, call: Call, response: Uint8Array): void {
+    let code = 0;
     try {
-      if (responseError(response) === DEFERRED) {
+      code = responseError(response);
+      if (code === DEFERRED || code === REPEATABLE) {
         call.isSent = false;
+        call.isRepeated ||= code === REPEATABLE;
         if (this.#deferral === null) void this.#waitForService(connection, response);
         return;
       }
@@ -165,6 +198,7 @@ export class CallQueue {
       call.request.resolve(deserialize(text));
       this.#remove(call);
     } catch (error) {
+      if (HAS_RUN.includes(code)) call.isRepeated = false;
       this.#reject(call, error);
     }
   }
@@ -172,7 +206,7 @@ export class CallQueue {
   /** Responses keep their order, so all calls that were sent have been deferred when the wait is answered. */
   async #waitForService(connection: ClientConnection, firstResponse: Uint8Array): Promise<void> {
     let response: Uint8Array | null = firstResponse;
-    while (response !== null && responseError(response) === DEFERRED) {
+    do {
       this.#deferral = textOf(response);
       const request = encodeCall(REQUEST.wait, this.#deferral, "wait");
       // If the connection is lost, the calls go to the next one, or get the connector's error.
@@ -180,7 +214,11 @@ export class CallQueue {
         await connection.closed;
         return null;
       });
-    }
+    } while (response !== null && responseError(response) === DEFERRED);
+    this.#resume();
+  }
+
+  #resume(): void {
     this.#deferral = null;
     this.#listUnsent();
     this.#sendSoon();
@@ -227,7 +265,12 @@ export class CallQueue {
 
   #reject(call: Call, error: unknown): void {
     this.#remove(call);
-    call.request.reject(error);
+    // A refusal of a later attempt says nothing about the first attempt.
+    const isUnknown = call.isRepeated && !(error instanceof OutcomeUnknownError);
+    const advice = "The command may have been applied, and could not be repeated.";
+    call.request.reject(
+      isUnknown ? new OutcomeUnknownError(call.request.operation, advice, { cause: error }) : error,
+    );
     // Calls that are given up during a long outage must not pile up.
     const queuedCount = this.#unsent.length - this.#next;
     if (queuedCount > 2 * this.#calls.size) this.#listUnsent();
@@ -240,31 +283,6 @@ export class CallQueue {
   }
 }
 
-function mayBeApplied({ isSent, request }: Call): boolean {
-  return isSent && request.id === REQUEST.command;
-}
-
-/** The result is valid until the next text is encoded. @throws TooLargeError */
-export function encodeCall(id: number, text: string, operation: string): Uint8Array {
-  const request = encodeText(requestHeader.size, text)?.subarray();
-  if (request === undefined) {
-    const advice = `The serialized call has ${Buffer.byteLength(text)} bytes, but the limit is ${MAX_BYTES - requestHeader.size}. Binary data grows by a third when it is serialized, so about 786,000 bytes of it fit.`;
-    throw new TooLargeError(operation, advice);
-  }
-  writeRequestHeader(request, id);
-  return stampRequest(request, REQUEST_FORMATS);
-}
-
-function textOf(response: Uint8Array): string {
-  return decodeText(response.subarray(responseHeader.size));
-}
-
-/** @throws ServiceError or CsError, unless the response reports success */
-export function responseText(response: Uint8Array, operation: string): string {
-  const error = responseError(response);
-  const text = textOf(response);
-  if (error === CS_OK) return text;
-  if (error === csErrorCode(REPLY_CODES.thrown)) throw new ServiceError(deserialize(text) as ThrownError);
-  if (error === csErrorCode(REPLY_CODES.outcomeUnknown)) throw new OutcomeUnknownError(operation, text);
-  throw new CsError(error, operation, text === "" ? {} : { advice: text });
+function mayBeApplied({ isSent, isRepeated, request }: Call): boolean {
+  return (isSent || isRepeated) && request.id === REQUEST.command;
 }

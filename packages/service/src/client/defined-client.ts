@@ -8,10 +8,17 @@ import type {
   Synchronized,
   Unavailable,
 } from "../defined/definition.ts";
-import { decodeText, LOSS_REPORT_PREFIX, REQUEST } from "../defined/protocol.ts";
+import {
+  decodeText,
+  KEY_CHARACTERS_MAX,
+  LOSS_REPORT_PREFIX,
+  REQUEST,
+  type RequestOptions,
+} from "../defined/protocol.ts";
 import { deserialize, serialize } from "../defined/state-slices.ts";
 import { responseHeader } from "../message-header.ts";
-import { CallQueue, encodeCall, responseText, type SetTimer } from "./call-queue.ts";
+import { encodeCall, responseText } from "./call-codec.ts";
+import { CallQueue, type SetTimer } from "./call-queue.ts";
 import { EVENT_BYTES } from "./event-stream.ts";
 import type { TypedEvent } from "./listeners.ts";
 import { LossTracker } from "./loss-tracker.ts";
@@ -25,6 +32,17 @@ export interface CallOptions {
    * no call for 30 s.
    */
   readonly signal?: AbortSignal;
+  /**
+   * For a command: a text of 1 to 256 characters that identifies this call, such as an order's id. If the same command
+   * has run with this key within the last 10 minutes, on any node, the call returns the first result instead of running
+   * again. With `requireQuorum`, the client also repeats the call by itself when the outcome is unknown.
+   */
+  readonly idempotencyKey?: string;
+  /**
+   * For a query of a service with `requireQuorum`: if true, the node answers without asking the other nodes. The answer
+   * may then be outdated if the node has just been cut off or paused. Defaults to false.
+   */
+  readonly local?: boolean;
 }
 
 /**
@@ -58,9 +76,9 @@ export type CallParameters<Argument> = undefined extends Argument
  *
  * A call that was not applied rejects with:
  *
- * - `NotAppliedError` if it timed out, or the signal's reason if its signal aborted.
+ * - `NotAppliedError` if it timed out or the service cannot store its idempotency key, or the signal's reason if its signal aborted.
  * - `TooLargeError` if the argument is too large.
- * - CsError CS_ERR_INVALID_PARAM if the argument is invalid. `cause` holds the validator's issues.
+ * - CsError CS_ERR_INVALID_PARAM if the argument is invalid. `cause` holds the schema's issues.
  * - CsError CS_ERR_NOT_SUPPORTED while some node lacks the operation.
  * - CsError CS_ERR_INIT if the service has stopped on this node.
  *
@@ -77,28 +95,39 @@ export type DefinedClient<Operations, Schemas, Event extends TypedEvent> = {
    * subscription to be set up.
    */
   subscribe(
-    options?: CallOptions,
+    options?: Pick<CallOptions, "signal">,
   ): Promise<Subscription<SubscriptionEvent<Event | Synchronized | Unavailable | StateLost>>>;
 };
 
 const queues = new WeakMap<ServiceConnector, CallQueue>();
 
-/** @param setTimer measures the default limit of calls; by default in real time */
+/** `setTimer` and `timeOfDayMs` default to the real clock. */
 export function createDefinedClient(
   definition: ServiceDefinition,
   connector: ServiceConnector,
   setTimer?: SetTimer,
+  timeOfDayMs?: () => number,
 ): object {
-  const { commands, queries = {}, schemas = {} } = definition;
-  const queue = queues.get(connector) ?? new CallQueue(connector, setTimer);
+  const { commands, queries = {}, requireQuorum = false } = definition;
+  const queue = queues.get(connector) ?? new CallQueue(connector, setTimer, timeOfDayMs);
   queues.set(connector, queue);
   const method = (id: number, name: string) => {
     const operation = `${definition.name} ${name}`;
-    const schema = Object.hasOwn(schemas, name) ? schemas[name] : undefined;
-    return (argument: unknown, options?: CallOptions) =>
+    return (argument: unknown, callOptions?: CallOptions) =>
       new Promise((resolve, reject) => {
-        const text = callText(name, argument, schema, operation);
-        queue.add({ id, operation, signal: options?.signal, resolve, reject }, text);
+        const text = callText(name, argument, operation);
+        const options = optionsOf(id, callOptions ?? {}, operation);
+        const isRepeatable = requireQuorum && options.key !== undefined;
+        queue.add({
+          id,
+          operation,
+          options,
+          text,
+          isRepeatable,
+          signal: callOptions?.signal,
+          resolve,
+          reject,
+        });
       });
   };
   const methodsOf = (id: number, names: readonly string[]) =>
@@ -111,30 +140,24 @@ export function createDefinedClient(
   };
 }
 
-function callText(
-  name: string,
-  argument: unknown,
-  schema: StandardSchemaV1 | undefined,
-  operation: string,
-): string | Promise<string> {
-  const encode = (checked: StandardSchemaV1.Result<unknown>): string => {
-    if (checked.issues !== undefined) {
-      const advice = checked.issues.map(describeIssue).join("; ");
-      throw new CsError("CS_ERR_INVALID_PARAM", operation, { advice, cause: checked.issues });
-    }
-    try {
-      return `${name} ${serialize(checked.value)}`;
-    } catch (cause) {
-      throw new CsError("CS_ERR_INVALID_PARAM", operation, { advice: (cause as Error).message, cause });
-    }
-  };
-  const checked = schema === undefined ? { value: argument } : schema["~standard"].validate(argument);
-  return checked instanceof Promise ? checked.then(encode) : encode(checked);
+function callText(name: string, argument: unknown, operation: string): string {
+  try {
+    return `${name} ${serialize(argument)}`;
+  } catch (cause) {
+    throw new CsError("CS_ERR_INVALID_PARAM", operation, { advice: (cause as Error).message, cause });
+  }
 }
 
-function describeIssue({ path = [], message }: StandardSchemaV1.Issue): string {
-  const keys = Array.from(path, (segment) => String(typeof segment === "object" ? segment.key : segment));
-  return keys.length === 0 ? message : `${keys.join(".")}: ${message}`;
+function optionsOf(
+  id: number,
+  { idempotencyKey: key, local }: CallOptions,
+  operation: string,
+): RequestOptions {
+  if (id === REQUEST.query) return local === true ? { local } : {};
+  if (key === undefined) return {};
+  if (typeof key === "string" && key.length > 0 && key.length <= KEY_CHARACTERS_MAX) return { key };
+  const advice = `idempotencyKey must be a string of 1 to ${KEY_CHARACTERS_MAX} characters.`;
+  throw new CsError("CS_ERR_INVALID_PARAM", operation, { advice });
 }
 
 function subscribeToEvents(connector: ServiceConnector, operation: string, options?: CallOptions) {

@@ -3,7 +3,7 @@ import type { ServerConnection } from "@corosync/ipc";
 import { invariantViolated } from "@corosync/support";
 import { responseHeader } from "../message-header.ts";
 import { writeResponseHeader } from "../responses.ts";
-import { encodeText, REPLY_CODES, REQUEST, type Reply } from "./protocol.ts";
+import { encodeText, operationOf, REPLY_CODES, REQUEST, type Reply, type Request } from "./protocol.ts";
 import type { Availability } from "./service-status.ts";
 
 /**
@@ -56,6 +56,8 @@ export interface Call {
   /** The request type, which is a value of `REQUEST`. */
   readonly id: number;
   readonly bytes: number;
+  /** True while the state machine is running the call's schema. */
+  isValidating: boolean;
   reply: Reply | null;
   next: Call | null;
 }
@@ -64,16 +66,18 @@ export interface Call {
 export interface SentCommand {
   readonly call: Call;
   readonly number: number;
+  /** The command's name if the client may repeat the command after an unknown outcome, and otherwise null. */
+  readonly repeatableName: string | null;
   /**
    * True if the ring has delivered the command to this node during the round in which it was sent. If that never
    * happens, no node applies the command, because a sender always receives its own messages.
    */
   isOrdered: boolean;
   /**
-   * The queries that the client sent after this command and before its next command. They run after this command is
-   * applied.
+   * Functions that run the queries which the client sent after this command and before its next command. They are called
+   * after this command is applied.
    */
-  readonly queries: { readonly call: Call; readonly text: string }[];
+  readonly queries: (() => void)[];
 }
 
 /** The clients of a service on this node, and their unanswered calls. */
@@ -133,7 +137,7 @@ export class Calls {
   }
 
   add(client: Client, id: number, bytes: number): Call {
-    const call: Call = { client, id, bytes, reply: null, next: null };
+    const call: Call = { client, id, bytes, isValidating: false, reply: null, next: null };
     if (client.last === null) client.first = call;
     else client.last.next = call;
     client.last = call;
@@ -144,10 +148,11 @@ export class Calls {
   /**
    * Registers the command that has just been multicast with the number `nextCommandNumber`, and increments that number.
    */
-  addCommand(client: Client, bytes: number): void {
-    const call = this.add(client, REQUEST.command, bytes);
+  addCommand(call: Call, { options, text }: Request, requireQuorum: boolean): void {
+    const { client } = call;
     const number = this.nextCommandNumber++;
-    client.awaited = { call, number, isOrdered: false, queries: [] };
+    const repeatableName = requireQuorum && options.key !== undefined ? operationOf(text) : null;
+    client.awaited = { call, number, repeatableName, isOrdered: false, queries: [] };
     client.hasSentCommands = true;
     this.commands.set(number, client.awaited);
   }
@@ -165,7 +170,7 @@ export class Calls {
     const { client } = call;
     const wasFull = this.isFull;
     call.reply = reply;
-    if (reply.kind === "deferred") client.isDeferred = true;
+    if (reply.kind === "deferred" || reply.kind === "repeatable") client.isDeferred = true;
     while (client.first?.reply) {
       respond(client.connection, client.first.id, client.first.reply);
       this.#account(client.first, -1);
@@ -194,11 +199,15 @@ export class Calls {
    * again.
    *
    * @param reason a sentence for the client that explains why the calls were ended
+   * @param suspectName the name of a command that may have hung or exhausted the heap, and so must not be repeated
    */
-  abandon(mayBeApplied: (command: SentCommand) => boolean, reason: string): void {
-    const unknown: Reply = { kind: "outcomeUnknown", text: `The command may have been applied. ${reason}` };
-    for (const command of this.commands.values())
-      if (mayBeApplied(command)) this.answer(command.call, unknown);
+  abandon(mayBeApplied: (command: SentCommand) => boolean, reason: string, suspectName?: string): void {
+    const text = `The command may have been applied. ${reason}`;
+    for (const command of this.commands.values()) {
+      const isRepeatable = command.repeatableName !== null && command.repeatableName !== suspectName;
+      if (mayBeApplied(command))
+        this.answer(command.call, { kind: isRepeatable ? "repeatable" : "outcomeUnknown", text });
+    }
     this.commands.clear();
     for (const client of this.clients.values()) {
       client.awaited = null;
@@ -209,13 +218,14 @@ export class Calls {
   }
 
   /**
-   * Fails all unanswered queries after the service's process has died. The queries are not retried, because one of them
-   * may have caused the crash.
+   * Fails all unanswered queries, and the calls whose schemas were running, after the service's process has died. These
+   * calls are not retried, because one of them may have caused the crash.
    */
   failQueries(reason: string): void {
     for (const client of this.clients.values())
       for (let call = client.first; call !== null; call = call.next)
-        if (call.id === REQUEST.query) this.answer(call, refusalOf({ state: "stopped", reason }));
+        if (call.id === REQUEST.query || call.isValidating)
+          this.answer(call, refusalOf({ state: "stopped", reason }));
   }
 
   #account({ id, bytes }: Call, sign: 1 | -1): void {

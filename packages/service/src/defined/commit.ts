@@ -1,4 +1,4 @@
-import { encodeStored } from "./messages.ts";
+import { encodeDatagram } from "./messages.ts";
 import type { Plan } from "./plan.ts";
 import type { Round } from "./round.ts";
 import { isMajority } from "./voters.ts";
@@ -73,12 +73,8 @@ export class Commit {
     if (this.#hasEnded) return;
     // Report before answering, because other nodes are waiting for the report too.
     if (members.size > 1 && outline.requireQuorum && position !== START_POSITION) {
-      const datagram = encodeStored({
-        ring: tag.ring,
-        round: tag.round,
-        incarnation: self.incarnation,
-        position,
-      });
+      const { incarnation } = self;
+      const datagram = encodeDatagram({ type: "stored", ...tag, incarnation, number: position });
       let isSent = true;
       for (const nodeId of members.keys())
         if (nodeId !== self.nodeId) isSent &&= host.sendDatagram(nodeId, datagram);
@@ -102,7 +98,7 @@ export class Commit {
     if (position <= (this.stored.get(nodeId) ?? 0)) return;
     this.stored.set(nodeId, position);
     for (const candidate of this.stored.values())
-      if (candidate > this.#durable && this.#isEnough(this.storedUpTo(candidate))) this.#durable = candidate;
+      if (candidate > this.#durable && this.isEnough(this.storedUpTo(candidate))) this.#durable = candidate;
     this.#release();
   }
 
@@ -133,7 +129,8 @@ export class Commit {
     }
   }
 
-  #isEnough(nodeIds: readonly number[]): boolean {
+  /** Returns true if an entry is durable once these members have stored it. */
+  isEnough(nodeIds: readonly number[]): boolean {
     const { outline, self, members } = this.round;
     if (!outline.requireQuorum) return nodeIds.includes(self.nodeId);
     // After a forced start, the members may be fewer than a majority.

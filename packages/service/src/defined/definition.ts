@@ -299,6 +299,8 @@ export interface ServiceOutline {
    * `membersChanged`.
    */
   readonly operations: readonly string[];
+  /** The names of the commands and queries that have a schema. */
+  readonly validated: readonly string[];
 }
 
 export function outlineOf(definition: ServiceDefinition): ServiceOutline {
@@ -314,5 +316,6 @@ export function outlineOf(definition: ServiceDefinition): ServiceOutline {
     waitsAfterLoss,
     hasCallerLeft: definition.callerLeft !== undefined,
     operations,
+    validated: Object.keys(definition.schemas ?? {}),
   };
 }

@@ -5,7 +5,7 @@
  * each, and are followed by a space. The checksum is the CRC-32 of the texts of all lines so far, so a line that is
  * missing or out of place is noticed. The texts are, in this order:
  *
- * 1. `#format 4`.
+ * 1. `#format 5`.
  * 2. The lines of a state transfer (snapshot.ts): a snapshot, and possibly the entries that followed it on the sender.
  * 3. At least one `Batch` as JSON. Each further batch is one write, and is appended after its entries have run.
  *
@@ -17,11 +17,11 @@ import { unreadableFormat } from "@corosync/codec/internal";
 import * as v from "valibot";
 import { concatenate, crc32, encodeUtf8 } from "../node-library.ts";
 import { type Head, headSchema } from "./messages.ts";
-import { decodeText, SERVICE_FORMATS } from "./protocol.ts";
+import { decodeText, JOURNAL_FORMATS } from "./protocol.ts";
 import { isPackedBatches, packBatches } from "./snapshot.ts";
 
 const FORMAT_PREFIX = "#format ";
-export const FORMAT_LINE = FORMAT_PREFIX + SERVICE_FORMATS.newest;
+export const FORMAT_LINE = FORMAT_PREFIX + JOURNAL_FORMATS.newest;
 const HEADER = /^([0-9a-f]{8}) ([0-9a-f]{8}) $/;
 const HEADER_BYTES = 18;
 const BATCH_START = '{"copy":';
@@ -63,6 +63,8 @@ export class JournalEnd {
 /** Checks the bytes of a journal, and turns them into the lines of a state transfer. */
 export class JournalParser {
   readonly end = new JournalEnd();
+  /** True if the file has an older format, so that nothing may be appended to it. */
+  isOld = false;
   /** The bytes since the last newline. */
   #partial: Uint8Array[] = [];
   /** The invalid lines that follow the last valid line, with their newlines. */
@@ -116,8 +118,9 @@ export class JournalParser {
     const isFirst = this.end.bytes === 0;
     this.end.advance(text, body.length, checksum);
     if (!isFirst) return text;
-    const unreadable = unreadableFormat(Number(text.slice(FORMAT_PREFIX.length)), SERVICE_FORMATS);
+    const unreadable = unreadableFormat(Number(text.slice(FORMAT_PREFIX.length)), JOURNAL_FORMATS);
     if (unreadable !== null) throw new Error(`the file ${unreadable}`);
+    this.isOld = text !== FORMAT_LINE;
     return null;
   }
 

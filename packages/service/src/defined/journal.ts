@@ -42,6 +42,9 @@ export interface Portion {
 /** Reads the next portion of a journal. Call it again only after `done` has been called. */
 export type JournalReader = (done: (portion: Portion | Error) => void) => void;
 
+/** The file could not be read, for example because of its permissions. Its contents may be intact. */
+export class ReadError extends Error {}
+
 export class Journal {
   readonly #queue: DiskQueue;
   /** The end of the file after the operations that have finished. */
@@ -141,7 +144,10 @@ export class Journal {
     );
   }
 
-  /** Reads the whole file for a new state machine. Afterwards, entries are appended behind the last valid line. */
+  /**
+   * Reads the whole file for a new state machine. Afterwards, entries are appended behind the last valid line. A file of
+   * an older format is first written again with the current format number, so that an older release refuses it.
+   */
   readForRestore(): JournalReader {
     return this.#reader(null);
   }
@@ -202,11 +208,17 @@ export class Journal {
 
   #reader(limit: { readonly bytes: number } | null): JournalReader {
     const parser = new JournalParser();
+    const oldLines: string[] = [];
     let offset = 0;
     const parse = (bytes: Uint8Array): Portion => {
       offset += bytes.length;
-      if (bytes.length > 0) return { lines: parser.push(bytes), head: null };
+      if (bytes.length > 0) {
+        const lines = parser.push(bytes);
+        if (parser.isOld) for (const line of lines) oldLines.push(line);
+        return { lines, head: null };
+      }
       const head = parser.finish();
+      if (parser.isOld) this.replace(oldLines, head);
       if (limit === null) this.#end = parser.end;
       else if (parser.end.bytes !== limit.bytes) throw new Error("the end of the file is missing or damaged");
       return { lines: [], head };
@@ -217,7 +229,7 @@ export class Journal {
         this.host.storage.journal.read(offset, length, (bytes) => {
           let portion: Portion | Error;
           try {
-            portion = bytes instanceof Error ? bytes : parse(bytes);
+            portion = bytes instanceof Error ? new ReadError(bytes.message) : parse(bytes);
           } catch (error) {
             portion = error as Error;
           }

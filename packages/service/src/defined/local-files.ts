@@ -1,5 +1,6 @@
 import type { OtherFile } from "../service-storage.ts";
 import { hasFormat3, readSnapshot } from "./format-3.ts";
+import { ReadError } from "./journal.ts";
 import { coversRecord, type Head } from "./messages.ts";
 import { describeThrown } from "./protocol.ts";
 import type { ServiceParts } from "./round.ts";
@@ -28,6 +29,12 @@ export class LocalFiles {
     this.#reportOtherFiles(otherFiles);
     if (isCopied && replica.record !== null) replica.record.isCopied = true;
     replica.journal.exists = hasJournal;
+    const { record } = replica;
+    if (!hasJournal && record !== null && !hasFormat3(record))
+      parts.status.reportIncident("damage", [
+        `The file ${host.storage.journal.name} is missing, although this node has stored the service's state.`,
+        "The node takes the state from the other nodes if they have it.",
+      ]);
     if (snapshotHeader !== null)
       this.#oldSnapshot = hasFormat3(replica.record) || !hasJournal ? "unconverted" : "obsolete";
   }
@@ -127,7 +134,10 @@ export class LocalFiles {
     const next = () =>
       read((portion) => {
         if (isCancelled()) return;
-        if (portion instanceof Error) {
+        // The service might continue without the file's commands, although the next attempt may read them.
+        if (portion instanceof ReadError && !this.parts.outline.waitsAfterLoss)
+          tasks.runner.fail(this.#describeUnloadable(portion.message));
+        else if (portion instanceof Error) {
           this.reportDamage(portion.message);
           done();
         } else if (portion.head !== null) this.#adopt(portion.head, done, isCancelled);
@@ -144,7 +154,7 @@ export class LocalFiles {
     const { version, operations } = copy.release;
     const view = { epochId: copy.epoch.id, members: [], operations };
     const parts = [{ source: 0, members: copy.members }];
-    tasks.run({ type: "prepare", parts, version, view, startMs: nowMs }, (result) => {
+    tasks.run({ type: "prepare", parts, version, view, startMs: nowMs, seed: "" }, (result) => {
       if (isCancelled()) return;
       if ("failure" in result) {
         this.#refuse(result.failure, done);
@@ -165,14 +175,19 @@ export class LocalFiles {
       const isOutdated = copy.isOutdated || !(isUnused || coversRecord(copy, replica.record));
       replica.accept({ ...copy, isRestored: true, isOutdated }, startMs - host.nowMs());
       replica.hasEntries = true;
+      replica.isFromDisk = true;
       done();
     });
   }
 
+  #describeUnloadable(cause: string): string {
+    return `This node cannot load its file ${this.parts.host.storage.journal.name}: ${cause}.`;
+  }
+
   /** Called if the journal is undamaged, but the service's code cannot load it. */
   #refuse(cause: string, done: () => void): void {
-    const { replica, tasks, host, status, outline } = this.parts;
-    const text = `This node cannot load its file ${host.storage.journal.name}: ${cause}.`;
+    const { replica, tasks, status, outline } = this.parts;
+    const text = this.#describeUnloadable(cause);
     // Without `requireQuorum`, the node would serve alone without its commands. So it stays out instead.
     if (!outline.requireQuorum) tasks.runner.fail(text);
     else {

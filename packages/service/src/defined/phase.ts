@@ -61,6 +61,11 @@ export function availabilityIn(phase: Phase, { outline, host, replica }: Service
       if (replica.copy === null || receivesState || phase.name === "rejoining")
         return { state: "joining", reason: "This node does not have the service's state yet." };
       if (lacksQuorum) return { state: "waiting", reason: NO_QUORUM };
+      if (replica.isFromDisk)
+        return {
+          state: "joining",
+          reason: "This node has not yet compared its files with those of the other nodes.",
+        };
       return {
         state: "synchronizing",
         reason: "The membership has changed, and the nodes are agreeing on the service's state.",

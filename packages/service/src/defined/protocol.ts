@@ -1,12 +1,21 @@
 /** The protocol between a client and a defined service on its node. See docs/protocol/defined-services.md. */
 import { ByteSpan } from "@corosync/codec";
+import * as v from "valibot";
 
-/** The format of a defined service's messages between nodes, and of its journal. */
-export const SERVICE_FORMATS = { oldest: 4, newest: 4 } as const;
+/** The format of a defined service's messages between nodes. */
+export const SERVICE_FORMATS = { oldest: 5, newest: 5 } as const;
+/** The formats of the journal that a node can read. A node rewrites an older journal when it starts. */
+export const JOURNAL_FORMATS = { oldest: 4, newest: SERVICE_FORMATS.newest } as const;
 /** The formats of the record that a node can read. format-3.ts converts the older files. */
 export const RECORD_FORMATS = { oldest: 3, newest: SERVICE_FORMATS.newest } as const;
-/** The format of a client's requests. It changes separately, so that a node can be upgraded before its clients. */
-export const REQUEST_FORMATS = { oldest: 3, newest: 3 } as const;
+/** The formats of the requests that a node accepts. A node is upgraded before its clients, so it accepts the previous one. */
+export const REQUEST_FORMATS = { oldest: 3, newest: 4 } as const;
+
+/** For how long a service remembers the result of a command with an idempotency key, at least. */
+export const KEY_LIFETIME_MS = 10 * 60_000;
+/** For how long after its first attempt such a command is repeated. The rest of the lifetime allows for wrong clocks. */
+export const RETRY_WINDOW_MS = KEY_LIFETIME_MS / 2;
+export const KEY_CHARACTERS_MAX = 256;
 
 export const REQUEST = { command: 0, query: 1, subscribe: 2, wait: 3 } as const;
 
@@ -24,6 +33,15 @@ export const REPLY_CODES = {
   /** The call has not run. The client sends a `wait` request, and repeats the call when the service is available. */
   deferred: "CS_ERR_TRY_AGAIN",
   outcomeUnknown: "CS_ERR_LIBRARY",
+  /**
+   * The outcome is unknown, but the command has an idempotency key and is not suspected of having hung. The client
+   * treats the call as a deferred one.
+   */
+  repeatable: "CS_ERR_INTERRUPT",
+  /** The call has not run, because its argument is invalid. The reply's text is the list of the issues, as JSON. */
+  invalid: "CS_ERR_INVALID_PARAM",
+  /** The command has not run, because the service cannot store another idempotency key. */
+  full: "CS_ERR_NO_SPACE",
   unsupported: "CS_ERR_NOT_SUPPORTED",
   stopped: "CS_ERR_INIT",
 } as const;
@@ -71,6 +89,47 @@ export function operationOf(text: string): string {
   return text.slice(0, Math.max(0, text.indexOf(" ")));
 }
 
+export function argumentOf(text: string): string {
+  return text.slice(text.indexOf(" ") + 1);
+}
+
+export const callOptionsSchema = v.object({
+  /** The idempotency key of a command. */
+  key: v.exactOptional(v.pipe(v.string(), v.minLength(1), v.maxLength(KEY_CHARACTERS_MAX))),
+  /** Set when the client repeats a command by itself: the client's time of day at the first attempt. */
+  firstSentMs: v.exactOptional(v.pipe(v.number(), v.safeInteger())),
+  /** True if a query may be answered without a confirmation. */
+  local: v.exactOptional(v.boolean()),
+});
+export type RequestOptions = v.InferOutput<typeof callOptionsSchema>;
+
+/** A command or query, as a client sends it. */
+export interface Request {
+  readonly options: RequestOptions;
+  /** The operation's name, a space, and the serialized argument. */
+  readonly text: string;
+  /** True for a request of format 3, whose client has already applied the schema. */
+  readonly isValidated?: true;
+}
+
+/** Returns a line with the options as JSON, which is empty if there are none, followed by the text of the call. */
+export function formatRequest({ options, text }: Request): string {
+  const json = JSON.stringify(options);
+  return `${json === "{}" ? "" : json}\n${text}`;
+}
+
+const optionsLine = v.pipe(v.string(), v.parseJson(), callOptionsSchema);
+
+/** Returns null if the options are malformed. */
+export function parseRequest(whole: string): Request | null {
+  const end = whole.indexOf("\n");
+  if (end === -1) return null;
+  const text = whole.slice(end + 1);
+  if (end === 0) return { options: {}, text };
+  const parsed = v.safeParse(optionsLine, whole.slice(0, end));
+  return parsed.success ? { options: parsed.output, text } : null;
+}
+
 const ERROR_CHARACTERS_MAX = 10_000;
 
 /** The serializable description of an error that a command or query threw. */
@@ -78,12 +137,15 @@ export interface ThrownError {
   readonly message: string;
   readonly code: string | undefined;
   readonly stack: string | undefined;
+  /** The error's `data`, serialized. */
+  readonly data?: string;
 }
 
 export function describeThrown(error: unknown): ThrownError {
   if (!(error instanceof Error))
     return {
-      message: typeof error === "string" ? error : "the thrown value is not an Error",
+      message:
+        typeof error === "string" ? error.slice(0, ERROR_CHARACTERS_MAX) : "the thrown value is not an Error",
       code: undefined,
       stack: undefined,
     };
@@ -101,7 +163,10 @@ const LOGGED_FRAMES = 4;
 
 /** Returns the message of an error and the top of its stack, for a log line. */
 export function describeWithStack(error: unknown): string {
-  const { message, stack } = describeThrown(error);
+  return withStack(describeThrown(error));
+}
+
+export function withStack({ message, stack }: ThrownError): string {
   const frames = stack?.match(/(?<=\n +)at .*/g) ?? [];
   return [message, ...frames.slice(0, LOGGED_FRAMES)].join(" ");
 }

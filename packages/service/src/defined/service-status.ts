@@ -20,7 +20,7 @@ export type Availability =
  */
 type Text = string | readonly string[];
 
-type ProblemKind = "conflict" | "difference" | "serialization" | "size" | "upgrade" | IncidentKind;
+type ProblemKind = "conflict" | "difference" | "serialization" | "size" | "timers" | "upgrade" | IncidentKind;
 
 const HOUR_MS = 3_600_000;
 /**
@@ -31,6 +31,7 @@ const INCIDENT_MS = {
   loss: 24 * HOUR_MS,
   restart: HOUR_MS,
   lag: HOUR_MS,
+  callback: HOUR_MS,
   damage: HOUR_MS,
   backup: HOUR_MS,
   files: HOUR_MS,
@@ -45,6 +46,7 @@ export class ServiceStatus {
   readonly #prefix: string;
   readonly #problems = new Map<ProblemKind, string>();
   readonly #cancelExpiry = new Map<IncidentKind, () => void>();
+  #mistakes = 0;
 
   constructor(
     readonly outline: ServiceOutline,
@@ -54,6 +56,7 @@ export class ServiceStatus {
     this.setNumber("declared_version", outline.version);
     this.setNumber("version", NO_VERSION_YET);
     this.setNumber("bytes", 0);
+    this.setNumber("errors", 0);
   }
 
   log(level: LogLevel, text: Text): void {
@@ -65,13 +68,33 @@ export class ServiceStatus {
     this.host.logRarely("error", this.outline.name, this.#withName(text));
   }
 
+  /** Logs and counts a bug in the service's code, or an exception of which no caller is told. */
+  reportMistake(text: string): void {
+    this.logRarely(text);
+    this.setNumber("errors", ++this.#mistakes >>> 0);
+  }
+
+  /** Lists a timer or callback that has thrown as a problem, unless such a problem is already listed. */
+  reportFailedCallback(text: string): void {
+    if (this.#problems.has("callback")) return;
+    this.reportIncident("callback", `A timer or callback had no effect, and is not repeated. ${text}`);
+  }
+
+  /** Lists the commands that pending timers need, but that not all nodes have. */
+  setMissingCommands(names: readonly string[]): void {
+    const advice =
+      "The timers wait until all nodes have them. Keep the old name in timerCommands, or replace the timers in an upgrade function.";
+    const text = `Pending timers need commands that not all nodes have: ${names.join(", ")}. ${advice}`;
+    this.setProblem("timers", names.length > 0 ? text : null);
+  }
+
   /** Returns the line with the prefix "Service NAME: ", unless the line already begins with "Service NAME ". */
   #withName(line: string): string {
     const subject = `Service ${this.outline.name}`;
     return line.startsWith(`${subject} `) ? line : `${subject}: ${line}`;
   }
 
-  setNumber(key: "declared_version" | "version" | "bytes", value: number): void {
+  setNumber(key: "declared_version" | "version" | "bytes" | "errors", value: number): void {
     this.host.map.setNumber(this.#prefix + key, "u32", value);
   }
 

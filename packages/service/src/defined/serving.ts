@@ -1,41 +1,33 @@
-import { ByteSpan } from "@corosync/codec";
 import { invariantViolated } from "@corosync/support";
-import { requestHeader } from "../message-header.ts";
 import { callerOf, isCallerOn, type Member } from "./caller.ts";
 import type { Call, Client, SentCommand } from "./calls.ts";
 import { Commit, START_POSITION } from "./commit.ts";
+import { Confirmations } from "./confirmations.ts";
 import type { Caller } from "./definition.ts";
 import { dropEarlierStates, noteCommand } from "./history.ts";
-import { type CommandMessage, type Copy, encodeCommandHeader, MESSAGE, type Message } from "./messages.ts";
+import {
+  type CommandMessage,
+  type Copy,
+  type Datagram,
+  encodeCommandHeader,
+  MESSAGE,
+  type Message,
+} from "./messages.ts";
 import type { Plan } from "./plan.ts";
-import { decodeText, eventBytesOf, REQUEST } from "./protocol.ts";
+import { encodeText, eventBytesOf, formatRequest, REQUEST, type Request } from "./protocol.ts";
 import type { Round } from "./round.ts";
+import { drawSeed } from "./seed.ts";
 import { SizeWatch } from "./size-watch.ts";
 import { SnapshotTurns } from "./snapshot-turns.ts";
 import { StateComparison } from "./state-comparison.ts";
 import type { Effects, Entry } from "./tasks.ts";
+import { Ticker } from "./ticker.ts";
+import { ValidationQueue } from "./validation-queue.ts";
+import { TOO_LARGE_ARGUMENT } from "./validators.ts";
 import { namesAllNodes } from "./voters.ts";
 
 /** How long after a write the record is brought up to date, so that the record reveals a journal that has lost its end. */
 const RECORD_DELAY_MS = 2000;
-
-/**
- * A reusable span that is pointed at the text of each outgoing command, so that sending a command allocates no span.
- */
-const payload = new ByteSpan(new Uint8Array(0));
-
-/**
- * The state of the mechanism that fires the service's timers. Only the member with the lowest node id watches the
- * timers. When a timer is due, that member multicasts a `tick`, which advances the agreed time on all members.
- */
-type Ticker =
-  /** Another member is watching the timers, or the round has ended. */
-  | { readonly state: "off" }
-  /** This node is responsible for the timers, but is not waiting for any. */
-  | { readonly state: "idle" }
-  | { readonly state: "armed"; readonly atMs: number; cancel(): void }
-  /** A `tick` has been multicast, and has not been applied yet. */
-  | { readonly state: "sent" };
 
 /** Where a command comes from. `own` is set if a client of this node is waiting for the command's answer. */
 interface DeliveredCommand {
@@ -51,6 +43,8 @@ export interface ServingListener {
   established(): void;
   /** Called when the members' states have differed, so that another round must begin. */
   differed(): void;
+  /** Returns true while some member's backlog is full, so that no commands may be sent. */
+  isCongested(): boolean;
 }
 
 /**
@@ -72,7 +66,9 @@ export class Serving {
   readonly #comparison: StateComparison;
   readonly #snapshots: SnapshotTurns;
   readonly #size: SizeWatch;
-  #ticker: Ticker;
+  readonly #ticker: Ticker;
+  readonly #confirmations: Confirmations;
+  readonly #validations: ValidationQueue;
   /** True if every node of the cluster is a member of this round, so that no node can have a different state. */
   readonly #hasAllNodes: boolean;
   /** The number of entries that have been delivered in this round. */
@@ -96,8 +92,11 @@ export class Serving {
     this.#comparison = new StateComparison(round, listener.differed);
     this.#snapshots = new SnapshotTurns(round, this.#commit);
     this.#size = new SizeWatch(round);
-    const isLowestMember = copy.members[0] === round.self.nodeId;
-    this.#ticker = isLowestMember ? { state: "idle" } : { state: "off" };
+    this.#ticker = new Ticker(round);
+    this.#confirmations = new Confirmations(round, this.#commit);
+    this.#validations = new ValidationQueue(round, (call, request) =>
+      this.#startCall(call.client, call.id, request, () => call),
+    );
     this.#hasAllNodes =
       namesAllNodes(plan.voters) && plan.voters.every(({ nodeId }) => round.members.has(nodeId));
     this.#earlierHistoryLength = copy.history.length;
@@ -110,7 +109,8 @@ export class Serving {
       members: [...this.round.members.values()],
       operations: release.operations,
     };
-    this.#apply({ type: "start", view, culprits: this.plan.culprits, nowMs: this.plan.nowMs });
+    const { culprits, nowMs, seed } = this.plan;
+    this.#apply({ type: "start", view, culprits, nowMs, seed });
   }
 
   end(): void {
@@ -120,41 +120,67 @@ export class Serving {
     this.#snapshots.end();
     this.#size.end();
     this.#cancelRecordTimer?.();
-    if (this.#ticker.state === "armed") this.#ticker.cancel();
-    this.#ticker = { state: "off" };
+    this.#ticker.end();
+    this.#confirmations.end();
+    this.#validations.end();
   }
 
   /**
-   * Multicasts the command in a client's request. Returns false, and sends nothing, if the ring's send queue is full.
+   * Takes a client's command or query. Returns false if the request must stay in its connection for now.
+   *
+   * @param id `REQUEST.command` or `REQUEST.query`
+   * @param bytes the size of the request
    */
-  sendCommand(client: Client, request: ByteSpan): boolean {
-    const { calls, replica, host, tag } = this.round;
+  accept(client: Client, id: number, request: Request, bytes: number): boolean {
+    const register = () => this.round.calls.add(client, id, bytes);
+    if (!this.#validations.mustWait(client, request)) return this.#startCall(client, id, request, register);
+    this.#validations.add(register(), request);
+    return true;
+  }
+
+  /** Returns false, and does not call `register`, if a command cannot be multicast now. */
+  #startCall(client: Client, id: number, request: Request, register: () => Call): boolean {
+    const { calls, replica, host, tag, outline } = this.round;
+    if (id === REQUEST.query) {
+      this.#startQuery(register(), request);
+      return true;
+    }
+    if (this.listener.isCongested()) return false;
+    const payload = encodeText(0, formatRequest(request));
+    if (payload === null) {
+      calls.answer(register(), TOO_LARGE_ARGUMENT);
+      return true;
+    }
     const header = encodeCommandHeader(tag, {
       number: calls.nextCommandNumber,
       nowMs: replica.nowMs,
       connection: client.connection.id,
+      seed: drawSeed(host),
     });
-    payload.pointAt(
-      request.bytes,
-      request.view,
-      request.offset + requestHeader.size,
-      request.length - requestHeader.size,
-    );
     const isSent = host.multicast(MESSAGE.command, header, payload);
-    if (!isSent) return false;
-    calls.addCommand(client, request.length);
-    return true;
+    if (isSent) calls.addCommand(register(), request, outline.requireQuorum);
+    return isSent;
   }
 
   /**
-   * Runs the query in a client's request, after all commands that this node has received and after the same client's
-   * earlier commands. With `requireQuorum`, every member has received a command before any member acknowledges it.
+   * Runs a query after all commands that this node has received, and after the same client's earlier commands. With
+   * `requireQuorum`, the answer also waits for a confirmation, unless the caller has asked for a local answer.
    */
-  runQuery(client: Client, request: ByteSpan): void {
-    const call = this.round.calls.add(client, REQUEST.query, request.length);
-    const text = decodeText(request.subarray(requestHeader.size));
-    if (client.awaited === null) this.#runQuery(call, text);
-    else client.awaited.queries.push({ call, text });
+  #startQuery(call: Call, { options, text }: Request): void {
+    const { tasks, outline } = this.round;
+    let effects: Effects;
+    let missing = outline.requireQuorum && !options.local ? 2 : 1;
+    const arrived = () => --missing === 0 && this.#output(effects, call);
+    const run = () => {
+      this.#comparison.stateUsed();
+      tasks.run({ type: "query", text }, (result) => {
+        effects = result;
+        this.#commit.after(this.copy.applied, arrived);
+      });
+    };
+    if (missing === 2) this.#confirmations.confirm(arrived);
+    if (call.client.awaited === null) run();
+    else call.client.awaited.queries.push(run);
   }
 
   clientLeft({ connection }: Client): void {
@@ -171,7 +197,10 @@ export class Serving {
         this.#apply(message);
         break;
       case "stored":
-        this.noteStored(sender.nodeId, message.position);
+        this.#noteStored(sender.nodeId, message.position);
+        break;
+      case "confirm":
+        if (sender.nodeId === this.round.self.nodeId) this.#confirmations.delivered(message.number);
         break;
       case "snapshot":
         this.#snapshots.deliver(sender.nodeId, message.isDone);
@@ -185,8 +214,14 @@ export class Serving {
     }
   }
 
+  receiveDatagram(sender: Member, { type, incarnation, number }: Datagram): void {
+    if (type === "stored" && incarnation === sender.incarnation) this.#noteStored(sender.nodeId, number);
+    if (type === "answer" && incarnation === this.round.self.incarnation)
+      this.#confirmations.answered(sender.nodeId, number);
+  }
+
   /** Called when a member has reported that it has the entries up to `position` on disk. */
-  noteStored(nodeId: number, position: number): void {
+  #noteStored(nodeId: number, position: number): void {
     this.#commit.noteStored(nodeId, position);
     this.#trimHistory();
   }
@@ -267,18 +302,18 @@ export class Serving {
     calls.abandon(mayBeApplied, "The membership changed before this node had the result.");
   }
 
-  #applyCommand(sender: Member, { number, nowMs, connection, text }: CommandMessage): void {
+  #applyCommand(sender: Member, { number, nowMs, connection, seed, options, text }: CommandMessage): void {
     const { self, calls } = this.round;
     const own = sender.nodeId === self.nodeId ? calls.commands.get(number) : undefined;
     const caller = callerOf(sender, connection);
     this.#apply(
-      { type: "command", text, caller, nowMs, needsReply: own !== undefined },
+      { type: "command", text, caller, nowMs, seed, needsReply: own !== undefined, ...options },
       { sender, number, own },
     );
     if (own === undefined) return;
     const { client } = own.call;
     if (client.awaited === own) client.awaited = null;
-    for (const query of own.queries) this.#runQuery(query.call, query.text);
+    for (const run of own.queries) run();
   }
 
   #noteLastCommand({ nodeId, incarnation }: Member, number: number): void {
@@ -287,13 +322,6 @@ export class Serving {
     const index = lastCommands.findIndex((command) => command.nodeId === nodeId);
     if (index === -1) lastCommands.push(last);
     else lastCommands[index] = last;
-  }
-
-  #runQuery(call: Call, text: string): void {
-    this.#comparison.stateUsed();
-    this.round.tasks.run({ type: "query", text }, (effects) =>
-      this.#commit.after(this.copy.applied, () => this.#output(effects, call)),
-    );
   }
 
   #apply(entry: Entry, command?: DeliveredCommand): void {
@@ -313,8 +341,10 @@ export class Serving {
       if (isUnwatched) delete effects.events;
       this.#describeApplied(entry, position, effects);
       if (command !== undefined) this.#noteLastCommand(command.sender, command.number);
-      if (entry.type === "tick" && this.#ticker.state === "sent") this.#ticker = { state: "idle" };
-      if (effects.nextTimerMs !== undefined) this.#tickAt(effects.nextTimerMs);
+      if (entry.type === "tick") this.#ticker.tickApplied();
+      if (effects.nextTimerMs !== undefined) this.#ticker.tickAt(effects.nextTimerMs);
+      if (effects.missingCommands !== undefined)
+        this.round.status.setMissingCommands(effects.missingCommands);
       if (effects.callers !== undefined) this.#reportClosedClients(effects.callers);
       // The other members may have committed the entry already, so queue its write before anything that follows it.
       if (entry.type !== "start") replica.store(entry, this.copy, () => this.#storedHere(position));
@@ -345,7 +375,7 @@ export class Serving {
       copy.isRestored = false;
       copy.isOutdated = false;
     }
-    if (effects.hasRunMembersChanged) copy.hasTimers = true;
+    if (effects.hasRunMembersChanged || effects.nextTimerMs !== undefined) copy.hasTimers = true;
     if (entry.type === "command" || this.#countsAsCommand(effects))
       noteCommand(copy.history, copy.epoch.id, copy.members);
   }
@@ -365,14 +395,15 @@ export class Serving {
    * for their events, or if it watches the timers that those commands may set.
    */
   #watchesAllCommands(): boolean {
-    return !this.round.subscribers.isEmpty || (this.copy.hasTimers && this.#ticker.state !== "off");
+    return !this.round.subscribers.isEmpty || (this.copy.hasTimers && this.#ticker.isWatching);
   }
 
   #output(effects: Effects, call: Call | undefined): void {
     const { calls, subscribers, status } = this.round;
     if (effects.events !== undefined) subscribers.emit(effects.events);
     if (effects.lostEvent !== undefined) subscribers.lose(effects.lostEvent);
-    for (const mistake of effects.mistakes ?? []) status.logRarely(mistake);
+    for (const mistake of effects.mistakes ?? []) status.reportMistake(mistake);
+    if (effects.failedCallback !== undefined) status.reportFailedCallback(effects.failedCallback);
     if (call !== undefined && effects.reply !== undefined) calls.answer(call, effects.reply);
   }
 
@@ -388,26 +419,7 @@ export class Serving {
   }
 
   #sendCallerLeft(caller: Caller): void {
-    this.round.send({ type: "callerLeft", caller, nowMs: this.round.replica.nowMs });
-  }
-
-  /**
-   * Schedules a `tick` for the agreed time `atMs`, unless an earlier tick is scheduled or another member watches the
-   * timers. An unnecessary tick, for a timer that has been cancelled, does no harm.
-   */
-  #tickAt(atMs: number): void {
-    const { host, replica, send } = this.round;
-    const ticker = this.#ticker;
-    this.copy.hasTimers = true;
-    if (ticker.state === "off" || ticker.state === "sent") return;
-    if (ticker.state === "armed") {
-      if (ticker.atMs <= atMs) return;
-      ticker.cancel();
-    }
-    const cancel = host.setTimer(Math.max(0, atMs - replica.nowMs), () => {
-      this.#ticker = { state: "sent" };
-      send({ type: "tick", nowMs: replica.nowMs });
-    });
-    this.#ticker = { state: "armed", atMs, cancel };
+    const { send, replica, host } = this.round;
+    send({ type: "callerLeft", caller, nowMs: replica.nowMs, seed: drawSeed(host) });
   }
 }

@@ -7,17 +7,19 @@
 import { compress, decompress } from "../compression.ts";
 import { STRING_CHARACTERS_MAX } from "../node-library.ts";
 import type { Caller } from "./definition.ts";
+import type { ReplyTable } from "./idempotency.ts";
 import type { KnownMembers } from "./known-members.ts";
 import type { Head, Piece } from "./messages.ts";
 import { describeThrown } from "./protocol.ts";
 import { SliceReader, writeSlices } from "./state-slices.ts";
 import type { Entry } from "./tasks.ts";
-import type { TimerQueue } from "./timer-queue.ts";
+import { type TimerQueue, upgradeTimerQueue } from "./timer-queue.ts";
 
 /**
  * Everything that is replicated: the state that the service's author defines, and the state machine's own bookkeeping.
  */
 export interface Snapshot {
+  /** The author's state, which is guarded; see transaction.ts. */
   state: object;
   version: number;
   nowMs: number;
@@ -26,6 +28,16 @@ export interface Snapshot {
   readonly timers: TimerQueue;
   /** The members that `membersChanged` has reported to the state. Undefined until that function has run. */
   knownMembers?: KnownMembers;
+  /** The replies for idempotency keys. Undefined while there are none. */
+  replies?: ReplyTable | undefined;
+}
+
+/**
+ * Returns the values that must be equal on all members. The order of the timers in their heap may differ, and so may
+ * the messages of stored errors if the nodes run different versions of Node.
+ */
+export function comparedPartOf({ state, version, nowMs, callers, timers, knownMembers }: Snapshot): object {
+  return { state, version, nowMs, callers, timers: timers.byKey, knownMembers };
 }
 
 /** One write to a journal: some entries of one round, and the description of the copy after the last of them. */
@@ -85,7 +97,7 @@ export function linesOf(texts: readonly string[]): string[] {
 
 /** Builds a snapshot from its pieces. */
 export class PieceReader {
-  readonly #slices = new SliceReader();
+  readonly #slices = new SliceReader("state" satisfies keyof Snapshot);
   /** The snapshot, once all its slices have been read. */
   #snapshot: Snapshot | null = null;
   #line = "";
@@ -120,19 +132,11 @@ export class PieceReader {
   }
 
   #finishSlices(): Snapshot {
-    this.#snapshot ??= this.#slices.finish() as Snapshot;
-    if (this.#snapshot?.callers instanceof Set) return this.#snapshot;
-    throw new Error("a state cannot be read: the data is incomplete");
+    if (this.#snapshot !== null) return this.#snapshot;
+    const snapshot = this.#slices.finish() as Snapshot | undefined;
+    if (!(snapshot?.callers instanceof Set))
+      throw new Error("a state cannot be read: the data is incomplete");
+    this.#snapshot = { ...snapshot, timers: upgradeTimerQueue(snapshot.timers) };
+    return this.#snapshot;
   }
-}
-
-/**
- * Returns a deep copy of a snapshot, made by serializing it and reading it back.
- *
- * @throws TypeError for a value that cannot be serialized
- */
-export function cloneSnapshot(snapshot: Snapshot): Snapshot {
-  const reader = new SliceReader();
-  for (const slice of writeSlices(snapshot)) reader.read(slice);
-  return reader.finish() as Snapshot;
 }

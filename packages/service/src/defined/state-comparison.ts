@@ -104,7 +104,7 @@ export class StateComparison {
     const replaced = nodeIds.filter((nodeId) => !kept.includes(nodeId));
     status.setProblem(
       "difference",
-      `The state on ${describeNodes(replaced)} differed from that on ${describeNodes(kept)}, which replaced it. Callers may have received wrong answers. Possible causes: a query changes the state; a command depends on more than its arguments, or stores a large module constant; the nodes run different code under one version. Correct the service, and restart the nodes one by one.`,
+      `The state on ${describeNodes(replaced)} differed from that on ${describeNodes(kept)}, which replaced it. Callers may have received wrong answers. Possible causes: a command depends on a variable of its module, a file or the time zone; the nodes run different code under one version. Correct the service, and restart the nodes one by one.`,
     );
     // A replay of the journal could give yet another state, so the members that keep their state take a snapshot.
     if (!replaced.includes(self.nodeId)) replica.saveSnapshot("optional");

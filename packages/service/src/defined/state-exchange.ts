@@ -130,6 +130,7 @@ export class StateExchange {
         version: release.version,
         view,
         startMs: this.plan.nowMs,
+        seed: this.plan.seed,
         culprits: this.plan.culprits,
       },
       (result) => {

@@ -3,6 +3,7 @@
  * the estimate does not read the characters of strings, and need not be the same on all nodes. So it is many times
  * faster.
  */
+import { sourceOf } from "../transaction/guard.ts";
 
 /** The number of values that one step visits, which takes about 2 ms. */
 const STEP_VALUES = 20_000;
@@ -34,7 +35,8 @@ export function* sizeSteps(state: object): Generator<SizeStep, undefined, undefi
     else objects.add(value);
   };
   // The loop also reaches the objects that `add` finds.
-  for (const object of objects) {
+  for (const guarded of objects) {
+    const object = sourceOf(guarded);
     bytes += OBJECT_CHARACTERS;
     if (ArrayBuffer.isView(object) || object instanceof ArrayBuffer) {
       bytes += Math.ceil(BASE64_GROWTH * object.byteLength);

@@ -14,15 +14,21 @@
  * the number 1. The object's key "a" holds a new array, which gets the number 2, and that array holds 7.
  */
 import { VALUES } from "../serializer.ts";
+import { guard, sourceOf } from "../transaction/guard.ts";
+import { isGuarded } from "../transaction/marks.ts";
 import {
   assertOnlyValue,
   type ContainerKind,
   containerKindOf,
   contentsOf,
+  createContainer,
+  fillContainer,
   hasKeys,
   type Integrity,
   integrityOf,
+  isContainerKind,
   isJsonPrimitive,
+  restrict,
 } from "./value-kinds.ts";
 
 /**
@@ -42,21 +48,6 @@ const SLICE_CHARACTERS = 256 * 1024;
 /** The estimated serialized length of an item, not counting the characters of a string. */
 const ITEM_CHARACTERS = 8;
 const ROOT_NUMBER = 0;
-
-const CREATE = new Map<unknown, () => object>([
-  ["array", () => []],
-  ["sparse", () => []],
-  ["object", () => ({})],
-  ["bare", () => Object.create(null)],
-  ["map", () => new Map()],
-  ["set", () => new Set()],
-]);
-
-const RESTRICT = new Map<unknown, (value: object) => object>([
-  ["freeze", Object.freeze],
-  ["seal", Object.seal],
-  ["preventExtensions", Object.preventExtensions],
-]);
 
 /**
  * Serializes a value to a well-formed Unicode string, with one slice per line.
@@ -140,12 +131,19 @@ export function* writeSlices(root: unknown): Generator<string, undefined, undefi
 /** Builds a value from its slices. */
 export class SliceReader {
   readonly #root: unknown[] = [];
-  readonly #objects: unknown[] = [this.#root];
-  readonly #sparse = new Set<unknown>();
+  readonly #objects: object[] = [this.#root];
+  /** The kind of each of `#objects`, or undefined for an object that is not a container. */
+  readonly #kinds: (ContainerKind | undefined)[] = ["array"];
   /**
    * Functions that freeze or seal the restored objects. They run at the end, because an object must be filled first.
    */
   readonly #restrictions: (() => void)[] = [];
+
+  /**
+   * @param guardedKey the property of the value whose contents are guarded; see transaction.ts. Guarding a finished
+   *   value would need a second copy of it in memory.
+   */
+  constructor(readonly guardedKey?: string) {}
 
   /**
    * Parses the next slice, which is one piece of a serialized value, and adds its contents to the value that is being
@@ -154,43 +152,53 @@ export class SliceReader {
    * @throws Error if the slice is malformed
    */
   read(slice: string): void {
-    for (const run of JSON.parse(slice) as Item[][]) this.#fill(this.#known(run[0]), run);
+    for (const run of JSON.parse(slice) as Item[][]) this.#fill(run);
   }
 
   /** Returns the restored value. Call it after the last slice has been read. */
   finish(): unknown {
-    for (const restrict of this.#restrictions) restrict();
+    for (const apply of this.#restrictions) apply();
     return this.#root[0];
   }
 
-  #fill(container: object, run: readonly Item[]): void {
-    let at = 1;
-    const next = () => this.#value(run[at++]!);
-    if (Array.isArray(container) && !this.#sparse.has(container))
-      while (at < run.length) container.push(next());
-    else if (container instanceof Set) while (at < run.length) container.add(next());
-    else if (container instanceof Map) while (at < run.length) container.set(next(), next());
-    else while (at < run.length) put(container, String(next()), next());
+  #fill(run: readonly Item[]): void {
+    const container = this.#known(run[0]);
+    const kind = this.#kinds[run[0] as number];
+    if (kind === undefined)
+      throw new RangeError("a slice has contents for an object that is not a container");
+    const { guardedKey } = this;
+    const guardsAll = guardedKey !== undefined && isGuarded(container);
+    const hasGuardedKey = guardedKey !== undefined && container === this.#root[0];
+    let at = 0;
+    fillContainer(guardsAll ? sourceOf(container) : container, kind, run.length - 1, () => {
+      const guards = guardsAll || (hasGuardedKey && run[at] === guardedKey);
+      return this.#value(run[++at]!, guards);
+    });
   }
 
-  #value(item: Item): unknown {
+  #value(item: Item, guards: boolean): unknown {
     if (typeof item !== "object" || item === null) return item;
     if (!Array.isArray(item)) {
       const value = VALUES.parse(item.value);
-      return typeof value === "object" ? this.#add(value as object, item.integrity) : value;
+      return typeof value === "object"
+        ? this.#add(value as object, undefined, item.integrity, guards)
+        : value;
     }
     const kindOrNumber = item[0];
-    const create = CREATE.get(kindOrNumber);
-    if (create === undefined) return this.#known(kindOrNumber);
-    const container = create();
-    if (kindOrNumber === "sparse") this.#sparse.add(container);
-    return this.#add(container, item[1]);
+    if (!isContainerKind(kindOrNumber)) return this.#known(kindOrNumber);
+    return this.#add(createContainer(kindOrNumber), kindOrNumber, item[1], guards);
   }
 
-  #add(value: object, integrity: Integrity | undefined): object {
-    const restrict = RESTRICT.get(integrity);
-    if (restrict !== undefined) this.#restrictions.push(() => restrict(value));
+  #add(
+    target: object,
+    kind: ContainerKind | undefined,
+    integrity: Integrity | undefined,
+    guards: boolean,
+  ): object {
+    if (integrity !== undefined) this.#restrictions.push(() => restrict(target, integrity));
+    const value = guards ? guard(target) : target;
     this.#objects.push(value);
+    this.#kinds.push(kind);
     return value;
   }
 
@@ -199,11 +207,4 @@ export class SliceReader {
     if (typeof known === "object" && known !== null) return known;
     throw new RangeError("a slice refers to an object that it has not defined");
   }
-}
-
-function put(container: object, key: string, value: unknown): void {
-  // An assignment to this key would change the object's prototype.
-  if (key === "__proto__")
-    Object.defineProperty(container, key, { value, writable: true, enumerable: true, configurable: true });
-  else (container as Record<string, unknown>)[key] = value;
 }

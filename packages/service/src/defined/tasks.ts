@@ -6,7 +6,7 @@ import type { ServiceHost } from "../engine.ts";
 import type { Member } from "./caller.ts";
 import type { Caller } from "./definition.ts";
 import type { Culprit, Piece } from "./messages.ts";
-import type { Reply } from "./protocol.ts";
+import type { Reply, RequestOptions } from "./protocol.ts";
 import type { DigestStep } from "./state-digest.ts";
 import type { SizeStep } from "./state-size.ts";
 
@@ -22,14 +22,22 @@ export interface RoundView {
 
 /**
  * A task that may change the state. All members of a round apply the same entries in the same order. `nowMs` is the
- * agreed time that the entry proposes.
+ * agreed time that the entry proposes. The entry's random values derive from `seed`, which only the entries of format 4
+ * lack.
  */
-export type Entry = { readonly nowMs: number } & (
+export type Entry = { readonly nowMs: number; readonly seed?: string } & (
   | { readonly type: "start"; readonly view: RoundView; readonly culprits: readonly Culprit[] }
-  | { readonly type: "command"; readonly text: string; readonly caller: Caller; readonly needsReply: boolean }
+  | CommandEntry
   | { readonly type: "callerLeft"; readonly caller: Caller }
   | { readonly type: "tick" }
 );
+
+export interface CommandEntry extends Omit<RequestOptions, "local"> {
+  readonly type: "command";
+  readonly text: string;
+  readonly caller: Caller;
+  readonly needsReply: boolean;
+}
 
 /** The output of an entry or a query. Empty fields are omitted, because most fields are usually empty. */
 export interface Effects {
@@ -38,8 +46,10 @@ export interface Effects {
   events?: string[];
   /** The reason why an emitted event cannot be sent, if there was such an event. */
   lostEvent?: string;
-  /** Log messages for exceptions that cannot be returned to a caller, such as those of timers and `callerLeft`. */
+  /** Log messages for bugs such as a TypeError, and for all exceptions of timers and callbacks. */
   mistakes?: string[];
+  /** The first of `mistakes` of which no caller is told. */
+  failedCallback?: string;
   /** The agreed time at which the state's earliest timer is due. */
   nextTimerMs?: number;
   /** Set if a timer or `callerLeft` has run, and so may have changed the state. */
@@ -51,6 +61,16 @@ export interface Effects {
   hasRunMembersChanged?: true;
   /** The callers that are registered in the state. Set only in the result of a `start` entry. */
   callers?: Caller[];
+  /** The commands that pending timers need, but that not all nodes have. Set only in the result of a `start` entry. */
+  missingCommands?: string[];
+}
+
+/** The result of a schema. It has either `text`, or `isPending`, or the `reply` for an invalid argument. */
+export interface Verdict extends Pick<Effects, "reply" | "mistakes"> {
+  /** The text of the call, with the schema's output as its argument. */
+  readonly text?: string;
+  /** True while an asynchronous schema is running. */
+  readonly isPending?: true;
 }
 
 /** Describes a call of one of the service's functions. */
@@ -81,6 +101,8 @@ export interface Prepare {
   readonly view: RoundView;
   /** The agreed time at which the round starts. The `upgrades` functions see it as `now`. */
   readonly startMs: number;
+  /** The seed for the random values of `upgrades` and `merge`. */
+  readonly seed: string;
   /** The culprits that the round drops. A merge must not run their `callerLeft` either. */
   readonly culprits?: readonly Culprit[];
 }
@@ -88,6 +110,10 @@ export interface Prepare {
 export type Task =
   | Entry
   | { readonly type: "query"; readonly text: string }
+  /** Runs the schema of a call. `id` is unique within the round. */
+  | { readonly type: "validate"; readonly id: number; readonly text: string }
+  /** Returns the result of an asynchronous schema. If `isLast` is true, the node will not ask again. */
+  | { readonly type: "verdict"; readonly id: number; readonly isLast: boolean }
   /** Hashes the next portion of the state for the comparison between members, or begins a new walk over the state. */
   | { readonly type: "digest" }
   /** Measures the next portion of the state, or begins a new measurement. */
@@ -95,8 +121,8 @@ export type Task =
   /** Does nothing. Its result shows that the earlier tasks are done. */
   | { readonly type: "ping" }
   /**
-   * Discards what is left from an earlier round: an unfinished state transfer, the prepared state, and the walks that
-   * compute digests and the size.
+   * Discards what is left from an earlier round: an unfinished state transfer, the prepared state, the results of
+   * schemas, and the walks that compute digests and the size.
    */
   | { readonly type: "reset" }
   /**
@@ -115,6 +141,7 @@ export interface Failure {
 
 interface Results
   extends Record<Entry["type"] | "query", Effects>,
+    Record<"validate" | "verdict", Verdict>,
     Record<"ping" | "reset" | "read" | "accept", null> {
   digest: DigestStep | Failure;
   measure: SizeStep | Failure;

@@ -1,4 +1,5 @@
 import type { Caller } from "./definition.ts";
+import { operationOf } from "./protocol.ts";
 
 export interface Timer {
   readonly key: string;
@@ -12,42 +13,93 @@ export interface Timer {
 /** The pending timers of a service. The queue is plain data, so that it can be serialized with the state. */
 export interface TimerQueue {
   readonly byKey: Map<string, Timer>;
-  /** The timers sorted by due time, and by key if their times are equal. */
-  inOrder: Timer[];
+  /**
+   * A binary min-heap of the timers, by due time and then by key. A timer that has been cancelled or replaced stays in
+   * the heap until it reaches the top, or until such timers outnumber the others.
+   */
+  heap: Timer[];
+  /** The timers that are due, but whose command not all nodes have. Each round tries them again. */
+  readonly parked: Timer[];
+}
+
+export function emptyTimerQueue(): TimerQueue {
+  return { byKey: new Map(), heap: [], parked: [] };
+}
+
+/** Converts the queue in a snapshot of format 3 or 4, which had a sorted list. A sorted list is a valid heap. */
+export function upgradeTimerQueue(queue: TimerQueue & { readonly inOrder?: Timer[] }): TimerQueue {
+  return queue.inOrder === undefined ? queue : { byKey: queue.byKey, heap: queue.inOrder, parked: [] };
 }
 
 export function setTimer(queue: TimerQueue, timer: Timer): void {
-  cancelTimer(queue, timer.key);
   queue.byKey.set(timer.key, timer);
-  queue.inOrder.splice(positionOf(queue.inOrder, timer), 0, timer);
+  push(queue.heap, timer);
+  tidy(queue);
 }
 
 export function cancelTimer(queue: TimerQueue, key: string): boolean {
-  const timer = queue.byKey.get(key);
-  if (timer !== undefined) queue.inOrder.splice(positionOf(queue.inOrder, timer), 1);
-  return queue.byKey.delete(key);
+  const existed = queue.byKey.delete(key);
+  tidy(queue);
+  return existed;
 }
 
-/** Removes and returns the earliest timer if it is due at `nowMs`. Otherwise returns null. */
-export function takeDueTimer(queue: TimerQueue, nowMs: number): Timer | null {
-  const first = queue.inOrder[0];
-  if (first === undefined || first.atMs > nowMs) return null;
-  cancelTimer(queue, first.key);
-  return first;
+/** Returns the timer that is due first, unless that timer is parked. */
+export function firstTimer(queue: TimerQueue): Timer | undefined {
+  return queue.heap[0];
+}
+
+/** Keeps the first timer, but sets it aside until `unparkTimers` is called. */
+export function parkFirstTimer(queue: TimerQueue): void {
+  queue.parked.push(pop(queue.heap));
+  tidy(queue);
+}
+
+export function unparkTimers(queue: TimerQueue): void {
+  for (const timer of queue.parked.splice(0)) if (isPending(queue, timer)) push(queue.heap, timer);
+}
+
+/** Returns the names of the commands that the pending timers will run. */
+export function commandsOfTimers({ byKey }: TimerQueue): Set<string> {
+  const names = new Set<string>();
+  for (const { text } of byKey.values()) names.add(operationOf(text));
+  return names;
+}
+
+function isPending({ byKey }: TimerQueue, timer: Timer): boolean {
+  return byKey.get(timer.key) === timer;
+}
+
+/** Makes sure that the top of the heap is a pending timer, and that at least half of the heap's timers are pending. */
+function tidy(queue: TimerQueue): void {
+  // A sorted array is a valid heap.
+  if (queue.heap.length > 2 * queue.byKey.size)
+    queue.heap = queue.heap
+      .filter((timer) => isPending(queue, timer))
+      .sort((a, b) => (isBefore(a, b) ? -1 : 1));
+  while (queue.heap.length > 0 && !isPending(queue, queue.heap[0]!)) pop(queue.heap);
 }
 
 function isBefore(a: Timer, b: Timer): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.key < b.key);
 }
 
-/** Returns the index at which `timer` is, or belongs, in the sorted list `timers`. */
-function positionOf(timers: readonly Timer[], timer: Timer): number {
-  let low = 0;
-  let high = timers.length;
-  while (low < high) {
-    const middle = Math.floor((low + high) / 2);
-    if (isBefore(timers[middle]!, timer)) low = middle + 1;
-    else high = middle;
+function push(heap: Timer[], timer: Timer): void {
+  let at = heap.length;
+  for (; at > 0 && isBefore(timer, heap[(at - 1) >> 1]!); at = (at - 1) >> 1) heap[at] = heap[(at - 1) >> 1]!;
+  heap[at] = timer;
+}
+
+function pop(heap: Timer[]): Timer {
+  const top = heap[0]!;
+  const last = heap.pop()!;
+  if (heap.length === 0) return top;
+  let at = 0;
+  for (let child = 1; child < heap.length; child = 2 * at + 1) {
+    if (child + 1 < heap.length && isBefore(heap[child + 1]!, heap[child]!)) child++;
+    if (!isBefore(heap[child]!, last)) break;
+    heap[at] = heap[child]!;
+    at = child;
   }
-  return low;
+  heap[at] = last;
+  return top;
 }

@@ -1,5 +1,8 @@
 /** Classifies objects for the serializer, and rejects every object that could not be restored exactly. */
 import { hasOnlyElements } from "../serializer.ts";
+import { sourceOf } from "../transaction/guard.ts";
+import { propertyKeysOf, store } from "../transaction/guarded-collection.ts";
+import { put } from "../transaction/guarded-object.ts";
 
 /**
  * The kinds of object that can hold other values. `sparse` is an array with holes, undefined elements or named
@@ -20,6 +23,49 @@ const KINDS = new Map<unknown, ContainerKind>([
   [Set.prototype, "set"],
 ]);
 
+const CREATE: Readonly<Record<ContainerKind, () => object>> = {
+  array: () => [],
+  sparse: () => [],
+  object: () => ({}),
+  bare: () => Object.create(null),
+  map: () => new Map(),
+  set: () => new Set(),
+};
+
+const RESTRICT = new Map<unknown, (value: object) => object>([
+  ["freeze", Object.freeze],
+  ["seal", Object.seal],
+  ["preventExtensions", Object.preventExtensions],
+]);
+
+export function isContainerKind(name: unknown): name is ContainerKind {
+  return typeof name === "string" && Object.hasOwn(CREATE, name);
+}
+
+export function createContainer(kind: ContainerKind): object {
+  return CREATE[kind]();
+}
+
+/** Adds `count` items to a container, in the form that `contentsOf` returns. `next` returns one item after the other. */
+export function fillContainer(
+  container: object,
+  kind: ContainerKind,
+  count: number,
+  next: () => unknown,
+): void {
+  const step = hasKeys(kind) ? 2 : 1;
+  for (let at = 0; at < count; at += step) {
+    if (kind === "array") (container as unknown[]).push(next());
+    else if (kind === "set") store(container as Set<unknown>, next(), undefined);
+    else if (kind === "map") store(container as Map<unknown, unknown>, next(), next());
+    else put(container, String(next()), next());
+  }
+}
+
+export function restrict(value: object, integrity: Integrity | undefined): void {
+  RESTRICT.get(integrity)?.(value);
+}
+
 /** Returns true if the value is a primitive that survives a round trip through JSON unchanged. */
 export function isJsonPrimitive(value: unknown): value is string | number | boolean | null {
   if (typeof value === "number") return Number.isFinite(value) && !Object.is(value, -0);
@@ -31,10 +77,11 @@ export function isJsonPrimitive(value: unknown): value is string | number | bool
  * a date, and for an instance of any other class.
  */
 export function containerKindOf(value: object): ContainerKind | undefined {
-  const kind = KINDS.get(Object.getPrototypeOf(value));
+  const source = sourceOf(value);
+  const kind = KINDS.get(Object.getPrototypeOf(source));
   if (kind !== "array") return kind;
   // `includes` finds holes too. An array that really holds undefined is also written as a sparse one.
-  const array = value as unknown[];
+  const array = source as unknown[];
   return array.includes(undefined) || !hasOnlyElements(array) ? "sparse" : "array";
 }
 
@@ -55,9 +102,9 @@ export function hasKeys(kind: ContainerKind): boolean {
  * @throws TypeError if the container has a property that the list cannot represent, such as a getter
  */
 export function contentsOf(container: object, kind: ContainerKind): unknown[] {
-  if (kind === "array") return (container as unknown[]).slice();
-  if (kind !== "map" && kind !== "set") return propertiesOf(container);
-  refuseProperties(container, Reflect.ownKeys(container));
+  if (kind === "array") return (sourceOf(container) as unknown[]).slice();
+  if (kind !== "map" && kind !== "set") return propertiesOf(sourceOf(container));
+  refuseProperties(container, propertyKeysOf(container as Set<unknown>));
   if (kind === "set") return [...(container as Set<unknown>)];
   const map = container as Map<unknown, unknown>;
   // Preallocate the array. Calls are blocked during this copy, and growing a long array takes longer than filling it.

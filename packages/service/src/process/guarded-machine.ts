@@ -1,9 +1,10 @@
 import { createContext, Script } from "node:vm";
 import type { ServiceDefinition } from "../defined/definition.ts";
-import { thrownReply } from "../defined/outcomes.ts";
+import { failureOf, replyOf } from "../defined/outcomes.ts";
 import { operationOf } from "../defined/protocol.ts";
 import { StateMachine } from "../defined/state-machine.ts";
 import type { Activity, Task, TaskResult } from "../defined/tasks.ts";
+import { invalid } from "../defined/validators.ts";
 import type { ServiceSettings } from "../service-package.ts";
 import { BATCH_MS, timeoutMsOf } from "./process-messages.ts";
 
@@ -11,17 +12,22 @@ const script = new Script("work()");
 const context = createContext({});
 
 /** Runs `work`, and interrupts it after the timeout. It then stops wherever it is, without running `catch` or `finally`. */
-function runWithTimeout(timeoutMs: number, work: () => void): void {
+function runWithTimeout(machine: StateMachine, timeoutMs: number, work: () => void): void {
   context["work"] = work;
   try {
     script.runInContext(context, { timeout: timeoutMs, displayErrors: false });
   } catch (error) {
     if ((error as NodeJS.ErrnoException | null)?.code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
+    machine.interrupted();
   }
 }
 
+function isRead(task: Task | undefined): boolean {
+  return task?.type === "query" || task?.type === "validate";
+}
+
 /**
- * A state machine that interrupts queries, `merge` and upgrades when they take too long, because the state is intact
+ * A state machine that interrupts queries, schemas, `merge` and upgrades when they take too long, because the state is intact
  * afterwards. Each limit starts a thread, which takes about 90 µs, so consecutive queries share one.
  *
  * Entries have no limit here. An entry that hangs may have changed a part of the state, so the node kills the process.
@@ -42,10 +48,10 @@ export class GuardedMachine {
     this.#machine = new StateMachine(definition, settings, running);
   }
 
-  /** Runs the task at `start`, and for a short time the queries that follow a query. Returns at least one result. */
+  /** Runs the task at `start`, and for a short time the queries and schemas that follow one. Returns at least one result. */
   run(tasks: readonly Task[], start: number): TaskResult[] {
     const task = tasks[start]!;
-    if (task.type === "query") return this.#runQueries(tasks, start);
+    if (isRead(task)) return this.#runQueries(tasks, start);
     return [task.type === "prepare" ? this.#prepare(task) : this.#machine.run(task)];
   }
 
@@ -53,25 +59,28 @@ export class GuardedMachine {
     const results: TaskResult[] = [];
     const endMs = performance.now() + BATCH_MS;
     let last = start;
-    runWithTimeout(this.commandTimeoutMs + BATCH_MS, () => {
+    runWithTimeout(this.#machine, this.commandTimeoutMs + BATCH_MS, () => {
       for (;;) {
         results.push(this.#machine.run(tasks[last]!));
-        if (performance.now() > endMs || tasks[last + 1]?.type !== "query") return;
+        if (performance.now() > endMs || !isRead(tasks[last + 1])) return;
         last++;
       }
     });
     // After a pause of the machine, the interruption may also fall between two queries.
     if (start + results.length > last) return results;
-    const name = operationOf((tasks[last] as Extract<Task, { type: "query" }>).text);
-    const cause = `The function ${name} did not return within ${this.commandTimeoutMs} ms (command_timeout), and was interrupted.`;
-    return [...results, { reply: thrownReply(cause) }];
+    const { type, text } = tasks[last] as Extract<Task, { type: "query" | "validate" }>;
+    const cause = `The ${type === "query" ? "function" : "schema of"} ${operationOf(text)} did not return within ${this.commandTimeoutMs} ms (command_timeout), and was interrupted.`;
+    return [
+      ...results,
+      type === "query" ? { reply: replyOf(failureOf(cause)) } : invalid([{ message: cause }]),
+    ];
   }
 
   /** `merge` and `upgrades` change only copies, so the state is intact after an interruption. */
   #prepare(task: Task): TaskResult {
     const timeoutMs = timeoutMsOf(task, this.commandTimeoutMs);
     let result: TaskResult = { failure: `merge or an upgrade did not return within ${timeoutMs} ms` };
-    runWithTimeout(timeoutMs, () => {
+    runWithTimeout(this.#machine, timeoutMs, () => {
       result = this.#machine.run(task);
     });
     return result;
