@@ -40,6 +40,10 @@ export class FakeConnection implements ClientConnection {
     this.closed = this.#whenClosed.promise;
   }
 
+  get isOpen(): boolean {
+    return !this.closing;
+  }
+
   get #member(): { name: Uint8Array; pid: number } {
     if (this.joinedAs === null) throw new Error("the client has not joined");
     return this.joinedAs;

@@ -366,6 +366,19 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       await expect(connect()).rejects.toBeInstanceOf(CsError);
     });
 
+    it("that fail tell their owner before a caller can retry", async () => {
+      const { connect, server } = await start();
+      const client = await connect();
+      await client.request(shortRequest(0));
+      echo.hold(server);
+      const order: string[] = [];
+      const answer = client.request(shortRequest(1)).catch(() => order.push("rejected"));
+      const closed = client.closed.then(() => order.push("closed"));
+      await Promise.all([answer, closed, server.close()]);
+      expect(order).toEqual(["closed", "rejected"]);
+      expect(client.isOpen).toBe(false);
+    });
+
     it("above the limit are refused", async () => {
       const { connect } = await start({ limits: { connections: 2 } });
       const first = await connect();

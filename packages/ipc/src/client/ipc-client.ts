@@ -100,6 +100,8 @@ export class IpcClient implements ClientConnection, ByteSink {
   /** Why the connection has failed; null while it works, and after an orderly close. */
   #error: Error | null = null;
   readonly #whenClosed = deferred<Error | null>();
+  /** Resolves when the channel is gone. After a failure, that is later than `closed`. */
+  readonly #whenGone = deferred();
   /** Runs while a response is stuck behind events that the program does not read. */
   readonly #stallTimer: Timer;
   /** Runs after `close`, until the server has read the remaining data and disconnected. */
@@ -130,6 +132,10 @@ export class IpcClient implements ClientConnection, ByteSink {
     this.#afterSend = soon === undefined ? this.#nextTurn : new CoalescedTask(soon, work);
     this.closed = this.#whenClosed.promise;
     if (handshake.reader.bufferedBytes > 0) this.#wake();
+  }
+
+  get isOpen(): boolean {
+    return this.#state === "open";
   }
 
   get flowControl(): number {
@@ -197,7 +203,7 @@ export class IpcClient implements ClientConnection, ByteSink {
       this.#setChannelPaused(false);
       this.#linger();
     }
-    await this.closed;
+    await this.#whenGone.promise;
   }
 
   /** Sends a last request and waits for the response. Aborts the connection if the server stalls for too long. */
@@ -264,6 +270,7 @@ export class IpcClient implements ClientConnection, ByteSink {
     this.#state = "closed";
     this.#output.drop();
     this.#whenClosed.resolve(this.#error);
+    this.#whenGone.resolve();
   }
 
   #checkOpen(operation: string): void {
@@ -371,7 +378,10 @@ export class IpcClient implements ClientConnection, ByteSink {
     this.#fail(new CsError("CS_ERR_LIBRARY", "connection lost", { cause, advice: LOST_ADVICE }));
   }
 
-  /** The connection failed; `closed` resolves when the channel is gone. */
+  /**
+   * Ends a connection that has failed. Its owner hears of that before the callers do, and without a turn of the event
+   * loop. Otherwise a caller that retries at once would get this connection again, and the loop would never turn.
+   */
   #fail(cause: Error): void {
     if (this.#state !== "open") return;
     this.#state = "closing";
@@ -379,6 +389,7 @@ export class IpcClient implements ClientConnection, ByteSink {
       cause instanceof CsError
         ? cause
         : new CsError("CS_ERR_LIBRARY", "connection lost", { cause, advice: `Caused by ${cause}` });
+    this.#whenClosed.resolve(this.#error);
     this.#rejectAll(this.#error);
     this.#channel.destroy();
   }

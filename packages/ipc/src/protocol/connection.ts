@@ -144,7 +144,12 @@ export interface ClientConnection {
   pause(): void;
   /** Resumes the delivery of events after `pause`. */
   resume(): void;
-  /** Resolves when the connection has ended: with null after `close`, otherwise with the error. */
+  /** False once the connection has failed or is closing. It then refuses requests without sending them. */
+  readonly isOpen: boolean;
+  /**
+   * Resolves when the connection has ended: with null after `close`, otherwise with the error. After a failure, it
+   * resolves before the pending requests are rejected.
+   */
   readonly closed: Promise<Error | null>;
   /**
    * Sends the pending data, and disconnects once the server has read it. `closed` then resolves with null.

@@ -1,4 +1,4 @@
-import type { ClientConnection, CsError } from "@corosync/ipc";
+import { type ClientConnection, CsError } from "@corosync/ipc";
 import { whenAborted } from "@corosync/support";
 
 /**
@@ -8,7 +8,7 @@ import { whenAborted } from "@corosync/support";
 export interface ServiceConnector {
   /**
    * Returns the connection that all callers share for simple requests. If reconnecting is enabled and the daemon is
-   * unavailable, waits until the daemon is back.
+   * unavailable, waits until the daemon is back. It never returns a connection that has already failed.
    *
    * @throws CsError when the service cannot be reached; the signal's reason when it aborts
    */
@@ -70,9 +70,13 @@ export interface Reconnected {
  */
 export function soleConnection(connection: ClientConnection): ServiceConnector {
   return {
-    shared: () => Promise.resolve(connection),
+    shared: () => (connection.isOpen ? Promise.resolve(connection) : rejectWithEnd(connection)),
     session: (handler, signal) => openSession(connection, handler, signal),
   };
+}
+
+async function rejectWithEnd(connection: ClientConnection): Promise<never> {
+  throw (await connection.closed) ?? new CsError("CS_ERR_BAD_HANDLE", "the connection was closed");
 }
 
 async function openSession(

@@ -1,10 +1,10 @@
 import type { ClientConnection } from "@corosync/ipc";
 import { CsError } from "@corosync/ipc";
 import { assert, describe, expect, it } from "vitest";
-import type { Session, SessionHandler } from "./service-connector.ts";
+import { type Session, type SessionHandler, soleConnection } from "./service-connector.ts";
 import { SharedConnection } from "./shared-connection.ts";
 
-const connection = (name: string) => ({ name }) as unknown as ClientConnection;
+const connection = (name: string, isOpen = true) => ({ name, isOpen }) as unknown as ClientConnection;
 const nameOf = (one: ClientConnection) => (one as unknown as { name: string }).name;
 const lost = new CsError("CS_ERR_LIBRARY", "connection lost");
 const { signal } = new AbortController();
@@ -55,6 +55,20 @@ describe("a shared connection", () => {
     expect(connector.seen).toEqual(["resumed first", "lost CS_ERR_LIBRARY", "resumed second"]);
   });
 
+  it("does not hand out a connection that has failed, even before its connector reports that", async () => {
+    const connector = new Sessions();
+    const opening = connector.shared.get();
+    const handler = connector.handlers[0]!;
+    await handler.resume(connection("first"), signal);
+    Object.assign(await opening, { isOpen: false });
+    const waiting = connector.shared.get();
+    handler.disconnected?.(lost);
+    await handler.resume(connection("fails while it is prepared", false), signal);
+    handler.disconnected?.(lost);
+    await handler.resume(connection("third"), signal);
+    expect(nameOf(await waiting)).toBe("third");
+  });
+
   it("fails with its connector's error, reports that once, and reopens for the next caller", async () => {
     const connector = new Sessions();
     connector.failure = new Error("nobody there");
@@ -80,4 +94,12 @@ describe("a shared connection", () => {
     expect(connector.handlers).toHaveLength(2);
     expect(connector.seen).toEqual(["resumed first", "lost CS_ERR_BAD_HANDLE"]);
   });
+});
+
+it.each([
+  [lost, "CS_ERR_LIBRARY"],
+  [null, "CS_ERR_BAD_HANDLE"],
+])("a sole connection is not handed out after it has ended with %s", async (error, code) => {
+  const ended = { ...connection("only", false), closed: Promise.resolve(error) };
+  await expect(soleConnection(ended).shared()).rejects.toMatchObject({ code });
 });

@@ -29,7 +29,8 @@ export class SharedConnection {
   }
 
   /**
-   * Returns the shared connection, and opens it first if necessary.
+   * Returns the shared connection, and opens it first if necessary. The caller never gets a connection that has already
+   * failed, but waits until that is replaced or its session has ended.
    *
    * @throws CsError when the service cannot be reached; the signal's reason when it aborts
    */
@@ -59,7 +60,7 @@ function errorOfEnd(cause: Error | null): CsError {
 /** One session of a `SharedConnection`, including its reconnects. After it ends, a new session replaces it. */
 class SharedSession implements SessionHandler {
   /** Null while the session is connecting. */
-  #connection: Promise<ClientConnection> | null = null;
+  #connection: ClientConnection | null = null;
   readonly #waiters = new Waiters<ClientConnection>();
   readonly #options: SharedConnectionOptions;
   readonly #forget: () => void;
@@ -73,13 +74,14 @@ class SharedSession implements SessionHandler {
 
   connection(signal: AbortSignal | undefined): Promise<ClientConnection> {
     if (this.#error !== null) return Promise.reject(this.#error);
-    return this.#connection ?? this.#waiters.wait(signal);
+    // If the connection is not open, the connector is about to call `disconnected` or `ended`.
+    return this.#connection?.isOpen ? Promise.resolve(this.#connection) : this.#waiters.wait(signal);
   }
 
   async resume(connection: ClientConnection, signal: AbortSignal): Promise<void> {
     await this.#options.resume?.(connection, signal);
-    this.#connection = Promise.resolve(connection);
-    this.#waiters.resolve(connection);
+    this.#connection = connection;
+    if (connection.isOpen) this.#waiters.resolve(connection);
   }
 
   disconnected(error: CsError): void {

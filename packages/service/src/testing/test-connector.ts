@@ -30,7 +30,7 @@ export class TestConnector implements ServiceConnector {
 
   shared(): Promise<ClientConnection> {
     this.#shared ??= this.connect();
-    return this.#shared;
+    return this.#shared.then((connection) => soleConnection(connection).shared());
   }
 
   async session(handler: SessionHandler, signal?: AbortSignal): Promise<Session> {

@@ -338,7 +338,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     const { ipcName, definition } = this.service;
     const connection = node.open(ipcName);
     const connector: ServiceConnector = {
-      shared: () => connection,
+      shared: async () => soleConnection(await connection).shared(),
       session: async (handler, signal) => soleConnection(await node.open(ipcName)).session(handler, signal),
     };
     const program = {
