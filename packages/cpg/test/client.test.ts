@@ -42,6 +42,18 @@ function sentFragments(connection: FakeConnection) {
   return requests.map((request) => protocol.partialMcastRequest.decode(request.bytes));
 }
 
+it("a multicast that is refused during a reconnect lets the event loop turn", async () => {
+  const sole = soleConnection(new FakeConnection());
+  const session = vi.spyOn(sole, "session");
+  const group = await CpgGroup.join(sole, "g", { pid: 5 });
+  session.mock.calls[0]![0].disconnected?.(new CsError("CS_ERR_LIBRARY", "connection lost"));
+  for (const send of [() => group.multicast(bytes("x")), () => group.multicastBatch([bytes("x")])]) {
+    const first = await Promise.race([nextTurn("turned"), send().catch(() => "refused")]);
+    expect(first).toBe("turned");
+    await expect(send()).rejects.toMatchObject({ code: "CS_ERR_TRY_AGAIN" });
+  }
+});
+
 describe("a join", () => {
   it("resolves with the process's own join as the first event", async () => {
     const { connection, group } = await joined();

@@ -123,6 +123,25 @@ describe("the client of a quorum device", () => {
     const types = (await take(device.events, 6)).map((event) => (event as { type: string }).type);
     expect(types).toEqual(["members", "quorum", "disconnected", "reconnected", "members", "quorum"]);
   });
+
+  it("holds a call until its lost connection is replaced", async () => {
+    const first = pair();
+    const second = pair();
+    const device = await QuorumDevice.register(first.connector, "QD");
+    const allowed = new Promise((resolve) => {
+      device.events.on("disconnected", () => resolve(device.allowMasterWins(true)));
+    });
+    await Promise.all([allowed, first.connector.break(second.connector)]);
+    expect((await second.client.information()).device).toMatchObject({ name: "QD", masterWins: true });
+  });
+
+  it("fails a call when its connection is lost for good", async () => {
+    const { connector } = pair();
+    const device = await QuorumDevice.register(connector, "QD");
+    device.events.on("error", () => undefined);
+    await connector.close();
+    await expect(device.allowMasterWins(true)).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
+  });
 });
 
 describe("malformed events", () => {

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ByteSpan } from "@corosync/codec";
 import type { ClientConnection } from "@corosync/ipc";
 import { FlowControl } from "@corosync/ipc/internal";
@@ -173,7 +174,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    * @throws TypeError if `bytes` is not a Uint8Array
    */
   multicast(bytes: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<void> {
-    if (this.#sender === null) return Promise.reject(this.#refusal);
+    if (this.#sender === null) return this.#refuse();
     return this.#sender.send(bytes, options?.signal);
   }
 
@@ -182,7 +183,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    * `options.signal` aborts, some of the messages may already have been sent.
    */
   multicastBatch(list: readonly Uint8Array[], options?: { readonly signal?: AbortSignal }): Promise<void> {
-    if (this.#sender === null) return Promise.reject(this.#refusal);
+    if (this.#sender === null) return this.#refuse();
     return this.#sender.sendAll(list, options?.signal);
   }
 
@@ -284,6 +285,13 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
         advice: "The group was joined with a receiver, which gets all its events.",
       });
     return this.#stream;
+  }
+
+  /** Rejects a multicast. A program may retry at once while disconnected, and the reconnect needs the event loop. */
+  async #refuse(): Promise<never> {
+    const refusal = this.#refusal;
+    if (this.#state === "disconnected") await nextTurn();
+    throw refusal;
   }
 
   /** Joins the group on a new connection, initially or after a reconnect. */

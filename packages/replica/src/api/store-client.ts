@@ -208,7 +208,9 @@ export class StoreClient {
     }
     if (this.#calls.queuedBytes + bytes > QUEUE_BYTES) {
       const advice = `The write was not applied, because ${inMib(QUEUE_BYTES)} of writes are waiting already. Await some of those writes before you start more.`;
-      return Promise.reject(new NotAppliedError(`write to ${user.name}`, advice));
+      const error = new NotAppliedError(`write to ${user.name}`, advice);
+      // The program may retry at once, and the queue shrinks only when the event loop turns.
+      return new Promise((_, reject) => this.clock.setTimer(0, () => reject(error)));
     }
     return this.#call(user, "write", bytes, options, (id) => ({ type: "propose", id, command, kind }));
   }

@@ -29,6 +29,19 @@ it("has its writes after a restart, and leaves no timer and no member behind", a
   expect(group.warnings).toEqual([expect.stringContaining("applies only to a new store")]);
 });
 
+it("refuses a write beyond the queue's limit in a later turn, so that a retry cannot block the queue", async () => {
+  const { group, map } = await alone();
+  const abort = new AbortController();
+  const refusals: string[] = [];
+  for (let count = 0; count < 700; count++)
+    map.set("key", LARGE, { signal: abort.signal }).catch(({ name }) => refusals.push(name));
+  for (let step = 0; step < 100; step++) await Promise.resolve();
+  expect(refusals).toEqual([]);
+  abort.abort();
+  await group.pass(100);
+  expect(refusals).toContain("NotAppliedError");
+});
+
 it("reports the changes of a map to its watcher, and removes expired entries", async () => {
   const { group, map, cluster, set } = await alone();
   const other = await group.run(replicatedMap(cluster, "other"));

@@ -36,12 +36,14 @@ export type DeviceEvents = Subscription<SubscriptionEvent<VotequorumEvent>>;
  * each membership change, because the synchronization of the whole ring waits for that call for up to
  * `quorum.device.sync_timeout`.
  *
- * After a reconnect the device is registered again, but it casts no vote until the next `poll`.
+ * Calls wait during a reconnect. The device is then registered again, but it casts no vote until the next `poll`.
  */
 export class QuorumDevice implements AsyncDisposable {
   #name: string;
   #events!: DeviceEvents;
   #connection: ClientConnection | null = null;
+  /** The calls that wait until a lost connection is replaced, or the device is closed. */
+  readonly #awaitingConnection = new Waiters();
   #ringId: RingId | null = null;
   /** Polls that are waiting for the first ring id on a new connection. They get null if the device is closed. */
   readonly #awaitingRing = new Waiters<RingId | null>();
@@ -74,6 +76,7 @@ export class QuorumDevice implements AsyncDisposable {
     void device.#events.closed.then(() => {
       device.#isClosed = true;
       device.#awaitingRing.resolve(null);
+      device.#awaitingConnection.resolve();
     });
     return device;
   }
@@ -165,6 +168,7 @@ export class QuorumDevice implements AsyncDisposable {
     await ask(connection, request, "votequorum qdevice_register", signal);
     await startTracking(connection, signal);
     this.#connection = connection;
+    this.#awaitingConnection.resolve();
   }
 
   #decode(bytes: ByteSpan): VotequorumEvent | null {
@@ -185,6 +189,7 @@ export class QuorumDevice implements AsyncDisposable {
 
   async #ask(request: Uint8Array, operation: string, signal: AbortSignal | undefined): Promise<void> {
     if (this.#connection === null) throw new CsError("CS_ERR_BAD_HANDLE", operation);
+    while (!this.#connection.isOpen && !this.#isClosed) await this.#awaitingConnection.wait(signal);
     await ask(this.#connection, request, operation, signal);
   }
 }
