@@ -2,7 +2,13 @@ import { checkArgument, OBJECT } from "@corosync/support";
 import { createDefinedClient, type DefinedClient } from "./client/defined-client.ts";
 import type { TypedEvent } from "./client/listeners.ts";
 import { DefinedEngine } from "./defined/defined-engine.ts";
-import { outlineOf, type Schemas, type ServiceDefinition } from "./defined/definition.ts";
+import {
+  type NewShapes,
+  outlineOf,
+  type Schemas,
+  type ServiceDefinition,
+  type StateOf,
+} from "./defined/definition.ts";
 import { StateMachine } from "./defined/state-machine.ts";
 import { InlineRunner } from "./defined/tasks.ts";
 import type { ServiceClient, ServicePackage } from "./service-package.ts";
@@ -79,9 +85,21 @@ export function defineService<
   const Validators extends Schemas<Commands & Queries> = Record<never, never>,
   Name extends string = never,
   TimerName extends string = never,
+  Results = unknown,
+  Initial = unknown,
 >(
-  definition: ServiceDefinition<State, Event, Commands, Queries, Validators, Name, TimerName>,
-): DefinedService<State, DefinedClient<Commands & Queries, Validators, Event>>;
+  definition: ServiceDefinition<
+    State,
+    Event,
+    Commands,
+    Queries,
+    Validators,
+    Name,
+    TimerName,
+    Results,
+    StateOf<Initial>
+  > & { readonly initial: Initial },
+): DefinedService<State | NewShapes<State, Results>, DefinedClient<Commands & Queries, Validators, Event>>;
 export function defineService(definition: ServiceDefinition): DefinedService<object, object> {
   checkDefinition(definition);
   return {

@@ -11,6 +11,25 @@ export const FIRST_VERSION = 1;
  */
 export const MEMBERS_CHANGED = "function membersChanged";
 
+/** The types of the events that the library itself delivers to subscribers. A service cannot emit these. */
+export const RESERVED_EVENT_TYPES = [
+  "synchronized",
+  "unavailable",
+  "stateLost",
+  "disconnected",
+  "reconnected",
+  "error",
+] as const;
+
+/**
+ * `Event`, unless its `Type` is reserved for the library. The result is then a message, which the compiler shows when
+ * it refuses the event.
+ */
+export type Unreserved<Event, Type> = [Extract<Type, (typeof RESERVED_EVENT_TYPES)[number]>] extends [never]
+  ? Event
+  : `The event type '${Extract<Type, (typeof RESERVED_EVENT_TYPES)[number]>}' is reserved for the library` &
+      TypedEvent;
+
 /**
  * Identifies the connection through which a program calls a service. A caller id is never reused. All clients of one
  * cluster object are the same caller, and become a new caller after a reconnect. You can store a caller in the
@@ -72,8 +91,8 @@ export interface CommandContext<Event, Name extends string = string> extends Que
    */
   readonly now: number;
   readonly timers: Timers<Name>;
-  /** Sends an event to the subscribers on all nodes. */
-  emit(event: Event): void;
+  /** Sends an event to the subscribers on all nodes. Its type must not be one of the library's event types. */
+  emit<Type extends string>(event: Unreserved<Event & { readonly type?: Type }, Type>): void;
 }
 
 /**
@@ -129,6 +148,63 @@ export type Schemas<Operations> = {
   readonly [Name in keyof Operations]?: StandardSchemaV1<unknown, ArgumentOf<Operations[Name]>>;
 };
 
+/** The type of the state that the function `Initial` returns. */
+export type StateOf<Initial> = Initial extends (...parameters: never) => infer State ? State : UnknownState;
+
+/** The type of a state that the compiler cannot work out yet. */
+// biome-ignore lint/suspicious/noExplicitAny: an upgrade must be able to read such a state
+export type UnknownState = any;
+
+/**
+ * The shapes that upgrades give the state, apart from `State`. `Results` has the upgrades' return types, by version. A
+ * result is a new shape if it does not fit `State`, or has additional fields.
+ */
+export type NewShapes<State, Results> = {
+  [Version in keyof Results]-?: unknown extends Results[Version]
+    ? never
+    : [Results[Version], keyof Results[Version]] extends [State, keyof State]
+      ? never
+      : Results[Version];
+}[keyof Results];
+
+/** The type of the state after an upgrade that returns `Result`. It keeps the optional fields of a `State` that it fits. */
+export type StateAfter<State, Result> = unknown extends Result
+  ? UnknownState
+  : Result extends State
+    ? Result & State
+    : Result;
+
+/** The type of the state that the upgrade to `Version` gets. It is found by counting the versions from 2 to 100. */
+export type StateBefore<Version, State, Results, Latest = State, Count extends 0[] = [0, 0]> = Version extends
+  | Count["length"]
+  | `${Count["length"]}`
+  ? Latest
+  : Count["length"] extends 100
+    ? UnknownState
+    : StateBefore<
+        Version,
+        State,
+        Results,
+        Results extends Record<Count["length"], infer Result> ? StateAfter<State, Result> : Latest,
+        [...Count, 0]
+      >;
+
+/**
+ * The upgrades of a service, by version. Each must accept the state of the version before it, and return an object. An
+ * upgrade whose return type is not in `Results` must keep the state's type.
+ */
+export type Upgrades<State, Results, Name extends string> = unknown extends Results
+  ? Readonly<Record<number, (state: State, context: SetupContext<Name>) => State>>
+  : // The compiler infers `Results` from the first part, and checks the upgrades against the second.
+    { readonly [Version in keyof Results]?: (state: never, context: never) => Results[Version] } & NoInfer<{
+      readonly [Version in keyof Results]?: (
+        state: StateBefore<Version, State, Results>,
+        context: SetupContext<Name>,
+      ) => unknown extends Results[Version]
+        ? StateBefore<Version, State, Results>
+        : object & { readonly then?: never };
+    }>;
+
 /**
  * Describes a replicated service; the argument of `defineService`.
  *
@@ -139,6 +215,12 @@ export type Schemas<Operations> = {
  * The state, arguments, results and events may contain JSON values, and also `Map`, `Set`, `Date`, `RegExp`, `URL`,
  * `Buffer`, typed arrays, `bigint`, `undefined` and cyclic references. They must not contain functions, getters,
  * symbols or instances of other classes.
+ *
+ * @typeParam State the type that `initial` returns
+ * @typeParam Results the types that the upgrades return, by version
+ * @typeParam First the same as `State`, but inferred separately for the upgrades. The compiler settles a type
+ *   parameter at its first use, so an upgrade that precedes `initial` would otherwise leave `State` unknown.
+ * @typeParam Upgraded the shapes that the upgrades add to `State`
  */
 export interface ServiceDefinition<
   State extends object = object,
@@ -148,6 +230,9 @@ export interface ServiceDefinition<
   S = Schemas<C & Q>,
   Name extends string = string,
   TimerName extends string = string,
+  Results = unknown,
+  First = State,
+  Upgraded = NewShapes<State, Results>,
 > {
   /** The name of the service: 1 to 64 characters from a-z, 0-9, `_` and `-`. */
   readonly name: string;
@@ -165,13 +250,11 @@ export interface ServiceDefinition<
   /**
    * Functions that convert the state to a new version, keyed by that version. For example, `upgrades[2]` takes a state
    * of version 1 and returns a state of version 2.
+   *
+   * An upgrade may change the state's shape. The other functions then get the union of all shapes, because they also
+   * run on the old state during a rolling upgrade. List such an upgrade before them, or declare its parameter types.
    */
-  readonly upgrades?: Readonly<
-    Record<
-      number,
-      (state: NoInfer<State>, context: SetupContext<NoInfer<Name | TimerName>>) => NoInfer<State>
-    >
-  >;
+  readonly upgrades?: Upgrades<NoInfer<First>, Results, NoInfer<Name | TimerName>>;
   /**
    * If true, the service prefers consistency to availability. It serves only in a quorate partition that has the newest
    * state, and acknowledges a command only when a majority has the command on disk. If false, every partition
@@ -188,9 +271,10 @@ export interface ServiceDefinition<
   readonly onLoss?: "continue" | "wait";
   /**
    * Declares the type of the events that the service emits, as in `events: {} as Added | Removed`. Only the type is
-   * used, not the value.
+   * used, not the value. The event types `synchronized`, `unavailable`, `stateLost`, `disconnected`, `reconnected` and
+   * `error` are reserved for the library.
    */
-  readonly events?: Event;
+  readonly events?: Event & Unreserved<unknown, Event["type"]>;
   /**
    * Returns the initial state in the form of version 1. If the service has a higher version, its `upgrades` are then
    * applied. `settings` holds the keys of the service's section in corosync.conf.
@@ -200,19 +284,19 @@ export interface ServiceDefinition<
    * The operations that change the state, by name. Each command runs on all nodes, in the same order. An exception does
    * not roll back the command's changes, so validate and throw before you change anything.
    */
-  readonly commands: C & Record<Name, unknown> & Commands<State, Event, NoInfer<Name | TimerName>>;
+  readonly commands: C & Record<Name, unknown> & Commands<State | Upgraded, Event, NoInfer<Name | TimerName>>;
   /**
    * Commands that only timers can run. The client has no methods for these commands, and the nodes reject attempts to
    * call them.
    */
   readonly timerCommands?: Record<TimerName, unknown> &
-    Commands<NoInfer<State>, NoInfer<Event>, NoInfer<Name | TimerName>>;
+    Commands<NoInfer<State | Upgraded>, NoInfer<Event>, NoInfer<Name | TimerName>>;
   /**
    * The operations that read the state, by name. A query runs only on the caller's node, after the same caller's
    * earlier commands. With `requireQuorum`, a query also sees every command that any node acknowledged before the query
    * began, as long as the caller's node stays in the ring.
    */
-  readonly queries?: Q & Queries<State>;
+  readonly queries?: Q & Queries<State | Upgraded>;
   /**
    * Validators for the arguments of commands and queries, by operation name. Any Standard Schema library works, such as
    * zod, valibot or arktype. The client validates an argument before it sends the call.
@@ -227,13 +311,19 @@ export interface ServiceDefinition<
    * unless `callerLeft` has removed its callers from another partition's state. `merge` is not called if only one part
    * remains.
    */
-  merge?(parts: readonly [StatePart<State>, ...StatePart<State>[]]): NoInfer<State>;
+  merge?(
+    parts: readonly [StatePart<State | Upgraded>, ...StatePart<State | Upgraded>[]],
+  ): NoInfer<State> | Upgraded;
   /**
    * Called when a caller that has run commands is gone: it has disconnected, its process or its node has ended, or its
    * node has left the ring. In the last case the caller may come back, and its subscriptions then get a `synchronized`
    * event.
    */
-  callerLeft?(state: State, caller: Caller, context: CommandContext<Event, NoInfer<Name | TimerName>>): void;
+  callerLeft?(
+    state: State | Upgraded,
+    caller: Caller,
+    context: CommandContext<Event, NoInfer<Name | TimerName>>,
+  ): void;
   /**
    * Called when the nodes that run the service have changed since the last call. It runs after `merge`, and before any
    * due timer or command. The context has a placeholder `caller` and the `nodeId` 0.
@@ -242,7 +332,7 @@ export interface ServiceDefinition<
    * first runs when all nodes are present and have been upgraded.
    */
   membersChanged?(
-    state: State,
+    state: State | Upgraded,
     change: MembersChange,
     context: CommandContext<NoInfer<Event>, NoInfer<Name | TimerName>>,
   ): void;
