@@ -22,11 +22,15 @@ import { installWrappers } from "./transaction/determinism.ts";
 
 disableDebugSignal();
 
-/** Kills this process when its node has gone. It runs in a thread of its own, because the author's code may hang. */
+/**
+ * Echoes the node's probes, and kills this process when the node has gone. It runs in a thread of its own, because the
+ * author's code may hang.
+ */
 const WATCH_LIFELINE = `
   const kill = () => process.kill(process.pid, "SIGKILL");
   const { Socket } = process.getBuiltinModule("node:net");
-  new Socket({ fd: ${LIFELINE_FD} }).on("error", kill).on("close", kill).resume();`;
+  const lifeline = new Socket({ fd: ${LIFELINE_FD} }).on("error", kill).on("close", kill);
+  lifeline.pipe(lifeline);`;
 const NORMAL_PRIORITY = 0;
 const OOM_SCORE_KILL_FIRST = "1000";
 

@@ -30,8 +30,6 @@ interface Call {
   firstSentMs: number | null;
   /** True if the outcome of an earlier attempt is unknown. */
   isRepeated: boolean;
-  /** The last connection that was lost during an attempt. */
-  lostConnection?: ClientConnection;
   /** The value of `#seconds` when it was made. */
   readonly second: number;
   forgetSignal: (() => void) | null;
@@ -103,7 +101,9 @@ export class CallQueue {
     this.connector.shared().then(
       (connection) => {
         this.#isConnecting = false;
-        this.#sendUnsent(connection);
+        // The connection may have failed since the connector handed it out.
+        if (connection.isOpen) this.#sendUnsent(connection);
+        else this.#sendSoon();
       },
       (error) => {
         this.#isConnecting = false;
@@ -170,14 +170,12 @@ export class CallQueue {
   }
 
   #connectionLost(connection: ClientConnection, call: Call, error: unknown): void {
-    // A connector that does not reconnect hands out the same connection again.
-    if (!call.request.isRepeatable || call.lostConnection === connection) {
+    if (!call.request.isRepeatable) {
       this.#giveUp(call, error);
       return;
     }
     call.isSent = false;
     call.isRepeated = true;
-    call.lostConnection = connection;
     if (this.#deferral !== null) return;
     this.#deferral = "The connection to the node has been lost.";
     void connection.closed.then(() => this.#resume());

@@ -2,7 +2,10 @@
 import type { ServiceOutline } from "../defined/definition.ts";
 import type { Task, TaskResult } from "../defined/tasks.ts";
 
-/** The descriptor of a pipe on which nothing is sent. The operating system closes it when the node ends, in whatever way. */
+/**
+ * The descriptor of a pipe on which the process echoes the node's probes. The operating system closes the pipe when the
+ * node ends, in whatever way.
+ */
 export const LIFELINE_FD = 4;
 /**
  * The descriptor of a pipe on which the process names the function that it is about to run, as a line with an

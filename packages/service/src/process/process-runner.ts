@@ -48,6 +48,8 @@ export class ProcessRunner implements Runner {
   /** The events that have arrived ahead of the next result. */
   #events: string[] = [];
   #silentMs = 0;
+  /** The part of `#silentMs` in which the process was not frozen. Only that time can be blamed on the service's code. */
+  #runningMs = 0;
   #isWatching = false;
   /** Null before `start` and after `stop`. */
   #node: { readonly listener: RunnerListener; readonly host: ServiceHost } | null = null;
@@ -127,6 +129,7 @@ export class ProcessRunner implements Runner {
     this.#unsentCount = 0;
     this.#events = [];
     this.#silentMs = 0;
+    this.#runningMs = 0;
   }
 
   #sendTasks(): void {
@@ -146,6 +149,7 @@ export class ProcessRunner implements Runner {
       return;
     }
     this.#silentMs = 0;
+    this.#runningMs = 0;
     if (report.type === "events") {
       for (const event of report.events) this.#events.push(event);
       return;
@@ -177,8 +181,10 @@ export class ProcessRunner implements Runner {
       if (oldest === undefined) return;
       const limitMs = timeoutMsOf(oldest, this.commandTimeoutMs);
       this.#silentMs += STEP_MS;
+      const isRunning = this.#process?.probe() === true;
+      if (isRunning) this.#runningMs += STEP_MS;
       // The first step may have begun before the task was sent.
-      const activity = this.#silentMs > limitMs + BATCH_MS + STEP_MS ? this.#entryActivity() : undefined;
+      const activity = this.#runningMs > limitMs + BATCH_MS + STEP_MS ? this.#entryActivity() : undefined;
       if (activity !== undefined) {
         const reason = `The function ${nameOf(activity)} did not return within ${limitMs} ms (command_timeout). Correct the service, or raise command_timeout.`;
         this.fail(reason, { activity, hasHung: true });

@@ -1,9 +1,16 @@
 import { type ChildProcess, fork } from "node:child_process";
-import type { Readable } from "node:stream";
+import type { Duplex, Readable } from "node:stream";
 import { childEnvironment, threadFile } from "@corosync/support/system";
 import type { ServiceOutline } from "../defined/definition.ts";
 import type { Activity } from "../defined/tasks.ts";
-import { ACTIVITY_FD, type FromProcess, type Load, type Report, type ToProcess } from "./process-messages.ts";
+import {
+  ACTIVITY_FD,
+  type FromProcess,
+  LIFELINE_FD,
+  type Load,
+  type Report,
+  type ToProcess,
+} from "./process-messages.ts";
 
 /** A module may loop, or wait for something at its top level. */
 const LOAD_TIMEOUT_MS = 30_000;
@@ -20,6 +27,8 @@ export class ServiceProcess {
   readonly #child: ChildProcess;
   /** The last complete line from `ACTIVITY_FD`, and the beginning of the next line. */
   #lastLines = "null\n";
+  readonly #lifeline: Duplex | undefined;
+  #isProbeOpen = false;
 
   /** @throws Error if the file of the process is missing, or the system has no memory for a process */
   constructor(load: Load, heapMb: number, receive: (report: Report) => void) {
@@ -44,6 +53,11 @@ export class ServiceProcess {
     activities?.on("data", (text: string) => {
       this.#lastLines = (this.#lastLines + text).split("\n").slice(-2).join("\n");
     });
+    this.#lifeline = child.stdio?.at(LIFELINE_FD) as Duplex | undefined;
+    this.#lifeline?.on("error", () => undefined);
+    this.#lifeline?.on("data", () => {
+      this.#isProbeOpen = false;
+    });
     this.ended = new Promise((resolve) => {
       child.on("error", ({ message }) => resolve(`The service's process has failed: ${message}.`));
       // The last activity may be read later in the same turn of the event loop.
@@ -63,9 +77,20 @@ export class ServiceProcess {
     this.send(load);
   }
 
-  /** The function that the process has begun last. Null after a timer or callback has returned. */
+  /** The function that the process has begun last. Null after the timers or a callback have returned. */
   get activity(): Activity | null {
     return JSON.parse(this.#lastLines.split("\n")[0]!);
+  }
+
+  /**
+   * Returns true if the process has answered the previous probe, and then sends another. A process answers even while
+   * the service's code hangs, but not while the whole process is frozen.
+   */
+  probe(): boolean {
+    if (this.#isProbeOpen) return false;
+    this.#isProbeOpen = true;
+    this.#lifeline?.write("?");
+    return true;
   }
 
   /** Errors are ignored, because sending fails only when the process has ended, which `ended` reports. */
