@@ -55,6 +55,7 @@ export function member(
     unusedFileNodeIds: [],
     culprits: [],
     randomId: `random ${nodeId}`,
+    seed: `seed ${nodeId}`,
     nowMs: 0,
     timeOfDayMs: 0,
     hasCallers: false,

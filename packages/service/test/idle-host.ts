@@ -10,6 +10,7 @@ export const OUTLINE: ServiceOutline = {
   hasCallerLeft: false,
   version: 3,
   operations: [],
+  validated: [],
 };
 
 /** Returns a node whose engine does nothing, the host of that engine, and a function that connects a client to it. */

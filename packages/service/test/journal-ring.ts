@@ -324,11 +324,13 @@ export class JournalRing extends TestRing<TestNode> {
     return ring;
   }
 
-  /** The client of a node. The default timeout of its calls runs on the node's clock. */
+  /** The client of a node. It uses the node's clock. */
   on(nodeId: number): Client {
     const node = this.node(nodeId);
     const setTimer = (ms: number, expired: () => void) => node.setTimer(ms, expired);
-    return createDefinedClient(this.service.definition, this.#connectorOf(nodeId), setTimer) as Client;
+    const timeOfDayMs = () => node.startedAtMs + node.nowMs;
+    const connector = this.#connectorOf(nodeId);
+    return createDefinedClient(this.service.definition, connector, setTimer, timeOfDayMs) as Client;
   }
 
   /** Ends the connections of a node's client. Its next call makes a new one. */

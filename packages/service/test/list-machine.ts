@@ -13,6 +13,9 @@ export type Work = (lines: Lines, context: Context) => unknown;
 /** The callers of the nodes 1, 2 and 3. Node 3 is no member. */
 export const [ONE, TWO, ABSENT] = ["1.7.1", "2.7.1", "3.7.1"];
 
+/** The seed of all entries. An entry without a seed would run as an entry of format 4, without a rollback. */
+export const SEED = "0123456789abcdef0123456789abcdef";
+
 /** A state machine in a round, whose state is a list. */
 export class Machine {
   readonly inner: StateMachine;
@@ -46,16 +49,22 @@ export class Machine {
   }
 
   start(operations = this.view.operations): Effects {
-    return this.run({ type: "start", view: { ...this.view, operations }, culprits: [], nowMs: 0 });
+    return this.run({
+      type: "start",
+      view: { ...this.view, operations },
+      culprits: [],
+      nowMs: 0,
+      seed: SEED,
+    });
   }
 
   startWith(nodeIds: number[], nowMs = 0, culprits: Culprit[] = []): Effects {
     const members = nodeIds.map((nodeId) => ({ nodeId, incarnation: 7 }));
-    return this.run({ type: "start", view: { ...this.view, members }, culprits, nowMs });
+    return this.run({ type: "start", view: { ...this.view, members }, culprits, nowMs, seed: SEED });
   }
 
   call(text: string, caller = ONE, needsReply = true): Effects {
-    return this.run({ type: "command", text, caller, nowMs: 0, needsReply });
+    return this.run({ type: "command", text, caller, nowMs: 0, seed: SEED, needsReply });
   }
 
   /** Runs a function as a command. */
@@ -65,7 +74,7 @@ export class Machine {
   }
 
   tick(nowMs: number): Effects {
-    return this.run({ type: "tick", nowMs });
+    return this.run({ type: "tick", nowMs, seed: SEED });
   }
 
   pieces(initialAtMs?: number): Piece[] {
@@ -89,7 +98,7 @@ export class Machine {
       parts.length === 0
         ? [{ source: null, members: [] }]
         : parts.map((_, source) => ({ source, members: [source] }));
-    return this.run({ type: "prepare", parts: sources, version, view: this.view, startMs });
+    return this.run({ type: "prepare", parts: sources, version, view: this.view, startMs, seed: SEED });
   }
 
   accept(parts: Piece[][], version?: number, startMs?: number): void {

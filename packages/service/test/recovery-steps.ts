@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { encodeCall } from "../src/client/call-queue.ts";
+import { encodeCall } from "../src/client/call-codec.ts";
 import { REQUEST } from "../src/defined/protocol.ts";
 import { LOSS_NOTICE } from "../src/defined/round-facts.ts";
 import type { OtherFile, ServiceStorage } from "../src/index.ts";
@@ -37,7 +37,7 @@ export function crash(ring: JournalRing, ...nodeIds: number[]): void {
 /** Sends a command from a new client without waiting. The client then collects the answer. */
 export function sendLine(ring: JournalRing, nodeId: number, line: string): TestClient {
   const client = new TestClient(ring.node(nodeId).engines[0]!);
-  client.ask(encodeCall(REQUEST.command, `add ${serialize(line)}`, "add"));
+  client.ask(encodeCall(REQUEST.command, `\nadd ${serialize(line)}`, "add"));
   return client;
 }
 
