@@ -48,8 +48,8 @@ const OPTIONS = [
 
 /**
  * Creates a replicated service and its typed client from an initial state and the commands that change it. All nodes
- * apply the commands in the same order, and so have the same state. The daemon, `openCluster` and the simulator can
- * load the service.
+ * apply the commands in the same order, and so have the same state. Each command is a transaction: if it throws, it has
+ * no effect. The daemon, `openCluster` and the simulator can load the service.
  *
  * The state is kept in memory. A node that has a state directory also writes each command to disk before the command is
  * acknowledged, so the state survives a crash of all nodes.

@@ -39,12 +39,13 @@ export type Caller = string;
 
 /**
  * Sets and cancels the timers of a service. Timers are part of the replicated state, so they still fire if the node
- * that set them fails. `Name` is the union of the service's command names.
+ * that set them fails. A function that throws changes no timer. `Name` is the union of the service's command names.
  */
 export interface Timers<Name extends string = string> {
   /**
    * Schedules `command` to run once after `delayMs` milliseconds, as if the current caller had called it with
    * `argument`. Replaces any timer that has the same `key`. The command may be one of `commands` or of `timerCommands`.
+   * If a later release lacks the command, the timer waits until all nodes have it, and the service reports a problem.
    *
    * @throws RangeError for an invalid delay, or for a command that not all nodes have; TypeError for an invalid key or
    *   argument
@@ -56,7 +57,10 @@ export interface Timers<Name extends string = string> {
 
 /** The context that is passed as the second argument to a service's `initial` function and to its `upgrades`. */
 export interface SetupContext<Name extends string = string> {
-  /** The current time as the nodes have agreed on it, in milliseconds since 1970. Use it instead of `Date.now()`. */
+  /**
+   * The current time as the nodes have agreed on it, in milliseconds since 1970. In `initial`, `Date.now()` is the
+   * node's own clock instead.
+   */
   readonly now: number;
   /**
    * Sets timers in the new state. These timers have no real caller, so their commands get a placeholder `caller` and
@@ -85,13 +89,17 @@ export interface CommandContext<Event, Name extends string = string> extends Que
   /** The ids of the nodes that are currently running the service together, in ascending order. */
   readonly members: readonly number[];
   /**
-   * The current time as the nodes have agreed on it, in milliseconds since 1970. Use it instead of `Date.now()`. This
-   * time starts from the nodes' time of day and advances with their monotonic clocks, so it never goes backwards. At a
-   * membership change it catches up with the time of day of the majority of the nodes.
+   * The current time as the nodes have agreed on it, in milliseconds since 1970. `Date.now()` returns the same
+   * value. This time starts from the nodes' time of day and advances with their monotonic clocks, so it never goes
+   * backwards. At a membership change it catches up with the time of day of the majority of the nodes.
    */
   readonly now: number;
   readonly timers: Timers<Name>;
-  /** Sends an event to the subscribers on all nodes. Its type must not be one of the library's event types. */
+  /**
+   * Sends an event to the subscribers on all nodes, unless the running function later throws.
+   *
+   * @throws TypeError if the event's type is reserved for the library
+   */
   emit<Type extends string>(event: Unreserved<Event & { readonly type?: Type }, Type>): void;
 }
 
@@ -126,7 +134,7 @@ export type Commands<State, Event, Name extends string = string> = Readonly<
   Record<string, (state: State, argument: never, context: CommandContext<Event, Name>) => unknown>
 >;
 
-/** The queries of a service, by name. Each query returns a result, and must not change the state. */
+/** The queries of a service, by name. Each query returns a result, and fails if it writes to the state. */
 export type Queries<State> = Readonly<
   Record<string, (state: State, argument: never, context: QueryContext) => unknown>
 >;
@@ -208,13 +216,15 @@ export type Upgrades<State, Results, Name extends string> = unknown extends Resu
 /**
  * Describes a replicated service; the argument of `defineService`.
  *
- * All functions in the definition must be synchronous. Except for `initial` and the queries, they run on every node and
- * must be deterministic. They may depend only on their arguments, and not on a clock, random numbers, files or other
- * variables.
+ * All functions in the definition, except for the schemas, must be synchronous. Except for `initial`, the queries and
+ * the schemas, they run on every node and must have the same effect everywhere. In such a function, `Date` gives the
+ * agreed time, and `Math.random` and the random functions of `crypto` give the same values on all nodes. `setTimeout`,
+ * `fetch` and similar functions throw. The function must not depend on module-level variables that change, files, the
+ * environment, the time zone or the locale.
  *
  * The state, arguments, results and events may contain JSON values, and also `Map`, `Set`, `Date`, `RegExp`, `URL`,
  * `Buffer`, typed arrays, `bigint`, `undefined` and cyclic references. They must not contain functions, getters,
- * symbols or instances of other classes.
+ * symbols or instances of other classes. A new value that a command stores is copied when the command returns.
  *
  * @typeParam State the type that `initial` returns
  * @typeParam Results the types that the upgrades return, by version
@@ -281,25 +291,28 @@ export interface ServiceDefinition<
    */
   initial(settings: ServiceSettings, context: SetupContext<NoInfer<Name | TimerName>>): State;
   /**
-   * The operations that change the state, by name. Each command runs on all nodes, in the same order. An exception does
-   * not roll back the command's changes, so validate and throw before you change anything.
+   * The operations that change the state, by name. Each command runs on all nodes, in the same order. A command that
+   * throws has no effect on the state, the timers or the events. Its caller gets a `ServiceError` with the error's
+   * `message`, `code` and `data`.
    */
   readonly commands: C & Record<Name, unknown> & Commands<State | Upgraded, Event, NoInfer<Name | TimerName>>;
   /**
    * Commands that only timers can run. The client has no methods for these commands, and the nodes reject attempts to
-   * call them.
+   * call them. If a timer's command throws, it has no effect, the timer does not fire again, and the service reports a
+   * problem.
    */
   readonly timerCommands?: Record<TimerName, unknown> &
     Commands<NoInfer<State | Upgraded>, NoInfer<Event>, NoInfer<Name | TimerName>>;
   /**
    * The operations that read the state, by name. A query runs only on the caller's node, after the same caller's
    * earlier commands. With `requireQuorum`, a query also sees every command that any node acknowledged before the query
-   * began, as long as the caller's node stays in the ring.
+   * began, unless the call has the option `local`. A query that writes to the state fails, and changes nothing.
    */
   readonly queries?: Q & Queries<State | Upgraded>;
   /**
    * Validators for the arguments of commands and queries, by operation name. Any Standard Schema library works, such as
-   * zod, valibot or arktype. The client validates an argument before it sends the call.
+   * zod, valibot or arktype. The caller's node runs the validator, which may be asynchronous. The client's method takes
+   * the validator's input, and the command or query gets its output.
    */
   readonly schemas?: S;
   /**
@@ -318,6 +331,8 @@ export interface ServiceDefinition<
    * Called when a caller that has run commands is gone: it has disconnected, its process or its node has ended, or its
    * node has left the ring. In the last case the caller may come back, and its subscriptions then get a `synchronized`
    * event.
+   *
+   * If this function throws, it has no effect, the call is not repeated, and the service reports a problem.
    */
   callerLeft?(
     state: State | Upgraded,
@@ -328,8 +343,8 @@ export interface ServiceDefinition<
    * Called when the nodes that run the service have changed since the last call. It runs after `merge`, and before any
    * due timer or command. The context has a placeholder `caller` and the `nodeId` 0.
    *
-   * If this function throws, the error is logged and the call is not repeated. If an upgrade adds this function, it
-   * first runs when all nodes are present and have been upgraded.
+   * If this function throws, it has no effect, the call is not repeated, and the service reports a problem. If an
+   * upgrade adds this function, it first runs when all nodes are present and have been upgraded.
    */
   membersChanged?(
     state: State | Upgraded,
