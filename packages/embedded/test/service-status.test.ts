@@ -25,7 +25,7 @@ async function start() {
       else map.setNumber(key, "u32", value);
     }
   };
-  publish({ state: "serving", version: 2, declared_version: 3, bytes: 400 });
+  publish({ state: "serving", version: 2, declared_version: 3, bytes: 400, errors: 5 });
   return { cluster, publish, warnings };
 }
 
@@ -39,7 +39,9 @@ it.each(["serving", "synchronizing"])(
       live: true,
       ready: true,
       reasons: [],
-      services: [{ name: "jobs", state, version: 2, declaredVersion: 3, bytes: 400, reason: null, problem }],
+      services: [
+        { name: "jobs", state, version: 2, declaredVersion: 3, bytes: 400, errors: 5, reason: null, problem },
+      ],
     });
   },
 );
@@ -88,6 +90,7 @@ it("has metrics for each service", async () => {
     'corosync_service_declared_version{service_name="jobs"} 3',
     'corosync_service_size_bytes{service_name="jobs"} 400',
     'corosync_service_problem{service_name="jobs"} 1',
+    'corosync_service_errors_total{service_name="jobs"} 5',
   ]);
 });
 

@@ -10,6 +10,7 @@ const SERVING: ServiceStatus = {
   version: 1,
   declaredVersion: 1,
   bytes: 1234,
+  errors: 0,
   reason: null,
   problem: null,
 };

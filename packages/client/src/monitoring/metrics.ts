@@ -364,6 +364,10 @@ const METRICS: readonly Metric[] = [
   ),
   serviceGauge("size_bytes", "Serialized size of a service's state when last measured", ({ bytes }) => bytes),
   serviceGauge("problem", "Whether a service reports a problem", ({ problem }) => flag(problem !== null)),
+  {
+    ...serviceGauge("errors_total", "Errors in a service's code on this node", ({ errors }) => errors),
+    type: "counter",
+  },
 ];
 
 /** The metrics that `corosync-exporter` serves and `registerMetrics` registers. */

@@ -69,10 +69,17 @@ it("has the defined services", () => {
       version: 1,
       declaredVersion: 2,
       bytes: 300,
+      errors: 0,
       reason: null,
       problem: null,
     },
   ]);
+  expect(statusOf({ "runtime.defined_services.jobs.errors": 4 }).services).toMatchObject([{ errors: 4 }]);
+});
+
+it("parses the status of an older build, whose services have no count of errors", () => {
+  const json = JSON.stringify(statusOf(), (key, value) => (key === "errors" ? undefined : value));
+  expect(parseNodeStatus(json)).toEqual(statusOf());
 });
 
 it("counts a service in an unknown state as waiting", () => {

@@ -104,12 +104,14 @@ export const QUARANTINES_KEY = "stats.quarantines";
 /** The schema of a `QuarantineReport`. */
 const QUARANTINE_REPORT = v.object({ kind: text, harm: text, nodeIds: v.array(number), ms: number });
 
-const service: v.GenericSchema<ServiceStatus> = v.object({
+const service: v.GenericSchema<unknown, ServiceStatus> = v.object({
   name: text,
   state: v.picklist(SERVICE_STATES),
   version: number,
   declaredVersion: number,
   bytes: number,
+  // The status of an older build lacks this field.
+  errors: v.optional(number, 0),
   reason: v.nullable(text),
   problem: v.nullable(text),
 });

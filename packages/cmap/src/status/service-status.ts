@@ -31,6 +31,11 @@ export interface ServiceStatus {
   readonly declaredVersion: number;
   /** The size in bytes of the service's serialized state, when it was last measured. */
   readonly bytes: number;
+  /**
+   * The number of errors in the service's code since this node started: bugs such as a `TypeError`, and all exceptions of
+   * timers and callbacks. A command that refuses a call on purpose is not counted.
+   */
+  readonly errors: number;
   /** Why the service is not serving, and what to do about it. Null while the service is serving. */
   readonly reason: string | null;
   /**

@@ -166,6 +166,7 @@ export function servicesFromMap(values: MapValues): ServiceStatus[] {
       version: number("version"),
       declaredVersion: number("declared_version"),
       bytes: number("bytes"),
+      errors: number("errors"),
       reason: text("reason"),
       problem: text("problem"),
     };
