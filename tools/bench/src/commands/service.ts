@@ -17,7 +17,7 @@ const CLIENTS = [
 
 export const serviceCommand = benchCommand(
   "service",
-  "Commands of a service of defineService, compared with CPG and etcd, and its calls with a large state",
+  "Commands and queries of a service of defineService, compared with CPG and etcd, and its calls with a large state",
   { rounds: 3 },
 )
   .option(

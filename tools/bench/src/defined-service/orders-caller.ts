@@ -2,7 +2,8 @@
  * orders-caller [etcd]
  *
  * Writes and reads orders, in the service of this host's daemon or in its etcd. It answers each line
- * "set|read CALLERS SECONDS" of its input with "done" and the calls a second.
+ * "set|read CALLERS SECONDS" of its input with "done" and the calls a second. Both kinds of reads are linearizable,
+ * which is the default of etcd and of a service with `requireQuorum`.
  */
 import { createInterface } from "node:readline";
 import { connect } from "@corosync/client";
@@ -13,7 +14,7 @@ import { orderOf, service } from "./orders-service.ts";
 async function open(): Promise<Record<"set" | "read", (id: string) => Promise<unknown>>> {
   if (process.argv[2] === "etcd") {
     const etcd = new EtcdStore();
-    return { set: (id) => etcd.set(id, JSON.stringify(orderOf(id))), read: (id) => etcd.readLocal(id) };
+    return { set: (id) => etcd.set(id, JSON.stringify(orderOf(id))), read: (id) => etcd.read(id) };
   }
   const orders = (await connect()).service(service);
   return { set: (id) => orders.put(orderOf(id)), read: (id) => orders.get(id) };

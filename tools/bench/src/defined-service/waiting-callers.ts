@@ -9,7 +9,8 @@ const WARM_UP_SECONDS = 5;
 const ROWS = {
   "commands, 64 callers": "set 64",
   "commands, one caller": "set 1",
-  "queries, one caller": "read 1",
+  "linearizable queries, 64 callers": "read 64",
+  "linearizable queries, one caller": "read 1",
 };
 
 async function rateOf(caller: LabProcess, load: string, seconds: number): Promise<number> {
@@ -44,7 +45,11 @@ export async function measureWaitingCallers(
     const rates = await Promise.all(
       callers.map((caller) => rateOf(caller, caller === reader ? "read 1" : "set 1", seconds)),
     );
-    samples.push({ row: "queries, while two others write", column, value: rates[callers.indexOf(reader)]! });
+    samples.push({
+      row: "linearizable queries, while two others write",
+      column,
+      value: rates[callers.indexOf(reader)]!,
+    });
   }
   return samples;
 }

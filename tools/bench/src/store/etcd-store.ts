@@ -18,11 +18,6 @@ export class EtcdStore implements SharedStore {
     return this.#post("range", JSON.stringify({ key: base64(key) }));
   }
 
-  /** Reads this member's copy, as the query of a service does. */
-  readLocal(key: string): Promise<void> {
-    return this.#post("range", JSON.stringify({ key: base64(key), serializable: true }));
-  }
-
   clear({ prefix }: { readonly prefix: string }): Promise<void> {
     return this.#post(
       "deleterange",
