@@ -37,17 +37,17 @@ it("a release without a common format is named in the log, and no service goes o
 }, async () => {
   const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
   onTestFinished(() => warn.mockRestore());
-  const { present, future, errors } = await mixedRing(() => ({ oldest: 5, newest: 6 }));
+  const { present, future, errors } = await mixedRing(() => ({ oldest: 90, newest: 91 }));
   const newer =
-    "has format 5, which is from a newer release. This release reads format 1; upgrade this installation.";
+    "has format 90, which is from a newer release. This release reads format 1; upgrade this installation.";
   const older =
-    "has format 1, which is from an older release. This release reads formats 5 to 6; upgrade the older installation first";
+    "has format 1, which is from an older release. This release reads formats 90 to 91; upgrade the older installation first";
   expect(errors).toContainEqual(`A message from node 2 for the service corosync_lock ${newer}`);
   expect(errors).toContainEqual(expect.stringContaining(`node 1 for the service corosync_lock ${older}`));
   expect((await present.health()).services).toMatchObject([
-    { problem: expect.stringContaining("has format 5") },
+    { problem: expect.stringContaining("has format 90") },
   ]);
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining("has format 5"), "ClusterWarning");
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining("has format 90"), "ClusterWarning");
   expect(await present.service(locks).tryAcquire("job")).toBeNull();
   await expect(future.service(locks).status("job")).rejects.toThrow("CS_ERR_VERSION");
 });

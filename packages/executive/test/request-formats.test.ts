@@ -12,7 +12,7 @@ import { expect, it } from "vitest";
 import { BusCluster } from "./bus-cluster.ts";
 import { idleService } from "./idle-service.ts";
 
-/** The offset of the newest and the oldest format in the header of a request or response. */
+/** The offset of the oldest and the newest format in the header of a request or response. */
 const STAMP_AT = 4;
 const QUERY = 1;
 
@@ -31,7 +31,7 @@ async function refusalsOf(engine: ServiceEngine, formats: readonly number[]) {
   });
 }
 
-it("a defined service accepts requests of format 3, although its nodes use a newer format", async () => {
+it("a defined service accepts requests of formats 3 and 4, although its nodes use a newer format", async () => {
   const { definition } = defineService({
     name: "jobs",
     id: 20,
@@ -41,8 +41,8 @@ it("a defined service accepts requests of format 3, although its nodes use a new
   });
   const runner = new InlineRunner(() => new StateMachine(definition, new Map()));
   const engine = new DefinedEngine(outlineOf(definition), runner);
-  expect(engine.formats.oldest).toBeGreaterThan(3);
-  expect(await refusalsOf(engine, [2, 3, 4])).toEqual([[3, 3], null, [3, 3]]);
+  expect(engine.formats.oldest).toBeGreaterThan(4);
+  expect(await refusalsOf(engine, [2, 3, 4, 5])).toEqual([[3, 4], null, null, [3, 4]]);
 });
 
 it("the requests of an engine without requestFormats have the format of its messages", async () => {

@@ -178,9 +178,9 @@ it.each(["daemons", "instances"])(
       const [upgraded, others] = [callers.slice(0, host.number), callers.slice(host.number)];
       await expectServes("strict", upgraded.length > others.length ? upgraded : others);
       await expectServes("loose", callers);
-      for (const caller of others) await expectProblems(caller, expect.stringMatching(/format 4.*format 3/));
+      for (const caller of others) await expectProblems(caller, expect.stringMatching(/format 5.*format 3/));
       for (const caller of upgraded)
-        await expectProblems(caller, others.length > 0 ? expect.stringMatching(/format 3.*format 4/) : null);
+        await expectProblems(caller, others.length > 0 ? expect.stringMatching(/format 3.*format 5/) : null);
     }
     await expectNoLoss();
 
@@ -189,6 +189,7 @@ it.each(["daemons", "instances"])(
     const downgraded =
       kind === "daemons" ? first.start("ts", { checkout: pinned }).process : startCaller(first, oldProject);
     expect((await downgraded.exited).code).toBeGreaterThan(0);
+    // The pinned build reads the guard under the record's former name; see downgrade-guard.ts.
     expect(downgraded.log.text + downgraded.errors.text).toMatch(
       /service_strict_\S+ in the state directory has format 4, which is from a newer release/,
     );
