@@ -79,7 +79,7 @@ export class StateBuilder {
       if (tellsMembers(this.task.view))
         merged.knownMembers = mergeKnownMembers(merged.knownMembers, knownMembers);
       merged.nowMs = Math.max(merged.nowMs, nowMs);
-      merged.replies = mergeTables(merged.replies, replies);
+      if (replies !== undefined) merged.replies = mergeTables(merged.replies, replies);
       for (const caller of callers) merged.callers.add(caller);
       for (const timer of timers.byKey.values())
         if (!merged.timers.byKey.has(timer.key)) setTimer(merged.timers, timer);
