@@ -2,9 +2,12 @@
  * The service and the cluster of the tests of formats. The files in recorded/ hold calls of this service, so the
  * behaviour of its functions must not change.
  */
+import { randomUUID } from "node:crypto";
 import { nodeKey } from "@corosync/icmap";
-import { onTestFinished } from "vitest";
-import { defineService } from "../src/index.ts";
+import { expect, onTestFinished } from "vitest";
+import { encodeCall } from "../src/client/call-codec.ts";
+import { formatRequest, REQUEST } from "../src/defined/protocol.ts";
+import { defineService, type ServiceDefinition } from "../src/index.ts";
 import {
   createDefinedClient,
   DefinedEngine,
@@ -13,8 +16,9 @@ import {
   memoryStorage,
   outlineOf,
   StateMachine,
+  serialize,
 } from "../src/internal.ts";
-import { TestConnector, TestNode, TestRing } from "../src/testing/index.ts";
+import { TestClient, TestConnector, TestNode, TestRing } from "../src/testing/index.ts";
 
 const NODE_IDS = [1, 2, 3];
 
@@ -26,11 +30,22 @@ const notes = defineService({
   commands: {
     add: (lines, line: unknown) => void lines.push(line),
     later: (_lines, ms: number, { timers }) => timers.set(`key ${ms}`, ms, "add", `after ${ms} ms`),
+    addAndThrow(lines, line: string, { timers }) {
+      lines.push(line);
+      timers.set(line, 1500, "add", `the timer of ${line}`);
+      throw new Error("refused");
+    },
+    draw: (lines) => lines.push([Date.now(), Math.random(), randomUUID()]),
+    laterRetired: (_lines, ms: number, { timers }) => timers.set("retired", ms, "retired"),
   },
+  timerCommands: { retired: (lines) => void lines.push("the parked timer") },
   queries: { all: (lines) => lines },
   callerLeft: (lines, _caller, { nodeId }) => void lines.push(`a caller of node ${nodeId} left`),
   membersChanged: (lines, { joined, left }) => void lines.push(`joined ${joined}, left ${left}`),
 });
+
+/** The same service without the command of a timer, which therefore stays parked. */
+const WITHOUT_RETIRED: ServiceDefinition = { ...notes.definition, timerCommands: {} };
 
 export interface Files {
   readonly record: string;
@@ -42,7 +57,7 @@ export class FormatRing extends TestRing<TestNode> {
   #incarnations = 0;
 
   /** Starts a node with these files, or with none. */
-  start(nodeId: number, files?: Files): void {
+  start(nodeId: number, files?: Files, definition = notes.definition): void {
     const node = this.add(new TestNode(nodeId));
     node.random = ++this.#incarnations;
     node.storage = memoryStorage();
@@ -52,8 +67,8 @@ export class FormatRing extends TestRing<TestNode> {
     }
     node.quorum.provide();
     for (const [at, id] of NODE_IDS.entries()) node.map.setNumber(nodeKey(at, "nodeid"), "u32", id);
-    const runner = new InlineRunner(() => new StateMachine(notes.definition, new Map()));
-    node.start(new DefinedEngine(outlineOf(notes.definition), runner));
+    const runner = new InlineRunner(() => new StateMachine(definition, new Map()));
+    node.start(new DefinedEngine(outlineOf(definition), runner));
     node.pass(0);
   }
 
@@ -97,8 +112,8 @@ export class FormatRing extends TestRing<TestNode> {
 }
 
 /**
- * Returns the files of node 3, which has joined late. Its journal has a snapshot with a timer, a caller and known
- * members, the packed batches of its sender, and batches with entries of every type.
+ * Returns the files of node 3, which has joined late. Its journal has a snapshot with a timer, a parked timer, a
+ * caller, known members and an idempotency key, the packed batches of its sender, and batches with entries of every type.
  */
 export async function writeFiles(): Promise<Files> {
   const ring = new FormatRing();
@@ -107,6 +122,11 @@ export async function writeFiles(): Promise<Files> {
   const first = ring.connect(1).client;
   await first.add(new Map([["in the snapshot", new Date(5)]]));
   await first.later(60_000);
+  await first.draw(undefined, { idempotencyKey: "in the snapshot" });
+  await first.laterRetired(5);
+  ring.start(3, undefined, WITHOUT_RETIRED);
+  ring.form(1, 2, 3);
+  ring.pass(5);
   let hasStopped = false;
   void ring.node(2).engines[0]!.prepareStop!().then(() => {
     hasStopped = true;
@@ -114,7 +134,7 @@ export async function writeFiles(): Promise<Files> {
   for (ring.settle(); !hasStopped; ring.settle()) await new Promise(setImmediate);
 
   const stopped = ring.filesOf(2);
-  for (const nodeId of [1, 2]) ring.start(nodeId, stopped);
+  for (const nodeId of [1, 2]) ring.start(nodeId, stopped, WITHOUT_RETIRED);
   ring.form(1, 2);
   await ring.connect(1).client.add("in the sender's batches");
   ring.start(3);
@@ -123,6 +143,11 @@ export async function writeFiles(): Promise<Files> {
   await client.add(["in a batch", "é\n😀", 1n]);
   await client.later(10);
   ring.pass(10);
+  await client.draw(undefined, { idempotencyKey: "in a batch" });
+  await expect(client.addAndThrow("rolled back")).rejects.toThrow("refused");
+  const repeated = { options: { key: "repeated", firstSentMs: 0 }, text: `add ${serialize("repeated")}` };
+  new TestClient(ring.node(3).engines[0]!).ask(encodeCall(REQUEST.command, formatRequest(repeated), "add"));
+  ring.settle();
   await connector.close();
   ring.settle();
   return ring.filesOf(3);

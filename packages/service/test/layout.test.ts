@@ -1,6 +1,4 @@
 /** Fails if a message, a file or a request of a defined service changes while its format number stays the same. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { describeSchemas, LAYOUT_ADVICE, pinnedLayout } from "@corosync/lab-process";
 import { expect, it, vi } from "vitest";
 import { decompress } from "../src/compression.ts";
@@ -9,14 +7,16 @@ import { FORMAT_LINE, JournalEnd, JournalParser } from "../src/defined/journal-f
 import {
   controlSchema,
   encodeCommandHeader,
+  encodeDatagram,
   encodeMessage,
-  encodeStored,
   headSchema,
   MESSAGE,
   recordSchema,
 } from "../src/defined/messages.ts";
+import { failureOf } from "../src/defined/outcomes.ts";
 import {
-  describeThrown,
+  callOptionsSchema,
+  formatRequest,
   RECORD_FORMATS,
   REPLY_CODES,
   REQUEST,
@@ -34,10 +34,12 @@ import {
   writeLines,
 } from "../src/defined/snapshot.ts";
 import type { Entry } from "../src/defined/tasks.ts";
+import { invalid } from "../src/defined/validators.ts";
 import { TestClient } from "../src/testing/index.ts";
 import { FormatRing, writeFiles } from "./format-ring.ts";
 
 const TAG = { ring: 0x0102_0304, round: 5 };
+const SEED = "0123456789abcdef0123456789abcdef";
 const MEMBERS = [{ nodeId: 1, incarnation: 2 }];
 const TIMER = { key: "key", atMs: 7, text: "add [1]", caller: "1.2.3" };
 
@@ -47,8 +49,14 @@ const SNAPSHOT: Required<Snapshot> = {
   version: 1,
   nowMs: 4,
   callers: new Set([TIMER.caller]),
-  timers: { byKey: new Map([[TIMER.key, TIMER]]), inOrder: [TIMER] },
+  timers: { byKey: new Map([[TIMER.key, TIMER]]), heap: [TIMER], parked: [TIMER] },
   knownMembers: { toSomePart: MEMBERS, toAllParts: [] },
+  replies: {
+    current: new Map([["add new", "result 1"]]),
+    previous: new Map([["add old", "thrown 2"]]),
+    bytes: 8,
+    ageMs: 9,
+  },
 };
 const ENTRIES: { [Type in Entry["type"]]: Required<Extract<Entry, { type: Type }>> } = {
   start: {
@@ -56,10 +64,20 @@ const ENTRIES: { [Type in Entry["type"]]: Required<Extract<Entry, { type: Type }
     view: { epochId: "id", members: MEMBERS, operations: ["add"] },
     culprits: [],
     nowMs: 1,
+    seed: SEED,
   },
-  command: { type: "command", text: "add [1]", caller: "1.2.3", needsReply: true, nowMs: 1 },
-  callerLeft: { type: "callerLeft", caller: "1.2.3", nowMs: 1 },
-  tick: { type: "tick", nowMs: 1 },
+  command: {
+    type: "command",
+    text: "add [1]",
+    caller: "1.2.3",
+    needsReply: true,
+    nowMs: 1,
+    seed: SEED,
+    key: "key",
+    firstSentMs: 0,
+  },
+  callerLeft: { type: "callerLeft", caller: "1.2.3", nowMs: 1, seed: SEED },
+  tick: { type: "tick", nowMs: 1, seed: SEED },
 };
 
 function expectPinned(name: string, { newest }: { readonly newest: number }, lines: readonly string[]): void {
@@ -90,16 +108,21 @@ const shapesOf = (entries: readonly Entry[]) =>
 /** The compressed bytes depend on the version of zlib, so only the contents are pinned. */
 const unpacked = (base64: string) => printable(decompress(base64, 2 ** 20));
 
-it("keeps the layout of the messages and the datagram", () => {
-  const messages = [{ type: "tick", nowMs: 6 } as const, ...piecesOf("line"), LAST_PIECE];
+it("keeps the layout of the messages and the datagrams", () => {
+  const messages = [{ type: "tick", nowMs: 6, seed: SEED } as const, ...piecesOf("line"), LAST_PIECE];
   expectPinned("messages", SERVICE_FORMATS, [
-    ...describeSchemas({ control: controlSchema }),
+    ...describeSchemas({ control: controlSchema, options: callOptionsSchema }),
     `handlers: ${JSON.stringify(MESSAGE)}`,
-    `command header: ${printable(encodeCommandHeader(TAG, { number: 6, nowMs: 7, connection: 8 }).subarray())}`,
+    `command header: ${printable(encodeCommandHeader(TAG, { number: 6, nowMs: 7, connection: 8, seed: SEED }).subarray())}`,
+    ...[{}, { key: "é", firstSentMs: 9 }].map(
+      (options) => `command text: ${printable(formatRequest({ options, text: "add [1]" }))}`,
+    ),
     ...messages
       .map((message) => encodeMessage(TAG, message))
       .map(({ fn, bytes }) => `message for handler ${fn}: ${printable(bytes.subarray())}`),
-    `datagram: ${printable(encodeStored({ ...TAG, incarnation: 6, position: 7 }))}`,
+    ...(["stored", "question", "answer"] as const).map(
+      (type) => `datagram ${type}: ${printable(encodeDatagram({ type, ...TAG, incarnation: 6, number: 7 }))}`,
+    ),
   ]);
 });
 
@@ -143,7 +166,9 @@ it("keeps the layout of the requests, responses and events", async () => {
   }
   const { client } = ring.connect(1);
   await client.add("é");
+  await client.add("once", { idempotencyKey: "key" });
   await client.all();
+  await client.all(undefined, { local: true });
   await (await client.subscribe()).close();
 
   const raw = new TestClient(engine);
@@ -159,39 +184,14 @@ it("keeps the layout of the requests, responses and events", async () => {
       .replace(/"[^"]* [^"]*"/, "TEXT");
   expectPinned("requests", REQUEST_FORMATS, [
     `handlers: ${JSON.stringify(REQUEST)}`,
+    ...describeSchemas({ options: callOptionsSchema }),
     ...sortedOnce(requests.map((request) => `request: ${printable(request)}`)),
     ...raw.responses.map((response) => `response: ${printable(response.subarray())}`),
     ...kinds.map(
       (kind) => `${kind}: ${printable(encodeReply(REQUEST.query, { kind, text: "é" })!.subarray())}`,
     ),
-    ...shapeOf("thrown error", describeThrown(Object.assign(new Error(), { code: "CODE" }))),
+    ...shapeOf("thrown error", failureOf(Object.assign(new Error(), { code: "CODE", data: 1 })).error),
+    `issues: ${invalid([{ message: "text", path: ["key", 0] }]).reply.text}`,
     ...raw.takeEvents().map((event) => `event: ${withoutReason(event)}`),
   ]);
-});
-
-it("opens the recorded files of format 4 with all their data", async () => {
-  const path = join(import.meta.dirname, "recorded", "format-4", "service_notes_3");
-  const files = { record: readFileSync(path, "utf8"), journal: readFileSync(`${path}.journal`) };
-  const ring = new FormatRing();
-  for (const nodeId of [2, 3]) ring.start(nodeId, files);
-  ring.form(2, 3);
-  ring.pass(60_000);
-  expect(await ring.connect(3).client.all()).toEqual([
-    "joined 1,2,3, left ",
-    new Map([["in the snapshot", new Date(5)]]),
-    "joined 1,2, left 1,2,3",
-    "a caller of node 1 left",
-    "in the sender's batches",
-    "joined 3, left ",
-    ["in a batch", "é\n😀", 1n],
-    "after 10 ms",
-    "a caller of node 3 left",
-    // These lines are added after the restart, from the recorded members, callers and timers.
-    "joined 2,3, left 1,2,3",
-    "a caller of node 1 left",
-    "after 60000 ms",
-  ]);
-  expect(
-    [...ring.nodes.values()].flatMap(({ log }) => log.filter((line) => /^(error|warning)/.test(line))),
-  ).toEqual([]);
 });
