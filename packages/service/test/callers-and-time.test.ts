@@ -246,7 +246,7 @@ describe("a timer", () => {
     );
   });
 
-  it("is logged if its command throws", async () => {
+  it("is logged, and is listed as a problem, if its command throws", async () => {
     const ring = JournalRing.formed();
     await ring.on(1).later({ line: "a", ms: 1, command: "fail" });
     ring.pass(1);
@@ -254,7 +254,9 @@ describe("a timer", () => {
       expect.stringContaining(
         "error Service journal: The command fail of a timer failed: The journal is closed. at ",
       ),
+      expect.stringContaining("error Service journal: A timer or callback had no effect"),
     ]);
+    expect(ring.status(2, "problem")).toContain("The command fail of a timer failed");
   });
 });
 

@@ -33,6 +33,9 @@ describe("commands and queries", () => {
     const calls = Promise.all([client.addSlowly("a"), client.count(), client.add("b")]);
     await ring.requests(3);
     ring.settle();
+    expect(ring.linesOf(1)).toEqual([]);
+    // The schema finishes in a later turn, and the node polls for its verdict.
+    for (; ring.linesOf(1).length === 0; ring.pass(1)) await new Promise(setImmediate);
     expect(await calls).toEqual([1, 1, 2]);
   });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { OutcomeUnknownError } from "../src/index.ts";
 import { command, query, resumeDisk, UNANSWERED } from "./direct-calls.ts";
-import { concatenate, JournalRing, journal } from "./journal-ring.ts";
+import { concatenate, ignoringCallers, JournalRing, journal } from "./journal-ring.ts";
 import { startAgain } from "./recovery-steps.ts";
 
 const OPEN_CALLS_TIMEOUT_MS = 5000;
@@ -125,8 +125,8 @@ describe("a clean stop", () => {
   });
 
   it("loses nothing if the state cannot be serialized", async () => {
-    const ring = JournalRing.formed(journal(), [1]);
-    await ring.on(1).addInstance();
+    const ring = JournalRing.formed(ignoringCallers(journal()), [1]);
+    await ring.addInstanceInFormat4();
     await ring.stop(1);
     await startAgain(ring, [1]);
     expect([await ring.on(1).count(), ring.errors(1)]).toEqual([1, []]);

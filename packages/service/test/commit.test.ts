@@ -1,15 +1,18 @@
 import { describe, expect, it } from "vitest";
-import { decodeStored, encodeStored } from "../src/defined/messages.ts";
+import { decodeDatagram, encodeDatagram } from "../src/defined/messages.ts";
 import { command, countEvents, query, resumeDisk, UNANSWERED } from "./direct-calls.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 
 const REPORT_PERIOD_MS = 20;
 
-/** Sends a command and a query to node 1. Returns a function that tells which of their outputs have arrived. */
+/**
+ * Sends a command and a query to node 1. Returns a function that tells which of their outputs have arrived. The query is
+ * local, so that it waits only for the commit.
+ */
 function watchOutputs(ring: JournalRing): () => unknown[] {
   const events = countEvents(ring, 1);
   const added = command(ring, 1, "add", "line");
-  const lines = query(ring, 1, "all");
+  const lines = query(ring, 1, "all", { local: true });
   return () => [added(), events(), lines()];
 }
 
@@ -167,10 +170,11 @@ describe("the report that a member has stored a command", () => {
   it.each(["ring", "round", "incarnation"] as const)("is ignored if it names another %s", (field) => {
     const ring = withDatagrams();
     const outputs = watchOutputs(ring);
-    const stored = decodeStored(takeDatagram(ring))!;
-    for (const change of [-1, 1]) deliver(ring, encodeStored({ ...stored, [field]: stored[field] + change }));
+    const stored = decodeDatagram(takeDatagram(ring))!;
+    for (const change of [-1, 1])
+      deliver(ring, encodeDatagram({ ...stored, [field]: stored[field] + change }));
     expect(outputs()).toEqual(NOTHING);
-    deliver(ring, encodeStored(stored));
+    deliver(ring, encodeDatagram(stored));
     expect(outputs()).toEqual(EVERYTHING);
   });
 

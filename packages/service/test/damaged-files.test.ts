@@ -7,6 +7,7 @@ import {
   force,
   KINDS,
   keptFiles,
+  LONGEST_DELAY_MS,
   lossReports,
   sendLine,
   startAgain,
@@ -100,8 +101,69 @@ describe.each(KINDS)("$kind", ({ service }) => {
     expect([ring.errors(1), ring.errors(3)]).toEqual([[], []]);
   });
 
-  it("the only journal is kept unchanged if it cannot be read, and the service continues without it", async () => {
+  it("a node whose record is damaged takes part again without a loss", async () => {
+    const ring = await withTwoLines(service);
+    ring.disk(1).files.save("{", () => undefined);
+    await startAgain(ring, [1, 2, 3]);
+    await expectLines(ring, ["first", "second"]);
+    expect(lossReports(ring)).toEqual([]);
+  });
+});
+
+it.each([{ kind: 'with onLoss: "continue"', service: journal({ onLoss: "continue" }) }, KINDS[1]!])(
+  "$kind, a journal that cannot be read is read again instead of being replaced",
+  async ({ service }) => {
     const ring = await withTwoLines(service, [1]);
+    vi.spyOn(ring.disk(1).journal, "read").mockImplementationOnce((_offset, _length, done) =>
+      done(new Error("EIO")),
+    );
+    await startAgain(ring, [1], "joining");
+    expect(ring.status(1, "reason")).toContain("cannot load its file journal.journal: EIO");
+    ring.pass(LONGEST_DELAY_MS);
+    await expectLines(ring, ["first", "second"]);
+    expect([keptFiles(ring, 1), lossReports(ring)]).toEqual([[], []]);
+  },
+);
+
+describe("without requireQuorum, a missing journal", () => {
+  const MISSING = "journal.journal is missing, although this node has stored the service's state";
+
+  /** @param isNewer whether node 1 has run a command alone before it loses its journal */
+  async function withoutJournal(isNewer: boolean): Promise<JournalRing> {
+    const ring = await withTwoLines(KINDS[1]!.service);
+    if (isNewer) {
+      crash(ring, 2, 3);
+      ring.form(1);
+      await ring.on(1).add("lost");
+    }
+    ring.disk(1).changeJournal(() => null);
+    ring.start(1);
+    expect(ring.status(1, "problem")).toContain(MISSING);
+    return ring;
+  }
+
+  it("is reported, but is no loss if the other nodes have its round", async () => {
+    const ring = await withoutJournal(false);
+    ring.form(1, 2, 3);
+    await expectLines(ring, ["first", "second"]);
+    expect(lossReports(ring)).toEqual([]);
+  });
+
+  it.each([false, true])(
+    "is a loss if the other copies are older (its node starts alone: %s)",
+    async (isAlone) => {
+      const ring = await withoutJournal(true);
+      if (isAlone) ring.form(1);
+      ring.form(1, 2, 3);
+      await expectLines(ring, ["first", "second"]);
+      expect(lossReports(ring)).toHaveLength(3);
+    },
+  );
+});
+
+describe("with requireQuorum", () => {
+  it("the only journal is kept unchanged if it cannot be read, and a forced start continues without it", async () => {
+    const ring = await withTwoLines(journal(), [1]);
     const { journal: file } = ring.disk(1);
     const unread = Uint8Array.from(file.bytes!);
     const setAside = file.setAside.bind(file);
@@ -113,7 +175,7 @@ describe.each(KINDS)("$kind", ({ service }) => {
     vi.spyOn(file, "read").mockImplementationOnce((_offset, _length, done) => done(new Error("EIO")));
     ring.start(1);
     ring.form(1);
-    if (service.definition.requireQuorum) force(ring, 1);
+    force(ring, 1);
     await ring.on(1).add("new");
     await ring.stop(1);
     expect([kept, keptFiles(ring, 1), lossReports(ring).length]).toEqual([[unread], KEPT, 1]);
@@ -121,16 +183,6 @@ describe.each(KINDS)("$kind", ({ service }) => {
     await expectLines(ring, ["new"]);
   });
 
-  it("a node whose record is damaged takes part again without a loss", async () => {
-    const ring = await withTwoLines(service);
-    ring.disk(1).files.save("{", () => undefined);
-    await startAgain(ring, [1, 2, 3]);
-    await expectLines(ring, ["first", "second"]);
-    expect(lossReports(ring)).toEqual([]);
-  });
-});
-
-describe("with requireQuorum", () => {
   it("a node whose journal is damaged makes no majority with a stale node", async () => {
     const ring = await withTwoLines();
     ring.form(3);

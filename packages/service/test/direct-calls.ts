@@ -1,6 +1,6 @@
 /** Calls a service without promises, so that a test can tell at any point whether an answer has arrived. */
 import { encodeCall, responseText } from "../src/client/call-codec.ts";
-import { REQUEST } from "../src/defined/protocol.ts";
+import { formatRequest, REQUEST, type RequestOptions } from "../src/defined/protocol.ts";
 import { deserialize, serialize } from "../src/defined/state-slices.ts";
 import { TestClient } from "../src/testing/index.ts";
 import type { JournalRing } from "./journal-ring.ts";
@@ -21,8 +21,9 @@ export function command(ring: JournalRing, nodeId: number, name: string, argumen
   return call(ring, nodeId, encodeCall(REQUEST.command, `\n${name} ${serialize(argument)}`, name));
 }
 
-export function query(ring: JournalRing, nodeId: number, name: string): Answer {
-  return call(ring, nodeId, encodeCall(REQUEST.query, `\n${name} ${serialize(undefined)}`, name));
+export function query(ring: JournalRing, nodeId: number, name: string, options: RequestOptions = {}): Answer {
+  const request = formatRequest({ options, text: `${name} ${serialize(undefined)}` });
+  return call(ring, nodeId, encodeCall(REQUEST.query, request, name));
 }
 
 /** Subscribes on a node. Returns a function that counts the events `added` which the node has sent since. */

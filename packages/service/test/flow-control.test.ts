@@ -1,8 +1,9 @@
 import { csErrorCode } from "@corosync/ipc/internal";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { encodeCall, responseText } from "../src/client/call-queue.ts";
+import { encodeCall, responseText } from "../src/client/call-codec.ts";
 import { encodeCommandHeader, MESSAGE } from "../src/defined/messages.ts";
 import { MAX_BYTES, REQUEST } from "../src/defined/protocol.ts";
+import { SEED_DIGITS } from "../src/defined/seed.ts";
 import { deserialize, serialize } from "../src/defined/state-slices.ts";
 import { TaskQueue } from "../src/defined/task-queue.ts";
 import { requestHeader } from "../src/index.ts";
@@ -10,8 +11,8 @@ import { command, connect, countEvents, MEGABYTE, POSTPONED, resumeDisk } from "
 import { JournalRing, journal } from "./journal-ring.ts";
 
 const TRY_AGAIN = csErrorCode("CS_ERR_TRY_AGAIN");
-const add = () => encodeCall(REQUEST.command, `add ${serialize("line")}`, "add");
-const count = () => encodeCall(REQUEST.query, `count ${serialize(undefined)}`, "count");
+const add = () => encodeCall(REQUEST.command, `\nadd ${serialize("line")}`, "add");
+const count = () => encodeCall(REQUEST.query, `\ncount ${serialize(undefined)}`, "count");
 const wait = (reason: string) => encodeCall(REQUEST.wait, reason, "wait");
 const backlogReports = (ring: JournalRing) => ring.messages(1, "backlog").map(({ message }) => message);
 
@@ -175,10 +176,13 @@ describe("a node reports its backlog", () => {
       number: 1,
       nowMs: 0,
       connection: 1,
+      seed: "0".repeat(SEED_DIGITS),
     });
     lowerBacklogLimit();
     ring.stall(1, "command");
-    ring.node(1).receive(1, MESSAGE.command, Buffer.concat([header.subarray()], 5 * 2 ** 20));
+    ring
+      .node(1)
+      .receive(1, MESSAGE.command, Buffer.concat([header.subarray(), Buffer.from("\n")], 5 * 2 ** 20));
     ring.settle();
     ring.form(1);
     expect(backlogReports(ring)).toEqual([{ type: "backlog", isFull: true }]);
@@ -218,7 +222,7 @@ it("an idle ring passes the token once when there is room for postponed calls", 
 
 it("a request that is longer than a client sends is refused", () => {
   const client = connect(JournalRing.formed(journal(), [1]), 1);
-  const longest = encodeCall(REQUEST.command, "x".repeat(MAX_BYTES - requestHeader.size), "x");
+  const longest = encodeCall(REQUEST.command, "\n".padEnd(MAX_BYTES - requestHeader.size, "x"), "x");
   expect(() => client.ask(Buffer.concat([longest], MAX_BYTES + 1))).toThrow("too long");
   expect(client.ask(longest)).toBeNull();
 });

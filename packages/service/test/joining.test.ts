@@ -116,3 +116,18 @@ describe("a joining node", () => {
     expect(query(ring, 3, "all")()).toEqual(["line"]);
   });
 });
+
+it("a restarted node is joining until a round has compared its files, and only synchronizes after that", async () => {
+  const ring = JournalRing.formed();
+  ring.start(3);
+  ring.form(1, 2);
+  await ring.on(1).add("missed");
+  for (const state of ["joining", "synchronizing"]) {
+    // The round cannot be planned until node 1 has announced its copy.
+    ring.stall(1, "reset");
+    ring.form(1, 2, 3);
+    expect(ring.status(3, "state")).toBe(state);
+    ring.resume(1);
+    expect(await ring.on(3).all()).toEqual(["missed"]);
+  }
+});

@@ -1,11 +1,10 @@
 import { ByteSpan } from "@corosync/codec";
 import { nodeKey } from "@corosync/icmap";
 import { waitFor } from "@corosync/lab-process";
-import * as v from "valibot";
 import { onTestFinished } from "vitest";
 import { decodeMessage, encodeMessage, type Message, type ProtocolMessage } from "../src/defined/messages.ts";
 import type { RunnerListener, Suspect } from "../src/defined/tasks.ts";
-import { defineService, type ServiceDefinition, type ServiceHost } from "../src/index.ts";
+import type { ServiceDefinition, ServiceHost } from "../src/index.ts";
 import {
   type Activity,
   createDefinedClient,
@@ -23,100 +22,11 @@ import {
   TestNode,
   TestRing,
 } from "../src/testing/index.ts";
+import { Transaction } from "../src/transaction/transaction.ts";
+import { type Client, type Journal, type JournalService, journal } from "./journal-service.ts";
 import { TestDisk } from "./test-disk.ts";
 
-export interface Journal {
-  lines: unknown[];
-}
-
-type JournalOptions = Partial<
-  Pick<
-    ServiceDefinition<Journal>,
-    "name" | "version" | "initial" | "upgrades" | "merge" | "onLoss" | "timerCommands" | "membersChanged"
-  >
->;
-
-/** Accepts a line in a later turn. For the line "hangs" it never answers. */
-function acceptSlowly(line: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    if (line !== "hangs") setImmediate(() => resolve(true));
-  });
-}
-
-/** A list of lines. It requires quorum unless it is given a `merge`. */
-export function journal(options: JournalOptions = {}) {
-  return defineService({
-    name: "journal",
-    id: 20,
-    requireQuorum: options.merge === undefined,
-    initial: (settings): Journal => ({ lines: [...settings.values()] }),
-    events: {} as { type: "added"; line: unknown } | { type: "left"; nodeId: number },
-    schemas: {
-      addLength: v.pipe(
-        v.object({ text: v.string() }),
-        v.transform(({ text }) => text.length),
-      ),
-      addSlowly: v.pipeAsync(v.string(), v.checkAsync(acceptSlowly)),
-    },
-    commands: {
-      add({ lines }, line: unknown, { emit }) {
-        emit({ type: "added", line });
-        return lines.push(line);
-      },
-      announce(_state, lines: unknown[], { emit }) {
-        for (const line of lines) emit({ type: "added", line });
-      },
-      addLength: ({ lines }, length: number) => lines.push(length),
-      addSlowly: ({ lines }, line: string) => lines.push(line),
-      addInstance: ({ lines }) => lines.push(new (class Seat {})()),
-      addCaller: ({ lines }, _argument, { caller }) => lines.push(caller),
-      removeLast: ({ lines }) => void lines.pop(),
-      later: (_state, timer: { line: string; ms: number; command?: string }, { timers }) =>
-        timers.set(timer.line, timer.ms, timer.command ?? "add", timer.line),
-      cancel: (_state, line: string, { timers }) => timers.cancel(line),
-      context: (_state, _argument, { caller, nodeId, members, now, version }) => ({
-        caller,
-        nodeId,
-        members,
-        now,
-        version,
-      }),
-      fail() {
-        throw Object.assign(new Error("The journal is closed."), { code: "CLOSED" });
-      },
-      reject: () => Promise.reject(new Error("later")),
-      huge: (_state, _argument, { emit }) => {
-        const line = "x".repeat(2 ** 20);
-        emit({ type: "added", line });
-        return line;
-      },
-    },
-    queries: {
-      all: ({ lines }) => lines,
-      count: ({ lines }) => lines.length,
-      spoil: ({ lines }) => lines.push(Symbol("unsendable")),
-      sortInPlace: ({ lines }) => lines.sort(),
-    },
-    callerLeft(state, caller, { emit, nodeId }) {
-      state.lines = state.lines.filter((line) => line !== caller);
-      emit({ type: "left", nodeId });
-    },
-    ...options,
-  });
-}
-
-/** The same service without `callerLeft`. */
-export function ignoringCallers(service: JournalService): JournalService {
-  const { callerLeft: _, ...definition } = service.definition;
-  return defineService(definition) as JournalService;
-}
-
-export const concatenate: NonNullable<JournalOptions["merge"]> = (parts) => ({
-  lines: parts.flatMap(({ state }) => state.lines),
-});
-
-type JournalService = ReturnType<typeof journal>;
-export type Client = ReturnType<JournalService["createClient"]>;
+export { type Client, concatenate, ignoringCallers, type Journal, journal } from "./journal-service.ts";
 
 interface StartOptions {
   readonly service?: Pick<JournalService, "definition">;
@@ -132,6 +42,7 @@ class StallingRunner extends InlineRunner {
   stallsAt: Task["type"] | null = null;
   listener: RunnerListener | null = null;
   canLastTaskWait = false;
+  dropsSeeds = false;
   readonly #held: Task[] = [];
 
   override start(listener: RunnerListener, host: ServiceHost): void {
@@ -141,6 +52,7 @@ class StallingRunner extends InlineRunner {
 
   override run(task: Task, canWait = false): void {
     this.canLastTaskWait = canWait;
+    if (this.dropsSeeds) Reflect.deleteProperty(task, "seed");
     if (this.#held.length > 0 || task.type === this.stallsAt) this.#held.push(task);
     else super.run(task);
   }
@@ -305,6 +217,22 @@ export class JournalRing extends TestRing<TestNode> {
   /** What the last state machine of a node holds, whether or not it serves. */
   linesOf(nodeId: number): unknown[] {
     return (this.#machines.get(nodeId)!.snapshot.state as Journal).lines;
+  }
+
+  /** Changes the state of one node, as a command does whose result depends on more than its arguments. */
+  async diverge(nodeId: number, change: (lines: unknown[]) => unknown): Promise<void> {
+    const transaction = new Transaction(this.#machines.get(nodeId)!.snapshot);
+    change(this.linesOf(nodeId));
+    transaction.commit(false);
+    // Only a state that has been used is compared.
+    await this.on(nodeId).count();
+  }
+
+  /** Adds a class instance to the state on all nodes. Only a command of format 4, which has no seed, can do that. */
+  async addInstanceInFormat4(): Promise<void> {
+    for (const runner of this.#runners.values()) runner.dropsSeeds = true;
+    await this.on(1).addInstance();
+    for (const runner of this.#runners.values()) runner.dropsSeeds = false;
   }
 
   /** Settles until something is true that depends on promises, as the storage of snapshots does. */

@@ -73,6 +73,13 @@ export class Machine {
     return this.call(`work ${serialize(undefined)}`, caller);
   }
 
+  /** Runs a function as a command of format 4, which may store values that cannot be replicated. */
+  doInFormat4(work: Work): Effects {
+    this.#work = work;
+    const text = `work ${serialize(undefined)}`;
+    return this.run({ type: "command", text, caller: ONE, nowMs: 0, needsReply: true });
+  }
+
   tick(nowMs: number): Effects {
     return this.run({ type: "tick", nowMs, seed: SEED });
   }

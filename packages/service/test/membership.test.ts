@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { encodeCall } from "../src/client/call-queue.ts";
+import { encodeCall } from "../src/client/call-codec.ts";
 import { encodeMessage, type ProtocolMessage } from "../src/defined/messages.ts";
 import { REQUEST } from "../src/defined/protocol.ts";
 import { serialize } from "../src/defined/state-slices.ts";
@@ -278,7 +278,7 @@ describe("a node that sends no introduction", () => {
 it("a caller that disconnects while its node waits has left when the node serves again", async () => {
   const ring = JournalRing.formed();
   const client = new TestClient(ring.node(1).engines[0]!);
-  client.ask(encodeCall(REQUEST.command, `addCaller ${serialize(undefined)}`, "addCaller"));
+  client.ask(encodeCall(REQUEST.command, `\naddCaller ${serialize(undefined)}`, "addCaller"));
   ring.settle();
   expect(await ring.on(2).count()).toBe(1);
   ring.isQuorate = () => false;

@@ -3,7 +3,7 @@
  * built here, so that any combination can be tested.
  */
 import { describe, expect, it, vi } from "vitest";
-import { piecesOf, writeLines } from "../src/defined/snapshot.ts";
+import { piecesOf, type Snapshot, writeLines } from "../src/defined/snapshot.ts";
 import type { ServiceEngine } from "../src/index.ts";
 import { outlineOf } from "../src/internal.ts";
 import { TestNode } from "../src/testing/index.ts";
@@ -79,9 +79,10 @@ async function oldDisk(files: OldFiles): Promise<TestDisk> {
     interruption: interruption ?? null,
     loss: null,
   };
+  // Format 3 kept the timers in a sorted list.
   const timers = { byKey: new Map(), inOrder: [] };
   const snapshot = { state: { lines }, version: 1, nowMs: 0, callers: new Set<never>(), timers };
-  const pieces = [...writeLines(snapshot)].flatMap(piecesOf);
+  const pieces = [...writeLines(snapshot as object as Snapshot)].flatMap(piecesOf);
   async function* texts() {
     yield JSON.stringify({ copy, nowMs: 0 });
     for (const { text } of pieces) yield text;
@@ -279,7 +280,7 @@ describe.each(KINDS)("$kind, the files of format 3", ({ service }) => {
       ["journal.unused-1"],
       [],
     ]);
-    expect([formatOf(ring.disk(1)), hasSnapshot(ring.disk(1))]).toEqual([4, false]);
+    expect([formatOf(ring.disk(1)), hasSnapshot(ring.disk(1))]).toEqual([5, false]);
     await ring.on(1).add("third");
     await startAgain(ring, NODES);
     await expectLines(ring, [...LINES, "third"]);

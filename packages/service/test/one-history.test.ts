@@ -164,7 +164,11 @@ describe("a quorate ring that may lack the newest state", () => {
       loseFiles(ring, [1, 2], hasLostDisk);
       ring.form(1, 2, 3);
       expect(await ring.on(1).all()).toEqual(["first"]);
-      expect(ring.errors(1)).toEqual([LOSS]);
+      const missing = [
+        expect.stringContaining("journal.journal is missing"),
+        expect.stringContaining("takes the state"),
+      ];
+      expect(ring.errors(1)).toEqual([...(hasLostDisk ? [] : missing), LOSS]);
     },
   );
 });

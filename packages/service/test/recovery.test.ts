@@ -137,7 +137,7 @@ describe("a node that has withdrawn", () => {
 
   it("rejoins when the state can be sent again", async () => {
     const ring = JournalRing.formed();
-    await ring.on(1).addInstance();
+    await ring.addInstanceInFormat4();
     // Node 1 can neither read its journal nor write a snapshot instead.
     const read = vi.spyOn(ring.disk(1).journal, "read");
     read.mockImplementationOnce((_offset, _length, done) => done(new Error("EIO")));
@@ -243,7 +243,8 @@ describe("after a clean stop of all nodes", () => {
     await ring.stop(1);
     const writes: (() => void)[] = [];
     held = writes;
-    await startAgain(ring, [1], "synchronizing");
+    await startAgain(ring, [1], "joining");
+    expect(writes).toHaveLength(1);
     const stopped = ring.stop(1);
     ring.pass(15_000);
     await stopped;

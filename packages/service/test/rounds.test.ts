@@ -272,7 +272,7 @@ it.each([
 });
 
 describe("a message is ignored", () => {
-  const tick = { type: "tick", nowMs: 500 } as const;
+  const tick = { type: "tick", nowMs: 500, seed: "" } as const;
 
   it.each<[string, (ring: JournalRing) => void]>([
     ["if it is of another ring", (ring) => ring.forge(2, tick, { ring: 999 })],

@@ -1,6 +1,6 @@
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, vi } from "vitest";
-import { encodeCall } from "../src/client/call-queue.ts";
+import { encodeCall } from "../src/client/call-codec.ts";
 import { NO_QUORUM } from "../src/defined/newest-copy.ts";
 import { REQUEST } from "../src/defined/protocol.ts";
 import { serialize } from "../src/defined/state-slices.ts";
@@ -112,7 +112,7 @@ it("a command is not answered by another node's command with the same number", a
 
 it("a command waits in its connection while the ring has no room", () => {
   const node = JournalRing.formed().node(1);
-  const request = encodeCall(REQUEST.command, `add ${serialize("line")}`, "add");
+  const request = encodeCall(REQUEST.command, `\nadd ${serialize("line")}`, "add");
   node.room = 0;
   expect(new TestClient(node.engines[0]!).ask(request)).toBe("later");
 });
@@ -133,87 +133,91 @@ it("a query waits for the last of its caller's commands", async () => {
   expect([await added, await count]).toEqual([[1, 2], 2]);
 });
 
-describe("a query on a node that has not yet found an answered command safe", () => {
-  /** @param before sends what node 1 receives ahead of that command */
-  async function waitingQuery(before?: (ring: JournalRing) => unknown) {
-    const ring = JournalRing.formed();
-    ring.node(1).confirmsSafe = false;
-    await before?.(ring);
-    await ring.on(2).add("answered");
-    const ordered = ring.ringOf(1).log.length;
-    const lines = ring.on(1).all();
-    await ring.requests(1);
-    expect(ring.ringOf(1).log).toHaveLength(ordered);
-    return { ring, lines };
-  }
+describe.each([true, false])(
+  "a query (local: %s) on a node that has not yet found an answered command safe",
+  (local) => {
+    /** @param before sends what node 1 receives ahead of that command */
+    async function waitingQuery(before?: (ring: JournalRing) => unknown) {
+      const ring = JournalRing.formed();
+      ring.node(1).confirmsSafe = false;
+      await before?.(ring);
+      await ring.on(2).add("answered");
+      const ordered = ring.ringOf(1).log.length;
+      const lines = ring.on(1).all(undefined, { local });
+      await ring.requests(1);
+      const confirmations = local ? 0 : ring.messages(1, "confirm").length;
+      expect(ring.ringOf(1).log).toHaveLength(ordered + confirmations);
+      return { ring, lines };
+    }
 
-  function confirm(ring: JournalRing): void {
-    ring.node(1).confirmsSafe = true;
-    ring.settle();
-  }
+    function confirm(ring: JournalRing): void {
+      ring.node(1).confirmsSafe = true;
+      ring.settle();
+    }
 
-  it("sees it, and no later command", async () => {
-    const { ring, lines } = await waitingQuery();
-    const later = ring.on(1).add("later");
-    await ring.requests(1);
-    confirm(ring);
-    expect([await lines, await later]).toEqual([["answered"], 2]);
-  });
-
-  it("sees it after its caller's own command", async () => {
-    const { ring, lines } = await waitingQuery((ring) => {
-      void ring.on(1).add("own");
-      return ring.requests(1);
+    it("sees it, and no later command", async () => {
+      const { ring, lines } = await waitingQuery();
+      const later = ring.on(1).add("later");
+      await ring.requests(1);
+      confirm(ring);
+      expect([await lines, await later]).toEqual([["answered"], 2]);
     });
-    confirm(ring);
-    expect(await lines).toEqual(["own", "answered"]);
-  });
 
-  it("sees it in the next round, if the node had withdrawn before it", async () => {
-    const { ring, lines } = await waitingQuery((ring) => {
-      ring.stall(1, "ping");
-      ring.reportStall(1);
+    it("sees it after its caller's own command", async () => {
+      const { ring, lines } = await waitingQuery((ring) => {
+        void ring.on(1).add("own");
+        return ring.requests(1);
+      });
+      confirm(ring);
+      expect(await lines).toEqual(["own", "answered"]);
     });
-    confirm(ring);
-    ring.resume(1);
-    expect(await lines).toEqual(["answered"]);
-  });
 
-  it("sees it although an earlier command has become safe", async () => {
-    const start = vi.spyOn(DefinedEngine.prototype, "start");
-    const ring = JournalRing.formed();
-    const [host] = start.mock.calls[0]!;
-    start.mockRestore();
-    const { calls } = vi.spyOn(host, "whenSafe").mockReturnValue().mock;
-    for (const line of ["earlier", "answered"]) await ring.on(2).add(line);
-    calls[0]![0](true);
-    const lines = ring.on(1).all();
-    await ring.requests(1);
-    calls[1]![0](true);
-    expect(await ring.during(lines)).toEqual(["earlier", "answered"]);
-  });
+    it("sees it in the next round, if the node had withdrawn before it", async () => {
+      const { ring, lines } = await waitingQuery((ring) => {
+        ring.stall(1, "ping");
+        ring.reportStall(1);
+      });
+      confirm(ring);
+      ring.resume(1);
+      expect(await lines).toEqual(["answered"]);
+    });
 
-  it("sees it in the next ring", async () => {
-    const { ring, lines } = await waitingQuery();
-    ring.form(1, 2);
-    expect(await lines).toEqual(["answered"]);
-  });
+    it("sees it although an earlier command has become safe", async () => {
+      const start = vi.spyOn(DefinedEngine.prototype, "start");
+      const ring = JournalRing.formed();
+      const [host] = start.mock.calls[0]!;
+      start.mockRestore();
+      const { calls } = vi.spyOn(host, "whenSafe").mockReturnValue().mock;
+      for (const line of ["earlier", "answered"]) await ring.on(2).add(line);
+      calls[0]![0](true);
+      const lines = ring.on(1).all(undefined, { local });
+      await ring.requests(1);
+      for (const [safe] of calls.slice(1)) safe(true);
+      expect(await ring.during(lines)).toEqual(["earlier", "answered"]);
+    });
 
-  it("is not answered by a ring without quorum", async () => {
-    const { ring, lines } = await waitingQuery();
-    ring.form(1);
-    await ring.requests(1);
-    ring.pass(31_000);
-    await expect(lines).rejects.toThrow(NO_QUORUM);
-  });
-});
+    it("sees it in the next ring", async () => {
+      const { ring, lines } = await waitingQuery();
+      ring.form(1, 2);
+      expect(await lines).toEqual(["answered"]);
+    });
 
-it("a query does not wait for messages other than commands", async () => {
+    it("is not answered by a ring without quorum", async () => {
+      const { ring, lines } = await waitingQuery();
+      ring.form(1);
+      await ring.requests(1);
+      ring.pass(31_000);
+      await expect(lines).rejects.toThrow(NO_QUORUM);
+    });
+  },
+);
+
+it("a local query does not wait for messages other than commands", async () => {
   const ring = JournalRing.formed();
   await ring.on(2).add("line");
   ring.node(1).confirmsSafe = false;
   ring.forge(2, { type: "backlog", isFull: false });
-  expect(await ring.on(1).count()).toBe(1);
+  expect(await ring.on(1).count(undefined, { local: true })).toBe(1);
 });
 
 it("withheld events wait for a round whose start is safe", async () => {
@@ -253,13 +257,16 @@ describe("when the states differ", () => {
   }
 
   it("that of the lowest node stays among equals", async () => {
-    const ring = await differing([1, 2], (each) => each.on(2).sortInPlace());
+    const ring = await differing([1, 2], (each) => each.diverge(2, (lines) => lines.sort()));
     expect(ring.status(1, "problem")).toContain("node 2 differed from that on node 1");
     expect(await ring.on(2).all()).toEqual(["b", "a"]);
   });
 
   it("one that can be sent stays, even against a majority", async () => {
-    const ring = await differing([1, 2, 3], (each) => Promise.all([1, 2].map((id) => each.on(id).spoil())));
+    const spoil = (lines: unknown[]) => lines.push(Symbol("unsendable"));
+    const ring = await differing([1, 2, 3], (each) =>
+      Promise.all([1, 2].map((id) => each.diverge(id, spoil))),
+    );
     expect(await ring.on(1).all()).toEqual(["b", "a"]);
   });
 });

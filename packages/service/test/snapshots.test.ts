@@ -144,10 +144,10 @@ describe("a snapshot that fails loses nothing", () => {
     expect(linesAfterCrash(ring, 1)).toEqual(["slow", "after"]);
   });
 
-  it("if the state cannot be serialized", () => {
+  it("if the state cannot be serialized", async () => {
     const ring = JournalRing.formed();
     const snapshots = countSnapshots(ring);
-    command(ring, 1, "addInstance");
+    await ring.addInstanceInFormat4();
     addSlowLine(ring);
     expect([command(ring, 1, "add", "after")(), snapshots()]).toEqual([3, [0, 0, 0]]);
     expect(linesAfterCrash(ring, 1)).toEqual([{}, "slow", "after"]);

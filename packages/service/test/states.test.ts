@@ -228,9 +228,9 @@ describe("a part without commands since the split is merged", () => {
 });
 
 describe("a class instance in the state", () => {
-  it("is a problem until it is removed", async () => {
+  it("is a problem until it is removed, if a command of format 4 has stored it", async () => {
     const ring = JournalRing.formed();
-    await ring.on(1).addInstance();
+    await ring.addInstanceInFormat4();
     ring.pass(1000);
     expect(ring.status(2, "problem")).toContain("an instance of Seat would lose its class");
     await ring.on(1).removeLast();
@@ -240,7 +240,7 @@ describe("a class instance in the state", () => {
 
   it("reaches a node that joins, which replays the command", async () => {
     const ring = JournalRing.formed();
-    await ring.on(1).addInstance();
+    await ring.addInstanceInFormat4();
     ring.start(3, { hasLostDisk: true });
     ring.form(1, 2, 3);
     expect(await ring.on(3).add("line")).toBe(2);
@@ -266,11 +266,11 @@ it("a node that joins gets the state unchanged", async () => {
 });
 
 describe("the comparison of states", () => {
-  it("reports a query that sorts in place, and gives its node the state of the others", async () => {
+  it("reports a node whose state differs, and gives it the state of the others", async () => {
     const ring = JournalRing.formed();
     for (const line of ["b", "a"]) await ring.on(1).add(line);
     ring.pass(1000);
-    await ring.on(1).sortInPlace();
+    await ring.diverge(1, (lines) => lines.sort());
     ring.pass(1000);
     expect(ring.status(3, "problem")).toContain("The state on node 1 differed from that on nodes 2, 3");
     expect(await ring.on(1).all()).toEqual(["b", "a"]);
@@ -332,7 +332,7 @@ describe("the comparison of states", () => {
 
   it("finds a difference that arises behind the walk in the next one", async () => {
     const ring = await walking();
-    await expect(ring.on(2).sortInPlace()).rejects.toThrow("The call has run");
+    await ring.diverge(2, (lines) => lines.sort());
     while (ring.status(3, "problem") === undefined && ring.node(1).nowMs < 10_000) ring.pass(300);
     expect(ring.status(3, "problem")).toContain("The state on node 2 differed from that on nodes 1, 3");
   });

@@ -74,7 +74,8 @@ describe("open calls", () => {
   function withOpenCalls() {
     const setting = setUp();
     const { calls, client } = setting;
-    for (let count = 0; count < 2; count++) calls.addCommand(client, 1);
+    for (let count = 0; count < 2; count++)
+      calls.addCommand(calls.add(client, REQUEST.command, 1), { options: {}, text: "add 1" });
     for (const id of [REQUEST.query, REQUEST.wait]) calls.add(client, id, 1);
     return setting;
   }

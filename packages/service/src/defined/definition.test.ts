@@ -8,6 +8,7 @@ it("an outline has the defaults of a definition", () => {
   expect(outlineOf(least)).toEqual({
     name: "jobs",
     id: 20,
+    validated: [],
     version: 1,
     requireQuorum: false,
     waitsAfterLoss: false,

@@ -11,7 +11,7 @@ const ignore = () => undefined;
 const FULL = new Error("the disk is full");
 const { epoch, release } = sampleCopy();
 const fields = { epoch, applied: 2, release, voterLists: [[{ nodeId: 1, votes: 1 }]] };
-const record = { ...fields, format: 4 };
+const record = { ...fields, format: 5 };
 const copyOf = (baseId: string) => sampleCopy({ baseId });
 
 function setUp(recordText?: string) {

@@ -5,23 +5,24 @@ import { sampleCopy } from "../../test/sample-copy.ts";
 import {
   type CommandHeader,
   coversRecord,
+  decodeDatagram,
   decodeMessage,
-  decodeStored,
   type EpochRecord,
   encodeCommandHeader,
+  encodeDatagram,
   encodeMessage,
-  encodeStored,
   headSchema,
   MESSAGE,
   type ProtocolMessage,
   stateIdOf,
 } from "./messages.ts";
-import { decodeText, encodeText, MAX_BYTES } from "./protocol.ts";
+import { decodeText, encodeText, formatRequest, MAX_BYTES } from "./protocol.ts";
 import { LAST_PIECE } from "./snapshot.ts";
 
 const tag = { ring: 4, round: 2 };
 const epoch = { sequence: 4, round: 1, id: "id" };
 const release = { version: 1, operations: ["add"] };
+const seed = "0123456789abcdef0123456789abcdef";
 const voters = [{ nodeId: 1, votes: 2 }];
 
 function roundTrip(message: object) {
@@ -31,7 +32,7 @@ function roundTrip(message: object) {
 
 /** A command at an odd offset of its buffer. */
 function command(header: Partial<CommandHeader>, text: string): ByteSpan {
-  const start = encodeCommandHeader(tag, { number: 0, nowMs: 6, connection: 7, ...header }).subarray();
+  const start = encodeCommandHeader(tag, { number: 0, nowMs: 6, connection: 7, seed, ...header }).subarray();
   return new ByteSpan(new Uint8Array([0, ...start, ...Buffer.from(text)]), 1);
 }
 
@@ -75,6 +76,7 @@ it.each<ProtocolMessage>([
       { type: "membersChanged", members: [{ nodeId: 1, incarnation: 2 }] },
     ],
     randomId: "random",
+    seed,
     nowMs: 1,
     timeOfDayMs: 2,
     hasCallers: true,
@@ -86,8 +88,9 @@ it.each<ProtocolMessage>([
   { type: "failure", reason: "why" },
   { type: "stored", position: 1 },
   { type: "snapshot", isDone: true },
-  { type: "callerLeft", caller: "1.1.1", nowMs: 1 },
-  { type: "tick", nowMs: 1 },
+  { type: "callerLeft", caller: "1.1.1", nowMs: 1, seed },
+  { type: "tick", nowMs: 1, seed },
+  { type: "confirm", number: 1 },
   { type: "compare", number: 1 },
   { type: "digest", digest: 1 },
   LAST_PIECE,
@@ -97,18 +100,27 @@ it.each<ProtocolMessage>([
 });
 
 it.each(["", "add é"])('the command "%s" arrives as it was sent', (text) => {
-  const message = { type: "command", number: 0, nowMs: 6, connection: 7, text };
-  expect(decodeMessage(MESSAGE.command, command({}, text))).toEqual({ ...tag, message });
+  const message = { type: "command", number: 0, nowMs: 6, connection: 7, seed, options: {}, text };
+  expect(decodeMessage(MESSAGE.command, command({}, `\n${text}`))).toEqual({ ...tag, message });
+});
+
+it("the options of a command arrive as they were sent", () => {
+  const request = { options: { key: "é\n", firstSentMs: 5 }, text: "add\n" };
+  expect(decodeMessage(MESSAGE.command, command({}, formatRequest(request)))?.message).toMatchObject(request);
+});
+
+it.each(["add", "{\nadd", '{"key":1}\nadd'])("the command %j has malformed options", (text) => {
+  expect(decodeMessage(MESSAGE.command, command({}, text))).toBeNull();
 });
 
 it.each([{ number: -1 }, { number: 0.5 }, { nowMs: Number.NaN }])(
   "a command with %o is malformed",
   (header) => {
-    expect(decodeMessage(MESSAGE.command, command(header, ""))).toBeNull();
+    expect(decodeMessage(MESSAGE.command, command(header, "\n"))).toBeNull();
   },
 );
 
-it.each([{ type: "other" }, { type: "tick", nowMs: -1 }, { type: "digest", digest: 2 ** 32 }])(
+it.each([{ type: "other" }, { type: "tick", nowMs: -1, seed }, { type: "digest", digest: 2 ** 32 }])(
   "%o is malformed",
   (message) => {
     expect(roundTrip(message)).toBeNull();
@@ -116,14 +128,14 @@ it.each([{ type: "other" }, { type: "tick", nowMs: -1 }, { type: "digest", diges
 );
 
 it.each([
-  [MESSAGE.command, 43],
+  [MESSAGE.command, 75],
   [MESSAGE.piece, 23],
 ])("a message of kind %i with %i bytes is too short", (fn, length) => {
   expect(decodeMessage(fn, new ByteSpan(new Uint8Array(length)))).toBeNull();
 });
 
 it("the numbers of a command are little-endian", () => {
-  const bytes = Buffer.from(command({ number: 5 }, "").subarray());
+  const bytes = Buffer.from(command({ number: 5 }, "\n").subarray());
   expect([bytes.readDoubleLE(24), bytes.readDoubleLE(32)]).toEqual([5, 6]);
   bytes.writeDoubleLE(9, 24);
   expect(decodeMessage(MESSAGE.command, new ByteSpan(bytes))?.message).toMatchObject({ number: 9 });
@@ -133,18 +145,23 @@ it("the head of a journal has to describe a copy", () => {
   expect(v.is(headSchema, { nowMs: 1 })).toBe(false);
 });
 
-const stored = { ...tag, incarnation: 0xffff_ffff, position: 2 ** 40 };
+const stored = { type: "stored", ...tag, incarnation: 0xffff_ffff, number: 2 ** 40 } as const;
 
-it("a datagram arrives as it was sent, at any offset of a buffer", () => {
-  expect(decodeStored(Uint8Array.of(0, ...encodeStored(stored)).subarray(1))).toEqual(stored);
-});
+it.each(["stored", "question", "answer"] as const)(
+  "the datagram %s arrives as it was sent, at any offset of a buffer",
+  (type) => {
+    const datagram = { ...stored, type };
+    expect(decodeDatagram(Uint8Array.of(0, ...encodeDatagram(datagram)).subarray(1))).toEqual(datagram);
+  },
+);
 
 it.each([
-  ["too short", encodeStored(stored).subarray(1)],
-  ["too long", Uint8Array.of(...encodeStored(stored), 0)],
-  ["about no whole position", encodeStored({ ...stored, position: Number.NaN })],
+  ["too short", encodeDatagram(stored).subarray(1)],
+  ["too long", Uint8Array.of(...encodeDatagram(stored), 0)],
+  ["about no whole position", encodeDatagram({ ...stored, number: Number.NaN })],
+  ["of an unknown type", encodeDatagram(stored).with(-1, 3)],
 ])("a datagram that is %s is malformed", (_, bytes) => {
-  expect(decodeStored(bytes)).toBeNull();
+  expect(decodeDatagram(bytes)).toBeNull();
 });
 
 it("a copy keeps the id of its contents in a new round, until an entry is applied or the copy diverges", () => {

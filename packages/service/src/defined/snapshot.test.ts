@@ -4,7 +4,6 @@ import { compress } from "../compression.ts";
 import type { Piece } from "./messages.ts";
 import {
   type Batch,
-  cloneSnapshot,
   linesOf,
   PieceReader,
   packBatches,
@@ -13,13 +12,14 @@ import {
   writeLines,
 } from "./snapshot.ts";
 import { serialize } from "./state-slices.ts";
+import { emptyTimerQueue } from "./timer-queue.ts";
 
 const snapshotOf = (state: object): Snapshot => ({
   state,
   version: 1,
   nowMs: 0,
   callers: new Set(),
-  timers: { byKey: new Map(), inOrder: [] },
+  timers: emptyTimerQueue(),
 });
 
 /** Text that cannot be compressed. */
@@ -32,7 +32,9 @@ const batchesAt = (...times: number[]) =>
 
 /** Reads a state whose replay adds the time of each batch to a list. */
 function read(pieces: readonly Piece[]): Snapshot {
-  const reader = new PieceReader(({ state }, { nowMs }: Batch) => (state as number[]).push(nowMs));
+  const reader = new PieceReader((snapshot, { nowMs }: Batch) => {
+    snapshot.state = [...(snapshot.state as number[]), nowMs];
+  });
   for (const piece of pieces) reader.read(piece);
   return reader.finish();
 }
@@ -50,7 +52,7 @@ it("a state that repeats itself takes little room", () => {
   const texts = Array.from(writePieces(snapshot), ({ text }) => text);
   expect(texts.length).toBeLessThan(4);
   expect(texts.join("").length).toBeLessThan(10_000);
-  expect(cloneSnapshot(snapshot)).toEqual(snapshot);
+  expect(read(writePieces(snapshot))).toEqual(snapshot);
 });
 
 it.each<[string, Piece[], string]>([

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { ABSENT, type Lines, Machine, ONE } from "../../test/list-machine.ts";
+import { Transaction } from "../transaction/transaction.ts";
 import type { Culprit } from "./messages.ts";
 import { serialize } from "./state-slices.ts";
 import type { Activity } from "./tasks.ts";
@@ -15,8 +16,10 @@ function setUp() {
     },
     (activity) => activities.push(activity),
   );
-  activities.length = 0;
+  const transaction = new Transaction(machine.inner.snapshot);
   (machine.lines as Lines).length = 0;
+  transaction.commit();
+  activities.length = 0;
   return { machine, activities };
 }
 

@@ -29,7 +29,7 @@ describe("a prepared state", () => {
 
   it("cannot be made of no parts", () => {
     const { inner, view } = new Machine();
-    const result = inner.run({ type: "prepare", parts: [], version: 1, view, startMs: 0 });
+    const result = inner.run({ type: "prepare", parts: [], version: 1, view, startMs: 0, seed: "" });
     expect(result).toEqual({ failure: expect.stringContaining("no parts") });
   });
 
@@ -43,9 +43,10 @@ describe("a prepared state", () => {
   });
 
   it("is the node's own state, without a copy, if nothing is converted", () => {
-    const machine = holding(refuse);
+    const machine = holding("own");
+    const { lines } = machine;
     machine.accept([]);
-    expect(machine.lines).toEqual([refuse]);
+    expect(machine.lines).toBe(lines);
   });
 
   it.each<[string, (lines: Lines) => unknown]>([

@@ -1,6 +1,15 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { ABSENT, type Context, type Lines, Machine, ONE, refuse, TWO } from "../../test/list-machine.ts";
+import {
+  ABSENT,
+  type Context,
+  type Lines,
+  Machine,
+  ONE,
+  refuse,
+  SEED,
+  TWO,
+} from "../../test/list-machine.ts";
 import { sampleCopy } from "../../test/sample-copy.ts";
 import type { ServiceDefinition } from "./definition.ts";
 import type { Culprit, Piece } from "./messages.ts";
@@ -60,8 +69,9 @@ class JournaledMachine extends Machine {
     this.#batches = [];
   }
 
-  /** Applies an entry, and adds it to the last batch if `sharesWrite` is set and `Journal` could do so. */
-  apply(entry: Entry, sharesWrite = false): this {
+  /** Applies an entry with a seed, and adds it to the last batch if `sharesWrite` is set and `Journal` could do so. */
+  apply(unseeded: Entry, sharesWrite = false): this {
+    const entry = { ...unseeded, seed: SEED };
     this.run(entry);
     if (entry.type === "start") this.#view = entry.view;
     const { members, operations } = this.#view;

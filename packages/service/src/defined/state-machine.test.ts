@@ -6,6 +6,7 @@ import {
   Machine,
   ONE,
   refuse,
+  SEED,
   TWO,
   type Work,
 } from "../../test/list-machine.ts";
@@ -157,14 +158,14 @@ describe("timers", () => {
     expect(thrownBy(effects)).toMatchObject({ message: expect.stringContaining(message) });
   });
 
-  it("report each command that fails, or that a node has lost", () => {
+  it("report each command that fails, and wait for a command that a node has lost", () => {
     const machine = new Machine({ timerCommands: { fail: refuse, sweep: refuse } });
     machine.do((_, { timers }) => ["fail", "sweep"].map((name) => timers.set(name, 1, name)));
-    machine.start(["fail"]);
+    expect(machine.start(["fail"]).missingCommands).toEqual(["sweep"]);
     expect(machine.tick(1).mistakes).toEqual([
       expect.stringMatching(/^The command fail of a timer failed: refused at .*list-machine.\w+:\d+/),
-      expect.stringContaining("sweep of a timer failed: Not all nodes"),
     ]);
+    expect(machine.start().mistakes).toEqual([expect.stringContaining("sweep of a timer failed: refused")]);
   });
 
   it("of initial count from the time at which the state is made", () => {
@@ -181,7 +182,7 @@ describe("timers", () => {
 
 describe("callerLeft", () => {
   const noting = { callerLeft: (lines: Lines, caller: string) => void lines.push(caller) };
-  const leave = (machine: Machine) => machine.run({ type: "callerLeft", caller: ONE, nowMs: 0 });
+  const leave = (machine: Machine) => machine.run({ type: "callerLeft", caller: ONE, nowMs: 0, seed: SEED });
 
   it("runs once for a caller of commands", () => {
     const machine = new Machine(noting);
@@ -201,11 +202,10 @@ describe("callerLeft", () => {
     expect(callers).toEqual([ONE, TWO]);
   });
 
+  const failure = expect.stringContaining("callerLeft failed: refused at ");
+
   it.each([
-    [
-      { callerLeft: refuse },
-      { mistakes: [expect.stringContaining("callerLeft failed: refused at ")], hasRunCallback: true },
-    ],
+    [{ callerLeft: refuse }, { mistakes: [failure], failedCallback: failure, hasRunCallback: true }],
     [{}, {}],
   ])("is reported only if it throws (%#)", (options, effects) => {
     const machine = new Machine(options);
@@ -309,7 +309,7 @@ describe("a walk over the state", () => {
 
   it("begins anew after a failure", () => {
     const machine = new Machine();
-    machine.do((lines) => lines.push(refuse));
+    machine.doInFormat4((lines) => lines.push(refuse));
     expect(step(machine)).toHaveProperty("failure");
     machine.do((lines) => lines.pop());
     expect(step(machine)).toMatchObject({ isLast: true });

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { idleHost, OUTLINE } from "../../test/idle-host.ts";
-import { responseText } from "../client/call-queue.ts";
+import { responseText } from "../client/call-codec.ts";
 import { responseHeader } from "../message-header.ts";
 import type { TestClient } from "../testing/index.ts";
 import { decodeText } from "./protocol.ts";
