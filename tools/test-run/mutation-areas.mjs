@@ -115,9 +115,22 @@ export const AREAS = {
   },
   "service-machine": {
     files: [
-      "packages/service/src/defined/{state-machine,outcomes,walk,timer-queue,snapshot,definition,caller}.ts",
+      "packages/service/src/defined/{state-machine,entry-runner,state-builder,outcomes,walk,snapshot,definition,caller}.ts",
+      "packages/service/src/defined/{timer-queue,timer-changes,idempotency,validators}.ts",
     ],
-    tests: ["packages/service/src/defined/{state-machine*,snapshot,messages,definition,caller}.test.ts"],
+    tests: [
+      "packages/service/src/defined/{state-machine*,snapshot,messages,definition,caller,timer-queue,idempotency}.test.ts",
+      "packages/service/test/{transactions,idempotency-keys,renamed-timers,schemas,recorded-files}.test.ts",
+    ],
+    maxTurns: 1000,
+  },
+  "service-transaction": {
+    files: ["packages/service/src/transaction/*.ts"],
+    tests: [
+      "packages/service/src/transaction/*.test.ts",
+      "packages/service/test/{transactions,recorded-files}.test.ts",
+    ],
+    maxTurns: 1000,
   },
   "service-formats": {
     files: ["packages/service/src/defined/{state-slices,state-digest,value-kinds,messages,protocol}.ts"],
@@ -133,7 +146,10 @@ export const AREAS = {
     maxTurns: 1000,
   },
   "service-rounds": {
-    files: ["packages/service/src/defined/{state-exchange,part-sender,serving,commit,state-comparison}.ts"],
+    files: [
+      "packages/service/src/defined/{state-exchange,part-sender,serving,commit,state-comparison}.ts",
+      "packages/service/src/defined/{confirmations,copy-updater,ticker,validation-queue,seed}.ts",
+    ],
     tests: ["packages/service/test/!(*.long).test.ts"],
     maxTurns: 1000,
   },
