@@ -13,7 +13,8 @@ interface Waiting {
   readonly call: Call;
   request: Request;
   readonly id: number;
-  readonly sinceMs: number;
+  /** When the state machine first reported that the schema is asynchronous and still running. */
+  sinceMs: number | null;
   state: "validating" | "pending" | "ready";
   /** How often the node has asked for the verdict of an asynchronous schema. */
   polls: number;
@@ -42,13 +43,13 @@ export class ValidationQueue {
   }
 
   add(call: Call, request: Request): void {
-    const { tasks, host } = this.round;
+    const { tasks } = this.round;
     const state = this.#needsValidation(request) ? "validating" : "ready";
     const waiting: Waiting = {
       call,
       request,
       id: ++this.#lastId,
-      sinceMs: host.nowMs(),
+      sinceMs: null,
       state,
       polls: 0,
       next: null,
@@ -72,9 +73,10 @@ export class ValidationQueue {
   }
 
   #receive(waiting: Waiting, { text, reply, mistakes, isPending }: Verdict): void {
-    const { calls, status } = this.round;
+    const { calls, status, host } = this.round;
     const { call } = waiting;
-    call.isValidating = false;
+    call.isValidating = isPending === true;
+    if (isPending) waiting.sinceMs ??= host.nowMs();
     for (const mistake of mistakes ?? []) status.reportMistake(mistake);
     if (reply !== undefined) calls.answer(call, reply);
     if (text !== undefined) waiting.request = { ...waiting.request, text };
@@ -101,7 +103,7 @@ export class ValidationQueue {
   #poll(waiting: Waiting): void {
     const { tasks, host } = this.round;
     const limitMs = tasks.runner.commandTimeoutMs;
-    const waitedMs = host.nowMs() - waiting.sinceMs;
+    const waitedMs = host.nowMs() - waiting.sinceMs!;
     const isLast = waitedMs > limitMs;
     const late = `The schema did not finish within ${limitMs} ms (command_timeout).`;
     const ask = () =>

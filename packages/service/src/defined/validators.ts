@@ -5,8 +5,9 @@ import { argumentOf, describeThrown, MAX_BYTES, operationOf, type Reply } from "
 import { deserialize, serialize } from "./state-slices.ts";
 import type { Effects, Verdict } from "./tasks.ts";
 
-/** The most issues that a caller is told of. */
+/** The limits on the issues that a caller is told of. They keep the reply below `MAX_BYTES`. */
 const ISSUES_MAX = 100;
+const ISSUES_CHARACTERS_MAX = 64 * 1024;
 
 /**
  * Runs a service's schemas in its state machine. A task cannot wait for an asynchronous schema, because the entries
@@ -36,7 +37,8 @@ export class Validators {
       void result
         .then((settled) => verdictOf(name, settled))
         .catch(failed)
-        .then((verdict) => this.#verdicts.has(id) && this.#verdicts.set(id, verdict));
+        // A later round may have used the id again for another call.
+        .then((verdict) => this.#verdicts.get(id) === pending && this.#verdicts.set(id, verdict));
       return pending;
     } catch (thrown) {
       return failed(thrown);
@@ -56,7 +58,7 @@ export class Validators {
 }
 
 function verdictOf(name: string, result: StandardSchemaV1.Result<unknown>): Verdict {
-  if (result.issues !== undefined) return invalid(result.issues);
+  if (result.issues) return invalid(result.issues);
   try {
     const text = `${name} ${serialize(result.value)}`;
     return text.length > MAX_BYTES ? { reply: TOO_LARGE_ARGUMENT } : { text };
@@ -75,9 +77,15 @@ export function invalid(issues: readonly StandardSchemaV1.Issue[]): Required<Pic
     const key = typeof segment === "object" ? segment.key : segment;
     return typeof key === "number" ? key : describeThrown(String(key)).message;
   };
-  const plain = issues.slice(0, ISSUES_MAX).map(({ message, path }) => ({
-    message: describeThrown(message).message,
-    ...(path !== undefined && { path: Array.from(path, keyOf) }),
-  }));
-  return { reply: { kind: "invalid", text: JSON.stringify(plain) } };
+  const texts: string[] = [];
+  let characters = 0;
+  for (const issue of issues) {
+    const { message } = describeThrown(issue.message);
+    const text = JSON.stringify({ message, path: issue.path && Array.from(issue.path, keyOf) });
+    characters += text.length;
+    if (characters <= ISSUES_CHARACTERS_MAX) texts.push(text);
+    else if (texts.length === 0) texts.push(JSON.stringify({ message }));
+    if (characters > ISSUES_CHARACTERS_MAX || texts.length === ISSUES_MAX) break;
+  }
+  return { reply: { kind: "invalid", text: `[${texts.join(",")}]` } };
 }
