@@ -60,8 +60,13 @@ export class Confirmations {
     this.round.host.whenSafe((isSafe) => isSafe && this.#open?.number === number && this.#settle(this.#open));
   }
 
-  /** The waiting queries are not answered. The next round defers them. */
+  /**
+   * A later round that continues from this node's copy confirms the waiting queries, because no other round can have
+   * acknowledged a command in between. A query that ran again instead would see its caller's later commands.
+   */
   end(): void {
+    for (const confirmed of [...(this.#open?.waiting ?? []), ...this.#next])
+      this.round.replica.withhold(confirmed);
     this.#open?.cancelTimer?.();
     this.#open = null;
     this.#next = [];
