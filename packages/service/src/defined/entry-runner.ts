@@ -22,7 +22,14 @@ import type { Snapshot } from "./snapshot.ts";
 import { deserialize } from "./state-slices.ts";
 import type { Activity, CommandEntry, Effects, Entry, RoundView } from "./tasks.ts";
 import { TimerChanges } from "./timer-changes.ts";
-import { cancelTimer, commandsOfTimers, firstTimer, parkFirstTimer, unparkTimers } from "./timer-queue.ts";
+import {
+  cancelTimer,
+  firstTimer,
+  isPending,
+  parkFirstTimer,
+  type Timer,
+  unparkTimers,
+} from "./timer-queue.ts";
 
 /**
  * The maximum number of timers that one entry runs, which bounds the entry's duration. Any further due timers run in
@@ -51,6 +58,8 @@ export class EntryRunner {
   #memberIds: readonly number[];
   /** The commands that timers can run: the service's `commands` and its `timerCommands`. */
   readonly #allCommands: ServiceDefinition["commands"];
+  /** The timers that were pending at the start of the round, and whose commands not all nodes have. */
+  #stranded: Timer[] = [];
 
   /**
    * @param running called before each command, timer or callback, and with null after the timers and after each
@@ -92,10 +101,12 @@ export class EntryRunner {
     else if (entry.type === "start") {
       this.#removeAbsentCallers(step);
       effects.callers = [...snapshot.callers];
-      effects.missingCommands = [...commandsOfTimers(snapshot.timers)].filter(
-        (name) => !this.#hasCommand(name),
+      this.#stranded = [...snapshot.timers.byKey.values()].filter(
+        ({ text }) => !this.#hasCommand(operationOf(text)),
       );
+      effects.missingCommands = [...new Set(this.#stranded.map(({ text }) => operationOf(text)))];
     }
+    if (this.#stranded.length > 0 && !this.#hasStrandedTimers()) effects.missingCommands = [];
     const nextTimer = firstTimer(snapshot.timers);
     if (nextTimer !== undefined) effects.nextTimerMs = nextTimer.atMs;
     return effects;
@@ -104,6 +115,13 @@ export class EntryRunner {
   /** Runs `callerLeft` for the callers on absent nodes, before a merge. The events are discarded. */
   removeAbsentCallers(random: SeededRandom): void {
     this.#removeAbsentCallers({ effects: {}, random });
+  }
+
+  /** Returns false once the service has cancelled or replaced all timers whose commands are missing. */
+  #hasStrandedTimers(): boolean {
+    const stranded = this.#stranded;
+    while (stranded.length > 0 && !isPending(this.snapshot.timers, stranded.at(-1)!)) stranded.pop();
+    return stranded.length > 0;
   }
 
   #runCall(entry: CommandEntry, step: Step): void {

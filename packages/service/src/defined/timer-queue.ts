@@ -1,5 +1,4 @@
 import type { Caller } from "./definition.ts";
-import { operationOf } from "./protocol.ts";
 
 export interface Timer {
   readonly key: string;
@@ -58,14 +57,8 @@ export function unparkTimers(queue: TimerQueue): void {
   for (const timer of queue.parked.splice(0)) if (isPending(queue, timer)) push(queue.heap, timer);
 }
 
-/** Returns the names of the commands that the pending timers will run. */
-export function commandsOfTimers({ byKey }: TimerQueue): Set<string> {
-  const names = new Set<string>();
-  for (const { text } of byKey.values()) names.add(operationOf(text));
-  return names;
-}
-
-function isPending({ byKey }: TimerQueue, timer: Timer): boolean {
+/** Returns false if the timer has run, or has been cancelled or replaced. */
+export function isPending({ byKey }: TimerQueue, timer: Timer): boolean {
   return byKey.get(timer.key) === timer;
 }
 
