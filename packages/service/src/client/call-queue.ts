@@ -154,8 +154,8 @@ export class CallQueue {
 
   /** @throws OutcomeUnknownError if it is too late to repeat the command */
   #textOfAttempt(call: Call): string {
-    const { options, text, operation, isRepeatable } = call.request;
-    if (!isRepeatable) return formatRequest(call.request);
+    const { options, text, operation } = call.request;
+    if (options.key === undefined) return formatRequest(call.request);
     const nowMs = Math.floor(this.timeOfDayMs());
     if (!call.isRepeated || call.firstSentMs === null) {
       call.firstSentMs = nowMs;

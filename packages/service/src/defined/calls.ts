@@ -19,6 +19,10 @@ const MAX_CALL_BYTES = 8 * 1024 * 1024;
 const MAX_QUERIES = 64;
 
 export const SUCCESS: Reply = { kind: "result", text: "" };
+export const NOT_REPEATED: Reply = {
+  kind: "outcomeUnknown",
+  text: "The command may have been applied. It was not repeated, because it may have hung or exhausted the memory of the service's process.",
+};
 const TOO_LARGE: Reply = {
   kind: "unsendable",
   text: "The call has run, but its result cannot be sent. The value is larger than 1 MiB when serialized.",
@@ -58,6 +62,8 @@ export interface Call {
   readonly bytes: number;
   /** True while the state machine is running the call's schema. */
   isValidating: boolean;
+  /** True for a command with an idempotency key, if the service has `requireQuorum`. */
+  readonly isRepeatable: boolean;
   reply: Reply | null;
   next: Call | null;
 }
@@ -66,8 +72,8 @@ export interface Call {
 export interface SentCommand {
   readonly call: Call;
   readonly number: number;
-  /** The command's name if the client may repeat the command after an unknown outcome, and otherwise null. */
-  readonly repeatableName: string | null;
+  /** The result of `repeatIdOf` if the client may repeat the command after an unknown outcome, and otherwise null. */
+  readonly repeatId: string | null;
   /**
    * True if the ring has delivered the command to this node during the round in which it was sent. If that never
    * happens, no node applies the command, because a sender always receives its own messages.
@@ -86,6 +92,8 @@ export class Calls {
   /** The commands that this node has multicast and not answered yet, keyed by command number. */
   readonly commands = new Map<number, SentCommand>();
   nextCommandNumber = 1;
+  /** The `repeatId` of each command that may have hung or exhausted the heap, oldest first. */
+  readonly #suspects = new Set<string>();
   #count = 0;
   #bytes = 0;
   #queries = 0;
@@ -132,12 +140,13 @@ export class Calls {
     this.clients.delete(client.connection);
     // Answer the open calls so that they no longer count towards the limits. The client receives these replies only if
     // the node, rather than the client, is closing the connection.
-    const reply: Reply = { kind: "outcomeUnknown", text: "The connection to the node has been closed." };
-    for (let call = client.first; call !== null; call = call.next) this.answer(call, reply);
+    const text = "The connection to the node has been closed.";
+    for (let call = client.first; call !== null; call = call.next)
+      this.answer(call, { kind: call.isRepeatable ? "repeatable" : "outcomeUnknown", text });
   }
 
-  add(client: Client, id: number, bytes: number): Call {
-    const call: Call = { client, id, bytes, isValidating: false, reply: null, next: null };
+  add(client: Client, id: number, bytes: number, isRepeatable = false): Call {
+    const call: Call = { client, id, bytes, isValidating: false, isRepeatable, reply: null, next: null };
     if (client.last === null) client.first = call;
     else client.last.next = call;
     client.last = call;
@@ -148,13 +157,21 @@ export class Calls {
   /**
    * Registers the command that has just been multicast with the number `nextCommandNumber`, and increments that number.
    */
-  addCommand(call: Call, { options, text }: Request, requireQuorum: boolean): void {
+  addCommand(call: Call, request: Request): void {
     const { client } = call;
     const number = this.nextCommandNumber++;
-    const repeatableName = requireQuorum && options.key !== undefined ? operationOf(text) : null;
-    client.awaited = { call, number, repeatableName, isOrdered: false, queries: [] };
+    const repeatId = call.isRepeatable ? repeatIdOf(request) : null;
+    client.awaited = { call, number, repeatId, isOrdered: false, queries: [] };
     client.hasSentCommands = true;
     this.commands.set(number, client.awaited);
+  }
+
+  /**
+   * Returns true if a client is repeating by itself a command that may have hung or exhausted the heap. Such a client
+   * has lost its connection before it could be told so.
+   */
+  repeatsSuspect(request: Request): boolean {
+    return request.options.firstSentMs !== undefined && this.#suspects.has(repeatIdOf(request));
   }
 
   /**
@@ -204,7 +221,10 @@ export class Calls {
   abandon(mayBeApplied: (command: SentCommand) => boolean, reason: string, suspectName?: string): void {
     const text = `The command may have been applied. ${reason}`;
     for (const command of this.commands.values()) {
-      const isRepeatable = command.repeatableName !== null && command.repeatableName !== suspectName;
+      const { repeatId } = command;
+      const isSuspect = repeatId !== null && operationOf(repeatId) === suspectName;
+      if (isSuspect) this.#noteSuspect(repeatId);
+      const isRepeatable = repeatId !== null && !isSuspect;
       if (mayBeApplied(command))
         this.answer(command.call, { kind: isRepeatable ? "repeatable" : "outcomeUnknown", text });
     }
@@ -228,12 +248,22 @@ export class Calls {
           this.answer(call, refusalOf({ state: "stopped", reason }));
   }
 
+  #noteSuspect(repeatId: string): void {
+    const [oldest] = this.#suspects.add(repeatId);
+    if (this.#suspects.size > MAX_CALLS) this.#suspects.delete(oldest!);
+  }
+
   #account({ id, bytes }: Call, sign: 1 | -1): void {
     this.#count += sign;
     this.#bytes += sign * bytes;
     if (id === REQUEST.query) this.#queries += sign;
     if (Math.min(this.#count, this.#bytes, this.#queries) < 0) invariantViolated("a call is answered twice");
   }
+}
+
+/** Returns a command's name, a space and its idempotency key. */
+function repeatIdOf({ options, text }: Request): string {
+  return `${operationOf(text)} ${options.key}`;
 }
 
 /**

@@ -2,8 +2,9 @@
  * The replies of the commands that had an idempotency key. The table is a part of the replicated state.
  *
  * The table has two generations. New replies go into the current one. Every `KEY_LIFETIME_MS` the previous generation
- * is dropped and the current one takes its place, so a reply is kept for one to two lifetimes. Only the time during
- * which a round is serving counts, so neither an outage nor a jump of the clocks expires a key.
+ * is dropped and the current one takes its place, so a reply is kept for at least one lifetime. It is kept for about two
+ * at most, or up to three if entries are rare, because only an entry can start a generation. Only the time during which
+ * a round is serving counts, so neither an outage nor a jump of the clocks expires a key.
  */
 import { KEY_LIFETIME_MS, type Reply } from "./protocol.ts";
 
@@ -40,9 +41,14 @@ export function isFull(table: ReplyTable | undefined): boolean {
 /** Adds a reply to the table, and returns the table. */
 export function remember(table: ReplyTable | undefined, key: string, { kind, text }: Reply): ReplyTable {
   const result = table ?? { current: new Map(), previous: new Map(), bytes: 0, ageMs: 0 };
-  result.current.set(key, `${kind} ${text}`);
-  result.bytes += KEY_BYTES + key.length + text.length;
+  const stored = `${kind} ${text}`;
+  result.current.set(key, stored);
+  result.bytes += bytesOf(key, stored);
   return result;
+}
+
+function bytesOf(key: string, stored: string): number {
+  return KEY_BYTES + key.length + stored.length;
 }
 
 /** Returns the table after `elapsedMs`, which is the time since the previous entry, or undefined if it is empty. */
@@ -61,10 +67,9 @@ export function mergeTables(
   if (first === undefined || other === undefined) return first ?? other;
   const generation = (name: "current" | "previous") =>
     new Map([...first[name], ...[...other[name]].filter(([key]) => recall(first, key) === null)]);
-  return {
-    current: generation("current"),
-    previous: generation("previous"),
-    bytes: first.bytes + other.bytes,
-    ageMs: Math.min(first.ageMs, other.ageMs),
-  };
+  const current = generation("current");
+  // Both tables have the keys from before the partition, which must count only once.
+  let bytes = 0;
+  for (const [key, stored] of current) bytes += bytesOf(key, stored);
+  return { current, previous: generation("previous"), bytes, ageMs: Math.min(first.ageMs, other.ageMs) };
 }

@@ -1,10 +1,10 @@
 import { invariantViolated } from "@corosync/support";
 import { callerOf, isCallerOn, type Member } from "./caller.ts";
-import type { Call, Client, SentCommand } from "./calls.ts";
+import { type Call, type Client, NOT_REPEATED, type SentCommand } from "./calls.ts";
 import { Commit, START_POSITION } from "./commit.ts";
 import { Confirmations } from "./confirmations.ts";
+import { CopyUpdater } from "./copy-updater.ts";
 import type { Caller } from "./definition.ts";
-import { dropEarlierStates, noteCommand } from "./history.ts";
 import {
   type CommandMessage,
   type Copy,
@@ -69,12 +69,9 @@ export class Serving {
   readonly #ticker: Ticker;
   readonly #confirmations: Confirmations;
   readonly #validations: ValidationQueue;
-  /** True if every node of the cluster is a member of this round, so that no node can have a different state. */
-  readonly #hasAllNodes: boolean;
+  readonly #updater: CopyUpdater;
   /** The number of entries that have been delivered in this round. */
   #delivered = 0;
-  /** The length of the history at the start of the round, or null once all members have stored the round's state. */
-  #earlierHistoryLength: number | null;
   #hasEnded = false;
   #cancelRecordTimer: (() => void) | null = null;
 
@@ -97,9 +94,7 @@ export class Serving {
     this.#validations = new ValidationQueue(round, (call, request) =>
       this.#startCall(call.client, call.id, request, () => call),
     );
-    this.#hasAllNodes =
-      namesAllNodes(plan.voters) && plan.voters.every(({ nodeId }) => round.members.has(nodeId));
-    this.#earlierHistoryLength = copy.history.length;
+    this.#updater = new CopyUpdater(copy, round, plan);
   }
 
   start(): void {
@@ -132,15 +127,18 @@ export class Serving {
    * @param bytes the size of the request
    */
   accept(client: Client, id: number, request: Request, bytes: number): boolean {
-    const register = () => this.round.calls.add(client, id, bytes);
-    if (!this.#validations.mustWait(client, request)) return this.#startCall(client, id, request, register);
-    this.#validations.add(register(), request);
+    const { calls, outline } = this.round;
+    const isRepeatable = id === REQUEST.command && outline.requireQuorum && request.options.key !== undefined;
+    const register = () => calls.add(client, id, bytes, isRepeatable);
+    if (calls.repeatsSuspect(request)) calls.answer(register(), NOT_REPEATED);
+    else if (this.#validations.mustWait(client, request)) this.#validations.add(register(), request);
+    else return this.#startCall(client, id, request, register);
     return true;
   }
 
   /** Returns false, and does not call `register`, if a command cannot be multicast now. */
   #startCall(client: Client, id: number, request: Request, register: () => Call): boolean {
-    const { calls, replica, host, tag, outline } = this.round;
+    const { calls, replica, host, tag } = this.round;
     if (id === REQUEST.query) {
       this.#startQuery(register(), request);
       return true;
@@ -158,7 +156,7 @@ export class Serving {
       seed: drawSeed(host),
     });
     const isSent = host.multicast(MESSAGE.command, header, payload);
-    if (isSent) calls.addCommand(register(), request, outline.requireQuorum);
+    if (isSent) calls.addCommand(register(), request);
     return isSent;
   }
 
@@ -223,27 +221,19 @@ export class Serving {
   /** Called when a member has reported that it has the entries up to `position` on disk. */
   #noteStored(nodeId: number, position: number): void {
     this.#commit.noteStored(nodeId, position);
-    this.#trimHistory();
+    this.#updater.trimHistory(this.#commit.stored.size);
   }
 
   #storedHere(position: number): void {
     this.#commit.storedHere(position);
     if (this.#hasEnded) return;
-    this.#trimHistory();
+    this.#updater.trimHistory(this.#commit.stored.size);
     this.#snapshots.check();
     if (position === START_POSITION) return;
     this.#cancelRecordTimer ??= this.round.host.setTimer(RECORD_DELAY_MS, () => {
       this.#cancelRecordTimer = null;
       this.#saveRecord();
     });
-  }
-
-  /** Drops the members' earlier states from the history, once no member can return to such a state by a crash. */
-  #trimHistory(): void {
-    if (this.#earlierHistoryLength === null || this.#commit.stored.size < this.round.members.size) return;
-    const { history, members } = this.copy;
-    history.unshift(...dropEarlierStates(history.splice(0, this.#earlierHistoryLength), members));
-    this.#earlierHistoryLength = null;
   }
 
   /** Stores the entry that starts the round. The entry counts as stored only together with the record. */
@@ -316,14 +306,6 @@ export class Serving {
     for (const run of own.queries) run();
   }
 
-  #noteLastCommand({ nodeId, incarnation }: Member, number: number): void {
-    const { lastCommands } = this.copy;
-    const last = { nodeId, incarnation, number };
-    const index = lastCommands.findIndex((command) => command.nodeId === nodeId);
-    if (index === -1) lastCommands.push(last);
-    else lastCommands[index] = last;
-  }
-
   #apply(entry: Entry, command?: DeliveredCommand): void {
     const { replica, tasks, calls, outline } = this.round;
     if (replica.copy !== this.copy)
@@ -339,8 +321,8 @@ export class Serving {
       // There were no subscribers when this command was delivered. A client that has subscribed since must not get its
       // events.
       if (isUnwatched) delete effects.events;
-      this.#describeApplied(entry, position, effects);
-      if (command !== undefined) this.#noteLastCommand(command.sender, command.number);
+      this.#updater.noteApplied(entry, position, effects);
+      if (command !== undefined) this.#updater.noteLastCommand(command.sender, command.number);
       if (entry.type === "tick") this.#ticker.tickApplied();
       if (effects.nextTimerMs !== undefined) this.#ticker.tickAt(effects.nextTimerMs);
       if (effects.missingCommands !== undefined)
@@ -364,30 +346,6 @@ export class Serving {
     };
     // With `requireQuorum`, the caller is waiting for this node's disk too.
     tasks.run(entry, applied, isUnwatched && !outline.requireQuorum);
-  }
-
-  /** Updates the description of the copy after an entry has been applied. */
-  #describeApplied(entry: Entry, position: number, effects: Effects): void {
-    const { copy } = this;
-    copy.applied = position;
-    copy.timeMs = Math.max(copy.timeMs, entry.nowMs);
-    if (entry.type === "command") {
-      copy.isRestored = false;
-      copy.isOutdated = false;
-    }
-    if (effects.hasRunMembersChanged || effects.nextTimerMs !== undefined) copy.hasTimers = true;
-    if (entry.type === "command" || this.#countsAsCommand(effects))
-      noteCommand(copy.history, copy.epoch.id, copy.members);
-  }
-
-  /**
-   * Returns true if an entry that is not a client's command must still be counted as a command in the copy's history,
-   * because it ran a timer or callback. history.ts explains the rules.
-   */
-  #countsAsCommand({ hasRunCallback, hasRunMembersChanged }: Effects): boolean {
-    if (this.copy.isRestored) return false;
-    if (hasRunCallback) return true;
-    return hasRunMembersChanged === true && (this.copy.history.length > 0 || this.#hasAllNodes);
   }
 
   /**
