@@ -1,8 +1,10 @@
 /** Classifies objects for the serializer, and rejects every object that could not be restored exactly. */
 import { hasOnlyElements } from "../serializer.ts";
 import { sourceOf } from "../transaction/guard.ts";
-import { propertyKeysOf, store } from "../transaction/guarded-collection.ts";
+import { store } from "../transaction/guarded-collection.ts";
 import { put } from "../transaction/guarded-object.ts";
+import { Mark } from "../transaction/marks.ts";
+import { assertReplicable, refusal } from "../transaction/replicable.ts";
 
 /**
  * The kinds of object that can hold other values. `sparse` is an array with holes, undefined elements or named
@@ -86,8 +88,10 @@ export function containerKindOf(value: object): ContainerKind | undefined {
 }
 
 export function integrityOf(value: object): Integrity | undefined {
-  if (Object.isExtensible(value)) return undefined;
-  if (Object.isFrozen(value)) return "freeze";
+  if (Object.isExtensible(value) || Mark.isOn(value)) return undefined;
+  // V8 calls an empty, sealed array frozen although its length can change, but not if the array is behind a proxy.
+  const canResize = Array.isArray(value) && Object.getOwnPropertyDescriptor(value, "length")?.writable;
+  if (Object.isFrozen(value) && !canResize) return "freeze";
   return Object.isSealed(value) ? "seal" : "preventExtensions";
 }
 
@@ -104,7 +108,7 @@ export function hasKeys(kind: ContainerKind): boolean {
 export function contentsOf(container: object, kind: ContainerKind): unknown[] {
   if (kind === "array") return (sourceOf(container) as unknown[]).slice();
   if (kind !== "map" && kind !== "set") return propertiesOf(sourceOf(container));
-  refuseProperties(container, propertyKeysOf(container as Set<unknown>));
+  refuseProperties(container, Mark.propertyKeysOf(container));
   if (kind === "set") return [...(container as Set<unknown>)];
   const map = container as Map<unknown, unknown>;
   // Preallocate the array. Calls are blocked during this copy, and growing a long array takes longer than filling it.
@@ -121,19 +125,10 @@ function propertiesOf(container: object): unknown[] {
   const contents: unknown[] = [];
   for (const key of Reflect.ownKeys(container)) {
     const property = Object.getOwnPropertyDescriptor(container, key)!;
-    const loss = key === "length" && Array.isArray(container) ? null : lossOf(container, key, property);
-    if (loss !== null) throw refusal(`the property "${String(key)}" ${loss}`);
+    assertReplicable(container, key, property);
     contents.push(key, property.value);
   }
   return contents;
-}
-
-function lossOf(container: object, key: PropertyKey, property: PropertyDescriptor): string | null {
-  if (typeof key === "symbol") return "has a symbol as its key";
-  if (!("value" in property)) return "has a getter or a setter";
-  if (!property.enumerable) return "is not enumerable";
-  const isOrdinary = property.writable && property.configurable;
-  return isOrdinary || !Object.isExtensible(container) ? null : "is not writable or not configurable";
 }
 
 /**
@@ -143,21 +138,17 @@ function lossOf(container: object, key: PropertyKey, property: PropertyDescripto
  */
 export function assertOnlyValue(value: object): void {
   if (ArrayBuffer.isView(value)) {
-    if (!hasOnlyElements(value as Uint8Array) || !Object.isExtensible(value))
+    if (!hasOnlyElements(value as Uint8Array) || integrityOf(value) !== undefined)
       throw refusal(`an instance of ${value.constructor.name} has named properties, or is not extensible`);
     return;
   }
   const isAtStart = value instanceof RegExp && value.lastIndex === 0;
   // A URL keeps its parts under symbols in some versions of Node.
-  const keys = value instanceof URL ? Object.getOwnPropertyNames(value) : Reflect.ownKeys(value);
+  const keys = value instanceof URL ? Object.getOwnPropertyNames(value) : Mark.propertyKeysOf(value);
   refuseProperties(value, isAtStart ? keys.slice(1) : keys);
 }
 
 function refuseProperties(value: object, [key]: readonly PropertyKey[]): void {
   if (key !== undefined)
     throw refusal(`the property "${String(key)}" of an instance of ${value.constructor.name} would be lost`);
-}
-
-function refusal(reason: string): TypeError {
-  return new TypeError(`The value cannot be replicated: ${reason}`);
 }

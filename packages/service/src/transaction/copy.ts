@@ -12,6 +12,7 @@ import {
 import { VALUES } from "../serializer.ts";
 import { guard } from "./guard.ts";
 import { isGuarded } from "./marks.ts";
+import { refusal } from "./replicable.ts";
 
 export interface CopyOptions {
   /** If true, the copies are guarded. */
@@ -41,7 +42,7 @@ export class Copier {
   readonly copyOf = (value: unknown): unknown => {
     const { keepsGuarded, isStrict, resolve } = this.options;
     if (isStrict && (typeof value === "function" || typeof value === "symbol"))
-      throw new TypeError(`The value cannot be replicated: the state cannot hold a ${typeof value}`);
+      throw refusal(`the state cannot hold a ${typeof value}`);
     if (typeof value !== "object" || value === null || (keepsGuarded && isGuarded(value))) return value;
     const source = resolve?.(value) ?? value;
     let copy = this.copies.get(source);

@@ -8,6 +8,7 @@
  */
 import nodeCrypto from "node:crypto";
 import { syncBuiltinESMExports } from "node:module";
+import nodeTimers from "node:timers";
 import { plainCopyOf } from "./copy.ts";
 import type { SeededRandom } from "./seeded-random.ts";
 
@@ -26,6 +27,9 @@ interface Replacement {
   original?: unknown;
   wrapper?: unknown;
 }
+
+const TIMERS = ["setTimeout", "setInterval", "setImmediate"];
+const USE_TIMERS = "Use timers.set() from the function's context.";
 
 let agreed: Agreed | null = null;
 let globals: readonly Replacement[] | null = null;
@@ -82,7 +86,6 @@ function globalReplacements(): Replacement[] {
   const useDate = "Use Date.now(), which returns the agreed time.";
   const temporalNow: object = Reflect.get(globalThis, "Temporal")?.Now ?? {};
   const temporalKeys = ["instant", "plainDateISO", "plainDateTimeISO", "plainTimeISO", "zonedDateTimeISO"];
-  const timers = ["setTimeout", "setInterval", "setImmediate", "queueMicrotask"];
   return [
     replacing(globalThis, "Date", wrapDate),
     replacing(Date.prototype, "constructor", wrapDate),
@@ -95,7 +98,7 @@ function globalReplacements(): Replacement[] {
       "structuredClone",
       (original) => (value, options) => original(plainCopyOf(value), options),
     ),
-    ...refused(globalThis, "", timers, "Use timers.set() from the function's context."),
+    ...refused(globalThis, "", [...TIMERS, "queueMicrotask"], USE_TIMERS),
     ...refused(globalThis, "", ["fetch"], "Emit an event, and let a program act on it."),
     ...refused(performance, "performance.", ["now"], useDate),
     ...refused(process.hrtime, "process.hrtime.", ["bigint"], useDate),
@@ -104,7 +107,7 @@ function globalReplacements(): Replacement[] {
   ];
 }
 
-function cryptoReplacements(): Replacement[] {
+function moduleReplacements(): Replacement[] {
   const generators = ["generateKey", "generateKeyPair", "generatePrime"].flatMap((key) => [
     key,
     `${key}Sync`,
@@ -124,6 +127,7 @@ function cryptoReplacements(): Replacement[] {
     }),
     ...refused(nodeCrypto, "crypto.", ["randomFill"], "Use crypto.randomFillSync()."),
     ...refused(nodeCrypto, "crypto.", generators, "Let the caller pass the value as an argument."),
+    ...refused(nodeTimers, "", TIMERS, USE_TIMERS),
   ];
 }
 
@@ -147,10 +151,10 @@ function install(replacement: Replacement): boolean {
   return true;
 }
 
-/** The wrappers of `node:crypto` stay in place, because updating a module's named exports is slow. */
+/** The wrappers in Node's modules stay in place, because updating a module's named exports is slow. */
 function prepareGlobals(): readonly Replacement[] {
   if (globals !== null) return globals;
-  for (const replacement of cryptoReplacements()) install(replacement);
+  for (const replacement of moduleReplacements()) install(replacement);
   syncBuiltinESMExports();
   globals = globalReplacements();
   return globals;

@@ -9,7 +9,7 @@
  * added keys d and b. An iteration yields a and c from the map, and then d and b from the draft.
  */
 import { GuardedIterator, leaves, watch } from "./guarded-leaf.ts";
-import { isNew, Mark } from "./marks.ts";
+import { isNew, Mark, type Overrides, overridesOf } from "./marks.ts";
 import { type PendingChange, WriteLog } from "./write-log.ts";
 
 type AnyMap = Map<unknown, unknown>;
@@ -102,23 +102,31 @@ function keeps(collection: Collection, key: unknown): boolean {
 class CollectionIterator extends GuardedIterator {
   readonly #collection: Collection;
   readonly #kind: "keys" | "values" | "entries";
-  #entries: Iterator<Entry>;
+  /** The built-in iterator, which is faster and will do until the collection has a draft, and the number of its steps. */
+  #builtIn: Iterator<unknown> | null;
+  #steps = 0;
+  #entries: Iterator<Entry> | null = null;
   #isAtAdded = false;
 
   constructor(collection: Collection, kind: "keys" | "values" | "entries") {
     super();
-    const draft = draftOf(collection);
     this.#collection = collection;
     this.#kind = kind;
-    this.#entries =
-      draft !== undefined && draft.deleted.size > DELETED_KEYS_MANY
-        ? draft.entriesAfterDeleted()
-        : builtInOf(collection).entries.call(collection);
+    this.#builtIn = leaves.exist ? null : builtInOf(collection)[kind].call(collection);
   }
 
   next(): IteratorResult<unknown> {
     // The function may have changed the collection since the previous step.
     const draft = this.#isAtAdded ? undefined : draftOf(this.#collection);
+    if (this.#builtIn === null || draft !== undefined) return this.#nextWith(draft);
+    const step = this.#builtIn.next();
+    if (step.done) this.#isAtAdded = true;
+    else this.#steps++;
+    return step;
+  }
+
+  #nextWith(draft: Draft | undefined): IteratorResult<unknown> {
+    this.#entries ??= this.#remainingEntries(draft);
     let step = this.#entries.next();
     if (draft !== undefined) {
       while (!step.done && !draft.isCleared && draft.deleted.has(step.value[0])) step = this.#entries.next();
@@ -136,6 +144,15 @@ class CollectionIterator extends GuardedIterator {
     if (this.#kind === "keys") return { done: false, value: watch(entry[0]) };
     if (this.#kind === "values") return { done: false, value: watch(entry[1]) };
     return { done: false, value: [watch(entry[0]), watch(entry[1])] };
+  }
+
+  #remainingEntries(draft: Draft | undefined): Iterator<Entry> {
+    this.#builtIn = null;
+    if (this.#steps === 0 && draft !== undefined && draft.deleted.size > DELETED_KEYS_MANY)
+      return draft.entriesAfterDeleted();
+    const entries = builtInOf(this.#collection).entries.call(this.#collection);
+    for (let step = 0; step < this.#steps; step++) entries.next();
+    return entries;
   }
 }
 
@@ -156,8 +173,9 @@ const SHARED_METHODS = {
   values: iterator("values"),
   entries: iterator("entries"),
   forEach(this: Collection, callback: Callback, self?: unknown): void {
-    if (isUnchanging()) builtInOf(this).forEach.call(this, callback, self);
-    else for (const entry of this.entries()) callback.call(self, entry[1], entry[0], this);
+    const visit = (value: unknown, key: unknown) => callback.call(self, watch(value), watch(key), this);
+    builtInOf(this).forEach.call(this, (value, key) => draftOf(this)?.hides(key) || visit(value, key));
+    draftOf(this)?.added.forEach(visit);
   },
   has(this: Collection, key: unknown): boolean {
     return keeps(this, key) || draftOf(this)?.added.has(key) === true;
@@ -225,35 +243,16 @@ function size(this: Collection): number {
   return draft === undefined ? own : (draft.isCleared ? 0 : own - draft.deleted.size) + draft.added.size;
 }
 
-/** Returns the overrides for the methods that this version of Node has. Getters take no memory in each instance. */
-function overridesOf(prototype: object, methods: object): [PropertyKey, PropertyDescriptor][] {
+/** Returns the overrides for the methods that this version of Node has. */
+function overridesFor(prototype: object, methods: object): Overrides {
   const all: Record<PropertyKey, unknown> = { ...SHARED_METHODS, ...methods };
   const names = Reflect.ownKeys(all).filter((name) => name in prototype);
-  const getterOf = (method: unknown): PropertyDescriptor => ({ get: () => method });
-  return [
-    ["size", { get: size }],
-    ...names.map((name): [PropertyKey, PropertyDescriptor] => [name, getterOf(all[name])]),
-  ];
+  return new Map([["size", { get: size }], ...overridesOf(names.map((name) => [name, all[name]]))]);
 }
 
-const MAP_OVERRIDES = overridesOf(Map.prototype, MAP_METHODS);
-const SET_OVERRIDES = overridesOf(Set.prototype, SET_METHODS);
-
-function overridesFor(collection: Collection): [PropertyKey, PropertyDescriptor][] {
-  return collection instanceof Map ? MAP_OVERRIDES : SET_OVERRIDES;
-}
+const MAP_OVERRIDES = overridesFor(Map.prototype, MAP_METHODS);
+const SET_OVERRIDES = overridesFor(Set.prototype, SET_METHODS);
 
 export function guardCollection(collection: Collection): object {
-  for (const [name, override] of overridesFor(collection)) Object.defineProperty(collection, name, override);
-  return new Mark(collection, false);
-}
-
-/** Returns the keys of a collection's properties, without those of its guard. */
-export function propertyKeysOf(collection: Collection): PropertyKey[] {
-  const keys = Reflect.ownKeys(collection);
-  if (!Mark.isOn(collection)) return keys;
-  const overrides = overridesFor(collection);
-  return keys.length === overrides.length
-    ? []
-    : keys.filter((key) => !overrides.some(([name]) => name === key));
+  return new Mark(collection, collection instanceof Map ? MAP_OVERRIDES : SET_OVERRIDES);
 }

@@ -1,5 +1,5 @@
 /**
- * Guards the *leaves* of a state: dates, regular expressions, URLs and binary data.
+ * Guards the *leaves* of a state: regular expressions, URLs and binary data.
  *
  * A proxy cannot stand in for such an object, because Node's functions accept only the real one. So the containers
  * report each leaf that a function reads, and the log keeps the leaf's original contents. Reading a `Buffer` therefore
@@ -13,7 +13,7 @@ export const leaves = { exist: false };
 
 export function guardLeaf(leaf: object): object {
   leaves.exist = true;
-  return new Mark(leaf, true);
+  return new Mark(leaf, null);
 }
 
 /** Called with each value that a function reads from the state. Returns the same value. */
@@ -35,7 +35,6 @@ export function restoreLeaves(log: WriteLog): boolean {
       continue;
     hasChanged = true;
     if (typeof contents === "object") (original as Buffer).copy(contents);
-    else if (leaf instanceof Date) leaf.setTime(original as number);
     else if (leaf instanceof URL) leaf.href = original as string;
     else (leaf as RegExp).lastIndex = original as number;
   }
@@ -44,7 +43,6 @@ export function restoreLeaves(log: WriteLog): boolean {
 
 /** Returns the part of a leaf that can change. The bytes of binary data are not copied. */
 function contentsOf(leaf: object): Buffer | number | string {
-  if (leaf instanceof Date) return leaf.getTime();
   if (ArrayBuffer.isView(leaf)) return Buffer.from(leaf.buffer, leaf.byteOffset, leaf.byteLength);
   if (leaf instanceof ArrayBuffer) return Buffer.from(leaf);
   return leaf instanceof URL ? leaf.href : Number((leaf as RegExp).lastIndex);

@@ -6,6 +6,7 @@
  */
 import { watch } from "./guarded-leaf.ts";
 import { isNew, revealTarget, targetOf } from "./marks.ts";
+import { assertReplicable } from "./replicable.ts";
 import { type PendingChange, WriteLog } from "./write-log.ts";
 
 export type Target = Record<PropertyKey, unknown>;
@@ -104,13 +105,17 @@ export function writeTraps(
       // The receiver is another object if that object inherits from the state's object.
       if (targetOf(receiver) !== target) return Reflect.set(target, key, value, receiver);
       if (key === "__proto__" && key in target && !Object.hasOwn(receiver, key)) refusePrototype();
+      if (typeof key === "symbol") assertReplicable(target, key, {});
       write(WriteLog.forWrite(), target, key, value);
       return true;
     },
     defineProperty(target, key, descriptor) {
       const log = WriteLog.forWrite();
-      const { value, writable, enumerable, configurable } = descriptor;
-      if ("value" in descriptor && writable && enumerable && configurable && Object.isExtensible(target)) {
+      const old = isHidden(target, key) ? undefined : Object.getOwnPropertyDescriptor(target, key);
+      const property = { ...old, ...descriptor };
+      const { value } = property;
+      assertReplicable(target, key, property);
+      if (property.writable && Object.isExtensible(target)) {
         write(log, target, key, value);
         return true;
       }

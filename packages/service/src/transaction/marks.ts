@@ -25,21 +25,42 @@ function existing(value: object): object {
   return value;
 }
 
-/** An invisible mark on a guarded object that has no proxy: a collection, or a leaf such as a date. */
-export class Mark extends (existing as unknown as new (value: object) => object) {
-  readonly #isLeaf: boolean;
+/** The non-enumerable properties that override the methods of a collection or a date. */
+export type Overrides = ReadonlyMap<PropertyKey, PropertyDescriptor>;
 
-  constructor(value: object, isLeaf: boolean) {
+/** Returns the overrides for some methods. They are getters, because a getter takes no memory in each instance. */
+export function overridesOf(methods: readonly (readonly [PropertyKey, unknown])[]): Overrides {
+  return new Map(methods.map(([name, method]) => [name, { get: () => method }]));
+}
+
+/**
+ * An invisible mark on a guarded object that has no proxy: a collection, a date, or a leaf such as a buffer. Such an
+ * object is not extensible, because nothing could undo or replicate a mistake such as `map[key] = value`.
+ */
+export class Mark extends (existing as unknown as new (value: object) => object) {
+  readonly #overrides: Overrides | null;
+
+  /** @param overrides the properties that the object gets, or null for a leaf */
+  constructor(value: object, overrides: Overrides | null) {
     super(value);
-    this.#isLeaf = isLeaf;
+    this.#overrides = overrides;
+    overrides?.forEach((override, name) => void Object.defineProperty(value, name, override));
+    Object.preventExtensions(value);
   }
 
   static isOn(value: object): boolean {
-    return #isLeaf in value;
+    return #overrides in value;
   }
 
   static isOnLeaf(value: object): boolean {
-    return targetOf(value) === null && #isLeaf in value && value.#isLeaf;
+    return targetOf(value) === null && #overrides in value && value.#overrides === null;
+  }
+
+  /** Returns the keys of an object's properties, without its overrides. */
+  static propertyKeysOf(value: object): PropertyKey[] {
+    const overrides = #overrides in value ? value.#overrides : null;
+    const keys = Reflect.ownKeys(value);
+    return keys.length === overrides?.size ? [] : keys.filter((key) => !overrides?.has(key));
   }
 }
 

@@ -17,7 +17,7 @@ export class WriteLog {
 
   /** The pending change of each container that has one. */
   readonly pending = new Map<object, PendingChange>();
-  /** The original contents of each leaf, such as a date, that the function has read; see guarded-leaf.ts. */
+  /** The original contents of each leaf, such as a buffer, that the function has read; see guarded-leaf.ts. */
   readonly leaves = new Map<object, unknown>();
   /** For each target with a change that cannot be undone, such as `Object.freeze`, a copy from before that change. */
   readonly preserved = new Map<object, object>();

@@ -1,0 +1,141 @@
+import { inspect, isDeepStrictEqual } from "node:util";
+import { describe, expect, it } from "vitest";
+import { deserialize, serialize } from "../defined/state-slices.ts";
+import { guardedCopyOf } from "./copy.ts";
+import { readOnly, Transaction } from "./transaction.ts";
+
+function sample() {
+  return {
+    map: new Map<unknown, unknown>([
+      ["a", 1],
+      ["b", 2],
+      ["c", 3],
+    ]),
+    set: new Set([1]),
+    list: [3, 1, 2] as unknown[],
+    object: { a: 1, b: 2 } as Record<PropertyKey, unknown>,
+    date: new Date(5),
+    bytes: Buffer.from("abc"),
+    url: new URL("https://example.org/?a=1"),
+    pattern: /a/g,
+  };
+}
+type State = ReturnType<typeof sample>;
+
+function guarded<T extends object>(state: T): { state: T } {
+  return { state: guardedCopyOf(state) as T };
+}
+
+function run<T extends object>(holder: { state: T }, command: (state: T) => unknown): void {
+  const transaction = new Transaction(holder);
+  try {
+    command(holder.state);
+    transaction.commit();
+  } catch (error) {
+    transaction.rollBack();
+    throw error;
+  }
+}
+
+function failAfter<T extends object>(holder: { state: T }, change: (state: T) => unknown): void {
+  const command = (state: T) => {
+    change(state);
+    throw new Error("refused");
+  };
+  expect(() => run(holder, command)).toThrow("refused");
+}
+
+it("a deleted key returns to its position in a Map and in an object", () => {
+  const holder = guarded(sample());
+  failAfter(holder, ({ map, object }) => [map.delete("a"), map.set("a", 9), delete object["a"]]);
+  expect([...holder.state.map.keys()]).toEqual(["a", "b", "c"]);
+  expect(Object.keys(holder.state.object)).toEqual(["a", "b"]);
+});
+
+it("a rollback keeps the objects of the state, instead of copying them", () => {
+  const holder = guarded(sample());
+  const before = { state: holder.state, ...holder.state };
+  failAfter(holder, ({ map, list, date }) => [map.clear(), list.sort(), date.setTime(0)]);
+  for (const [key, value] of Object.entries({ state: holder.state, ...holder.state }))
+    expect(value).toBe(Reflect.get(before, key));
+});
+
+it("a value that one command has stored is guarded in the next command", () => {
+  const holder = guarded({ orders: [] as { items: string[] }[] });
+  const template = { items: ["tea"] };
+  run(holder, ({ orders }) => orders.push(template));
+  failAfter(holder, ({ orders }) => orders[0]!.items.push("cake"));
+  run(holder, ({ orders }) => orders[0]!.items.push("milk"));
+  expect(holder.state.orders).toEqual([{ items: ["tea", "milk"] }]);
+  expect(template).toEqual({ items: ["tea"] });
+});
+
+it("a loop that keeps deleting the first key of a Map sees each key once", () => {
+  const keys = Array.from({ length: 300 }, (_, key) => key);
+  const holder = guarded({ queue: new Map(keys.map((key) => [key, key])) });
+  const taken: number[] = [];
+  failAfter(holder, ({ queue }) => {
+    queue.set(300, 300);
+    while (queue.size > 0) queue.delete(taken[taken.push(queue.values().next().value!) - 1]!);
+  });
+  expect(taken).toEqual([...keys, 300]);
+  expect([...holder.state.queue.keys()]).toEqual(keys);
+});
+
+it("a change of more elements than a call can take as arguments is undone", () => {
+  const list = Array.from({ length: 200_000 }, (_, index) => index);
+  const holder = guarded({ list });
+  failAfter(holder, (state) => state.list.splice(1));
+  expect(isDeepStrictEqual(holder.state.list.slice(), list)).toBe(true);
+});
+
+describe.each<[string, (state: State) => unknown]>([
+  ["Date", ({ date }) => date.setUTCMonth(3)],
+  ["Buffer", ({ bytes }) => bytes.write("x")],
+  ["Buffer, through a view", ({ bytes }) => bytes.subarray(1).fill(0)],
+  ["URL", ({ url }) => url.searchParams.set("a", "2")],
+  ["RegExp", ({ pattern }) => pattern.exec("aa")],
+])("a change of a %s", (_, change) => {
+  it("is undone", () => {
+    const holder = guarded(sample());
+    failAfter(holder, change);
+    expect(serialize(holder.state)).toBe(serialize(sample()));
+  });
+
+  it("fails in a query", () => {
+    const { state } = guarded(sample());
+    expect(() => readOnly(state, () => change(state))).toThrow("A query must not change the state.");
+    expect(serialize(state)).toBe(serialize(sample()));
+  });
+});
+
+it.each<[string, (state: State) => unknown, string]>([
+  ["a function", ({ list }) => list.push({ f() {} }), "cannot hold a function"],
+  ["an instance of a class", ({ map }) => map.set("a", new (class Seat {})()), "an instance of Seat"],
+  ["a promise", ({ object }) => (object["p"] = Promise.resolve()), "an instance of Promise"],
+  ["a symbol as a key", ({ object }) => (object[Symbol.iterator] = 1), "has a symbol as its key"],
+  ["a getter", ({ object }) => Object.defineProperty(object, "a", { get: () => 1 }), "has a getter"],
+  ["a hidden property", ({ list }) => Object.defineProperty(list, "x", { value: 1 }), "is not enumerable"],
+  ["a property of a Map", ({ map }) => Object.assign(map, { key: 1 }), "Cannot add property key"],
+  ["a property of a Date", ({ date }) => Object.assign(date, { key: 1 }), "Cannot add property key"],
+  ["a property of a Buffer", ({ bytes }) => Object.assign(bytes, { key: 1 }), "Cannot add property key"],
+  ["a prototype", ({ object }) => Reflect.set(object, "__proto__", {}), "Use a Map"],
+])("a command that stores %s fails, and has no effect", (_, store, message) => {
+  const holder = guarded(sample());
+  expect(() => run(holder, (state) => [state.set.add(2), store(state)])).toThrow(message);
+  expect(serialize(holder.state)).toBe(serialize(sample()));
+});
+
+it("a reference that outlives its command cannot change the state", () => {
+  const { state } = guarded(sample());
+  for (const change of [() => state.list.pop(), () => state.map.clear(), () => state.date.setTime(0)])
+    expect(change).toThrow("only while a command or callback is running");
+});
+
+it("a guarded state looks like a plain one, and a copy of it is an ordinary value", () => {
+  const { state } = guarded(sample());
+  expect(isDeepStrictEqual(state, sample())).toBe(true);
+  expect(inspect(state)).toBe(inspect(sample()));
+  expect(JSON.stringify(state)).toBe(JSON.stringify(sample()));
+  expect(Object.values(deserialize(serialize(state)) as State).every(Object.isExtensible)).toBe(true);
+});
