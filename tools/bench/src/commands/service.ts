@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { resolve } from "node:path";
 import { createLab, integer, type Lab, list, oneOf } from "@corosync/lab";
 import { benchCommand, inTurns, secondsOption } from "../bench-command.ts";
@@ -9,7 +10,7 @@ import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
 
 const built = (file: string) => resolve(import.meta.dirname, "../../dist", file);
 const ROOT = resolve(import.meta.dirname, "../../../..");
-const PARTS = ["commands", "waiting", "large-state"] as const;
+const PARTS = ["commands", "waiting", "state", "large-state"] as const;
 const CLIENTS = [
   { column: "commands", program: built("defined-service/command-bench.js") },
   { column: "messages of a group", program: built("cpg-bench.js") },
@@ -28,7 +29,7 @@ export const serviceCommand = benchCommand(
   )
   .addOption(secondsOption())
   .option("--parts <parts>", "what to measure", list(oneOf(...PARTS)), [...PARTS])
-  .option("--beside <checkout>", "also measure waiting callers and the large state with this built checkout")
+  .option("--beside <checkout>", "also measure all parts except the commands with this built checkout")
   .action(async ({ parts, beside, ...options }) => {
     if (parts.includes("commands")) await compareWithGroup(options);
     const checkouts = new Map([["ours", ROOT]]);
@@ -41,12 +42,22 @@ export const serviceCommand = benchCommand(
         rates.push(...(await measureWaitingCallers(source, column, options.seconds)));
       console.log(formatTable(sampleCells("calls a second", rates, "first"), options.markdown));
     }
+    if (parts.includes("state")) {
+      const costs = [...inTurns(options.rounds, [...checkouts])].flatMap(measureState);
+      console.log(formatTable(sampleCells("a state of 100,000 entries", costs, "first"), options.markdown));
+    }
     if (!parts.includes("large-state")) return;
     const samples: Sample[] = [];
     for (const [column, checkout] of inTurns(options.rounds, [...checkouts]))
       samples.push(...(await measureLargeState(checkout, column)));
     console.log(formatTable(sampleCells("a state of 40 MB", samples, "first"), options.markdown));
   });
+
+function measureState([column, checkout]: [string, string]): Sample[] {
+  const args = ["--expose-gc", built("defined-service/state-bench.js"), checkout];
+  const rows: Record<string, number> = JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8" }));
+  return Object.entries(rows).map(([row, value]) => ({ row, column, value }));
+}
 
 async function compareWithGroup(options: {
   sizes: number[];
