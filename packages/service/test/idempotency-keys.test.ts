@@ -1,8 +1,19 @@
+import { csErrorCode } from "@corosync/ipc/internal";
 import { describe, expect, it } from "vitest";
-import { KEY_LIFETIME_MS, RETRY_WINDOW_MS } from "../src/defined/protocol.ts";
+import { encodeCall } from "../src/client/call-codec.ts";
+import {
+  formatRequest,
+  KEY_LIFETIME_MS,
+  REPLY_CODES,
+  REQUEST,
+  RETRY_WINDOW_MS,
+} from "../src/defined/protocol.ts";
+import { serialize } from "../src/defined/state-slices.ts";
 import { OutcomeUnknownError } from "../src/index.ts";
 import type { Activity } from "../src/internal.ts";
+import { responseError } from "../src/message-header.ts";
 import { BankRing, onAllNodes, outcomeOf, RESTART_MS, turns, unite, watch } from "./bank-ring.ts";
+import { connect } from "./direct-calls.ts";
 
 const key = (idempotencyKey: string) => ({ idempotencyKey });
 
@@ -147,7 +158,7 @@ async function recover(ring: BankRing): Promise<void> {
 }
 
 describe("with requireQuorum, the client repeats a command that has a key", () => {
-  it("after the node has closed the connection, and keeps the order of its calls", async () => {
+  it("after the connection is lost, and keeps the order of its calls", async () => {
     const ring = BankRing.of();
     const { teller, reconnect } = ring.connect(1);
     const { calls } = await held(ring, () => ["a", "b"].map((line) => teller.add(line, key(line))));
@@ -206,6 +217,16 @@ describe("with requireQuorum, the client repeats a command that has a key", () =
     await recover(ring);
     expect(await Promise.all(calls)).toEqual([expect.any(OutcomeUnknownError), 1]);
   });
+});
+
+it("a node that closes a connection lets the client repeat only the commands that have a key", () => {
+  const client = connect(BankRing.of(), 1);
+  for (const options of [{ key: "a" }, {}])
+    client.ask(encodeCall(REQUEST.command, formatRequest({ options, text: `add ${serialize("a")}` }), "add"));
+  client.close();
+  expect(client.responses.map((response) => responseError(response.copy()))).toEqual(
+    [REPLY_CODES.repeatable, REPLY_CODES.outcomeUnknown].map((name) => csErrorCode(name)),
+  );
 });
 
 describe("the client does not repeat a command", () => {
@@ -279,8 +300,9 @@ describe("the client does not repeat a command", () => {
       const { ring, attempts } = faultyRing();
       const call = watch(ring.teller(1).add("a", key("a")));
       await turns();
+      expect(call.outcome).toBeInstanceOf(OutcomeUnknownError);
       await recover(ring);
-      expect([call.outcome, attempts]).toEqual([expect.any(OutcomeUnknownError), [1, 2, 3]]);
+      expect(attempts).toEqual([1, 2, 3]);
       expect(await ring.allLines()).toEqual(onAllNodes([]));
     });
 
