@@ -33,6 +33,8 @@ const OPTIONS: OptionSchemas<ServiceSimulation<unknown, unknown>> = {
  * injects random partitions, crashes, pauses and packet loss, cuts the power of all nodes once, and kills callers. A
  * crash loses or tears the node's unfinished write. The option `faults` specifies the faults instead.
  *
+ * In a command, `Date` gives the virtual time, and random values derive from the run's seed.
+ *
  * @example
  * ```ts
  * import assert from "node:assert/strict";
@@ -62,9 +64,10 @@ const OPTIONS: OptionSchemas<ServiceSimulation<unknown, unknown>> = {
  *   before the service has started on all nodes, or while its node is down.
  * @throws Error that names the seed, if a run fails. A run fails in any of these cases:
  * - `operate` or a check fails.
- * - The nodes' states differ, or a query changes the state.
- * - The service throws a TypeError or a similar programming error, or returns a promise.
- * - The service uses a clock, a timer or random numbers of its own.
+ * - The nodes' states differ, for example because a command depends on a variable of its module.
+ * - The service throws a TypeError or a similar programming error. That includes the errors with which the library
+ *   refuses a promise as a result, a write in a query, or a call of `setTimeout`.
+ * - A timer, a callback, `merge` or an upgrade throws any error.
  * - A node reports a loss of acknowledged commands, although no disk was lost.
  * - After the faults have ended, a node does not resume serving, or a call is never answered.
  * @throws Error if not a single call of `operate` has succeeded after all runs

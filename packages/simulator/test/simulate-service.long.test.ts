@@ -145,6 +145,47 @@ it("a service may store a constant of its module", async () => {
   await simulateService(service, { seeds: [7], operate: (client) => client.signUp() });
 });
 
+describe("a service that uses the clock and random values, and throws after a change", () => {
+  const service = defineService({
+    name: "draws",
+    id: 20,
+    requireQuorum: true,
+    initial: () => ({ draws: [] as string[] }),
+    commands: {
+      draw({ draws }, isRefused: boolean) {
+        draws.push(isRefused ? "refused" : `${Date.now()} ${Math.random()} ${crypto.randomUUID()}`);
+        if (isRefused) throw new Error("refused");
+      },
+    },
+  });
+
+  async function drawsOf(seed: number): Promise<string[]> {
+    let result: string[] = [];
+    await simulateService(service, {
+      seeds: [seed],
+      nodeCount: 3,
+      durationMs: 3000,
+      faults: [{ kind: "blackout", atMs: 2500, forMs: 100 }],
+      operate: (client, random) => client.draw(random.chance(0.3)),
+      // A check gets a copy, so this change does not make the nodes differ.
+      check: ({ draws }) => expect(draws.splice(0)).not.toContain("refused"),
+      checkAtEnd({ draws }) {
+        result = draws;
+      },
+    });
+    return result;
+  }
+
+  it("passes, and gets the same values whenever a seed is repeated", async () => {
+    const draws = await drawsOf(1);
+    expect(draws.length).toBeGreaterThan(5);
+    expect(await drawsOf(1)).toEqual(draws);
+    const ids = draws.map((draw) => draw.split(" ")[2]);
+    expect(new Set(ids).size).toBe(ids.length);
+    expect((await drawsOf(2))[0]).not.toContain(ids[0]);
+  });
+});
+
 describe("simulateService fails with the seed", () => {
   interface Counter {
     value: number;
@@ -178,18 +219,14 @@ describe("simulateService fails with the seed", () => {
     [
       "a command throws a TypeError",
       { inCommand: pushToMissing },
-      /the command suspect threw TypeError.*seeds: \[7\]/s,
-    ],
-    [
-      "a command changes the state and then throws",
-      { inCommand: (state) => [state.value++, refuse()] },
-      'the command suspect has changed the state and then thrown "Error: refused"',
+      /The command suspect failed: .*push.*throw a plain Error.*seeds: \[7\]/s,
     ],
     ["a command returns a promise", { inCommand: () => Promise.resolve() }, "returned a promise"],
-    ["a command reads the clock", { inCommand: () => Date.now() }, "calls Date.now()"],
-    ["a command makes a date of the present", { inCommand: () => new Date() }, "calls new Date()"],
-    ["a command sets a real timer", { inCommand: () => setTimeout(refuse, 1) }, "calls setTimeout()"],
-    ["a command uses random numbers", { inCommand: () => Math.random() }, "calls Math.random()"],
+    [
+      "a command sets a real timer",
+      { inCommand: () => setTimeout(refuse, 1) },
+      "setTimeout() cannot be called",
+    ],
     [
       "a command uses a variable of its module",
       { inCommand: (state) => (state.value = outside++) },
@@ -211,28 +248,15 @@ describe("simulateService fails with the seed", () => {
       { inCommand: (_, { timers }) => timers.set("a", 1, "nxet") },
       'cannot run "nxet"',
     ],
-    [
-      "a query changes the state",
-      { inQuery: (state) => state.value++ },
-      "the query read has changed the state",
-    ],
-    ["a query throws a TypeError", { inQuery: pushToMissing }, "the query read threw TypeError"],
+    ["a query changes the state", { inQuery: (state) => state.value++ }, /The query read failed: .*state/],
+    ["a query throws a TypeError", { inQuery: pushToMissing }, /The query read failed: .*push/],
     ["callerLeft throws", { callerLeft: refuse }, "callerLeft failed: refused"],
     [
       "membersChanged changes the state and then throws",
       { membersChanged: (state) => void [state.value++, refuse()] },
       "membersChanged failed: refused",
     ],
-    [
-      "membersChanged throws a TypeError",
-      { membersChanged: pushToMissing },
-      "membersChanged threw TypeError",
-    ],
-    [
-      "membersChanged reads the clock",
-      { membersChanged: () => Date.now() },
-      "membersChanged calls Date.now()",
-    ],
+    ["membersChanged throws a TypeError", { membersChanged: pushToMissing }, /membersChanged failed: .*push/],
     [
       "membersChanged uses a variable of its module",
       { membersChanged: (state) => (state.value = outside++) },

@@ -15,6 +15,7 @@ import {
   LOSS_NOTICE,
   type Machine,
   outlineOf,
+  plainCopyOf,
   type Task,
 } from "@corosync/service/internal";
 import { checkArgument, NOT_NEGATIVE } from "@corosync/support";
@@ -59,11 +60,12 @@ export interface ServiceSimulation<State, Client, Told = undefined> {
    * Checks an invariant of the service's state, and throws if the state is invalid. Called after each change of the
    * state or of the nodes that share it.
    *
+   * @param state a copy of the state
    * @param members the ids of the nodes that share this state, in ascending order
    */
   check?(state: State, members: readonly number[]): void;
   /**
-   * Checks the state at the end of a run, and throws if it is invalid. Called when the faults have ended and all
+   * Checks a copy of the state at the end of a run, and throws if it is invalid. Called when the faults have ended and all
    * callers have disconnected.
    */
   checkAtEnd?(state: State): void;
@@ -148,7 +150,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
       (state, members) => {
         if (members.length === this.#cluster.ids.length)
           this.servedAtMs ??= this.#cluster.context.scheduler.nowMs;
-        options.check?.(state as State, members);
+        options.check?.(plainCopyOf(state) as State, members);
       },
       (error) => {
         // The first nodes make their initial states before the run has begun.
@@ -259,7 +261,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     await requireSoon(() =>
       this.#checker.latest?.callers.size ? "a caller that has gone is still known" : undefined,
     );
-    this.options.checkAtEnd?.(this.#checker.latest?.state as State);
+    this.options.checkAtEnd?.(plainCopyOf(this.#checker.latest?.state) as State);
   }
 
   get #reasonKey(): string {
@@ -344,8 +346,11 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     const program = {
       node,
       connection,
-      client: createDefinedClient(definition, connector, (ms, expired) =>
-        this.#setTimer(ms, expired),
+      client: createDefinedClient(
+        definition,
+        connector,
+        (ms, expired) => this.#setTimer(ms, expired),
+        () => this.#cluster.context.scheduler.nowMs,
       ) as Client,
     };
     this.#programs.add(program);
