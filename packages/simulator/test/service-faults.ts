@@ -13,6 +13,9 @@ const HANGING_SHARE = { command: 0.01, timer: 0.1 };
 const MEAN_DISK_FAULT_INTERVAL_MS = 2500;
 /** Longer than a node waits for its disk before it withdraws. */
 const LONG_STALL_MS = 17_000;
+/** Long enough for the other nodes to form a ring and acknowledge commands. */
+const PAUSE_MS = 1200;
+const PAUSE_INTERVAL_MS = 4000;
 const POLL_MS = 5;
 
 /** The faults of a service itself: killed processes, hanging commands and timers, bad disks, and stops of all nodes. */
@@ -25,11 +28,16 @@ export class ServiceFaults {
   #injector!: FaultInjector;
   /** The time from which the next answer causes a power cut. */
   #powerCutFromMs: number;
+  #pauseFromMs = 0;
   #hasEnded = false;
 
   constructor(readonly run: { readonly seed: number; readonly durationMs: number }) {
     this.#random = new SeededRandom(run.seed ^ 0xfa17);
     this.#powerCutFromMs = run.durationMs * (0.1 + 0.4 * this.#random.next());
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded;
   }
 
   /** Returns a runner whose state machine is killed from time to time. */
@@ -72,6 +80,15 @@ export class ServiceFaults {
     if (nowMs < this.#powerCutFromMs) return;
     this.#powerCutFromMs = nowMs + this.run.durationMs / 2;
     this.#injector.start(powerCut(this.#random, ids.length, nowMs));
+  }
+
+  /** Pauses a node that has just answered, unless the last such pause is recent. Returns true if it has done so. */
+  pauseIfDue({ nodeId, alive }: SimulatedNode): boolean {
+    const { nowMs } = this.#injector.cluster.context.scheduler;
+    if (!alive || nowMs < this.#pauseFromMs || nowMs + PAUSE_MS >= this.run.durationMs) return false;
+    this.#pauseFromMs = nowMs + PAUSE_INTERVAL_MS;
+    this.#injector.start([{ kind: "pause", node: nodeId, atMs: nowMs, forMs: PAUSE_MS }]);
+    return true;
   }
 
   /** All nodes stop in a random order, at once or one by one, and then start in another. */

@@ -23,6 +23,8 @@ interface Sequence {
   last: number;
   /** The id of each caller's last call. */
   readonly calls: Map<string, number>;
+  /** The idempotency keys of the commands that have run. */
+  readonly keys: Set<string>;
 }
 
 type OnLoss = "wait" | "continue";
@@ -34,14 +36,18 @@ function sequence(version: number, onLoss: OnLoss) {
     version,
     requireQuorum: true,
     onLoss,
-    initial: (): Sequence => ({ last: 0, calls: new Map() }),
+    initial: (): Sequence => ({ last: 0, calls: new Map(), keys: new Set() }),
     upgrades: version === 1 ? {} : { 2: (state) => ({ ...state, last: state.last + 1000 }) },
     commands: {
-      next(state, call: string, { caller, timers }) {
+      next(state, { call, key }: { call: string; key: string | undefined }, { caller, timers }) {
         const callId = CallHolders.idOf(call);
         if (callId <= (state.calls.get(caller) ?? 0))
           throw new RangeError(`call ${callId} is repeated or overtaken`);
         state.calls.set(caller, callId);
+        if (key !== undefined) {
+          if (state.keys.has(key)) throw new RangeError(`the command with the key ${key} has run twice`);
+          state.keys.add(key);
+        }
         if (state.last % 10 === 0) timers.set(`${state.last}`, 200, "skip");
         return ++state.last;
       },
@@ -54,49 +60,81 @@ function sequence(version: number, onLoss: OnLoss) {
 
 type Client = ReturnType<ReturnType<typeof sequence>["createClient"]>;
 
-/** A call that has been answered, and the sequence of the ring that its node was in then. */
+/** A call that has been answered. */
 interface Answer {
   readonly callId: number;
-  readonly ring: number;
+  readonly key: string | undefined;
 }
 
-/** The answers by the numbers that they have handed out. */
-type Told = Map<number, Answer>;
+interface Told {
+  /** The answers by the numbers that they have handed out. */
+  readonly answers: Map<number, Answer>;
+  /** The highest result of a query. A loss replaces the object. */
+  read: { last: number };
+}
 
 let lastCallId = 0;
 
 type Program = SequenceWorkload["programs"][number];
 
-const ringOf = (node: SimulatedNode) => node.executive.quorum.ringId.sequence;
+/** Returns a function for the highest number told so far that has not been lost by the time of its call. */
+function highestOf(told: Told): () => number {
+  const { read } = told;
+  const { last } = read;
+  const answers = [...told.answers];
+  return () =>
+    Math.max(
+      told.read === read ? last : 0,
+      ...answers.map(([number, answer]) => (told.answers.get(number) === answer ? number : 0)),
+    );
+}
 
-/** Returns a function for the highest of these numbers that has not been lost by the time of its call. */
-function highestOf(told: Told, isIncluded: (answer: Answer) => boolean): () => number {
-  const answers = [...told].filter(([, answer]) => isIncluded(answer));
-  return () => Math.max(0, ...answers.map(([number, answer]) => (told.get(number) === answer ? number : 0)));
+/** One wish for a number. With a key, it may be sent several times. */
+interface Wish {
+  readonly key?: string;
+  readonly bytes: number;
+  readonly highestBefore: () => number;
 }
 
 async function takeNumber(
-  { client, node }: Program,
-  told: Told,
+  { client }: Program,
+  { answers }: Told,
   holders: CallHolders,
-  bytes: number,
+  { key, bytes, highestBefore }: Wish,
 ): Promise<void> {
-  const highestBefore = highestOf(told, () => true);
   const callId = ++lastCallId;
-  const number = await client.next(CallHolders.textOf(callId, bytes));
-  assert.ok(!told.has(number), `${number} was handed out twice`);
+  const options = key === undefined ? {} : { idempotencyKey: key };
+  const number = await client.next({ call: CallHolders.textOf(callId, bytes), key }, options);
+  const first = key === undefined ? undefined : [...answers].find(([, answer]) => answer.key === key);
+  if (first !== undefined) {
+    assert.equal(number, first[0], `the key ${key} has got the numbers ${first[0]} and ${number}`);
+    totals.repeats++;
+    return;
+  }
+  assert.ok(!answers.has(number), `${number} was handed out twice`);
   assert.ok(number > highestBefore(), `${number} was handed out after ${highestBefore()}`);
-  told.set(number, { callId, ring: ringOf(node) });
+  answers.set(number, { callId, key });
   holders.acknowledged(callId);
 }
 
-/** A query may miss only the commands of later rings than its node's, which have formed without that node. */
+/** A query sees everything that any caller was told before the query began, even if its node is paused or cut off. */
 async function readLast({ client, node }: Program, told: Told): Promise<void> {
-  const highest = highestOf(told, ({ ring }) => ring <= ringOf(node));
+  const { read } = told;
+  const highest = highestOf(told);
+  if (node.paused) totals.pausedQueries++;
   const last = await client.last();
-  assert.ok(last >= highest(), `node ${node.nodeId} read ${last} after ${highest()} was handed out`);
+  assert.ok(last >= highest(), `node ${node.nodeId} read ${last} after a caller was told ${highest()}`);
+  read.last = Math.max(read.last, last);
   totals.queries++;
 }
+
+function throwIfAssertion(error: unknown): void {
+  if (error instanceof assert.AssertionError) throw error;
+}
+
+const KEYED_SHARE = 0.2;
+/** How long a caller waits for a command with a key, before it tries again. */
+const MEAN_PATIENCE_MS = 500;
 
 const LOADS = [
   { name: "an idle", callsOf: (random: SeededRandom) => (random.chance(0.3) ? 1 : 0) },
@@ -137,13 +175,19 @@ class SequenceWorkload extends FaultyWorkload<Sequence, Client, Told> {
 
   /** No start is forced while a node is absent, so a command may be lost only together with all disks that had it. */
   protected override lossReported(): void {
-    for (const [number, { callId }] of this.told) if (!this.holders.remain(callId)) this.told.delete(number);
+    this.#forget(({ callId }) => !this.holders.remain(callId));
+  }
+
+  #forget(isLost: (answer: Answer) => boolean): void {
+    const { told } = this;
+    for (const [number, answer] of told.answers) if (isLost(answer)) told.answers.delete(number);
+    told.read = { last: 0 };
   }
 
   override start(cluster: Cluster): void {
     super.start(cluster);
     // A cluster that has lost all its files cannot know that it had a state, and reports nothing.
-    this.holders.start(cluster, () => this.told.clear());
+    this.holders.start(cluster, () => this.#forget(() => true));
     if (cluster.context.settings.quorum.deviceVotes !== undefined) this.#startDevices(cluster);
   }
 
@@ -203,6 +247,8 @@ const totals = {
   seeds: 0,
   answers: 0,
   queries: 0,
+  pausedQueries: 0,
+  repeats: 0,
   snapshots: 0,
   kills: 0,
   hangs: 0,
@@ -210,44 +256,63 @@ const totals = {
   cleanStops: 0,
 };
 afterAll(() => {
-  const { seeds, answers, queries, snapshots, ...faults } = totals;
+  const { seeds, answers, queries, snapshots, ...others } = totals;
   // The repetition of one seed is too small a sample.
   if (seeds === 1) return;
   expect(answers).toBeGreaterThan(50 * seeds);
   expect(queries).toBeGreaterThan(20 * seeds);
   expect(snapshots).toBeGreaterThanOrEqual(Math.floor(seeds / 100));
-  for (const [kind, count] of Object.entries(faults)) expect(count, kind).toBeGreaterThan(seeds);
+  for (const [kind, count] of Object.entries(others)) expect(count, kind).toBeGreaterThan(seeds);
 });
 
 it.each(runs)(
   "no number is handed out twice or missed by a query in $load.name ring of $cluster.name, seed $seed",
   async ({ seed, load, cluster, isUpgraded, onLoss }) => {
     totals.seeds++;
-    const operate = async (client: Client, random: SeededRandom, told: Told) => {
+    // The length of an id affects the run, which must be the same when its seed is repeated alone.
+    lastCallId = 0;
+    const operate = async (
+      client: Client,
+      random: SeededRandom,
+      told: Told,
+      sleepInVirtualTime: (ms: number) => Promise<void>,
+    ) => {
       const program = workload.programs.find((each) => each.client === client);
       if (program === undefined) return;
-      const outcomes = await Promise.allSettled(
-        Array.from({ length: load.callsOf(random) }, () =>
-          takeNumber(program, told, workload.holders, load.bytes),
-        ),
-      );
+      const take = async () => {
+        const wish = { bytes: load.bytes, highestBefore: highestOf(told) };
+        if (!random.chance(KEYED_SHARE)) return takeNumber(program, told, workload.holders, wish);
+        // The command is repeated on any node, after the first attempt has ended or while it is under way.
+        const keyed = { ...wish, key: `key ${++lastCallId}` };
+        const first = takeNumber(program, told, workload.holders, keyed).catch(throwIfAssertion);
+        await Promise.race([first, sleepInVirtualTime(random.exponential(MEAN_PATIENCE_MS))]);
+        const others = workload.programs.filter(({ node }) => node.alive && !node.paused);
+        if (faults.hasEnded || others.length === 0) return first;
+        return takeNumber(random.pick(others), told, workload.holders, keyed).finally(() => first);
+      };
+      const outcomes = await Promise.allSettled(Array.from({ length: load.callsOf(random) }, take));
       for (const outcome of outcomes) {
         if (outcome.status === "fulfilled") {
           totals.answers++;
           faults.answered();
-        } else if (outcome.reason instanceof assert.AssertionError) throw outcome.reason;
+        } else throwIfAssertion(outcome.reason);
       }
-      const readers = workload.programs.filter(({ node }) => node.alive && !node.paused);
-      if (readers.length === 0) return;
-      await readLast(random.pick(readers), told).catch((error) => {
-        if (error instanceof assert.AssertionError) throw error;
-      });
+      if (outcomes.some(({ status }) => status === "fulfilled") && faults.pauseIfDue(program.node)) {
+        // The node finds the query when it resumes, before it has noticed that its ring has ended.
+        do await sleepInVirtualTime(10);
+        while (program.node.pausedForMs > 10);
+        await readLast(program, told).catch(throwIfAssertion);
+      }
+      // The final checks need an idle ring.
+      if (faults.hasEnded) return;
+      const readers = workload.programs.filter(({ node }) => node.alive);
+      if (readers.length > 0) await readLast(random.pick(readers), told).catch(throwIfAssertion);
     };
     const profile = { ...SERVICE_PROFILE, crashes: 0.3, ...cluster.profile };
     const faults = new ServiceFaults({ seed, durationMs: DURATION_MS });
     const workload: SequenceWorkload = new SequenceWorkload(faults, onLoss, {
       operate,
-      told: () => new Map(),
+      told: () => ({ answers: new Map(), read: { last: 0 } }),
       checkAtEnd: ({ calls }) => assert.equal(calls.size, 0),
       ...(isUpgraded && { upgradeFrom: sequence(1, onLoss) }),
     });
