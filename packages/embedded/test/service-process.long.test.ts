@@ -53,17 +53,21 @@ it("a process that cannot be interrupted is replaced, and the node's other servi
   expect(await node.service(service).next()).toBe(2);
 });
 
-it("the node of a frozen process withdraws before it kills it, and the others continue", async () => {
+it("the node of a frozen process withdraws without blaming a command, and the others continue", async () => {
   const services = [{ service: MODULE, settings: { command_timeout: "500" } }];
   await using cluster = await openTestCluster(3, { services });
   const [healthy, frozen] = [cluster.nodes[0]!, cluster.nodes[2]!];
-  process.kill(await frozen.service(service).pid(), "SIGSTOP");
-  await healthy.service(service).next();
-  const problem = async () => (await frozen.health()).services[0]?.problem;
-  await waitFor(async () => expect(await problem()).toBeTruthy());
-  expect(await problem()).toContain("has fallen behind");
+  const pid = await frozen.service(service).pid();
+  // The last function that the process has begun is then the same as the one that it is given next.
+  await frozen.service(service).next();
+  process.kill(pid, "SIGSTOP");
   expect(await healthy.service(service).next()).toBe(2);
-  expect(await frozen.service(service).next()).toBe(3);
+  const problemOf = async (node: typeof frozen) => (await node.health()).services[0]?.problem;
+  await waitFor(async () => expect(await problemOf(frozen)).toBeTruthy());
+  expect(await problemOf(frozen)).toContain("has fallen behind");
+  expect(await healthy.service(service).next()).toBe(3);
+  expect(await frozen.service(service).next()).toBe(4);
+  expect(await problemOf(healthy)).toBeNull();
 });
 
 it("command_timeout applies to each of the timers that are due together", async () => {
