@@ -147,7 +147,7 @@ export const AREAS = {
   },
   "service-rounds": {
     files: [
-      "packages/service/src/defined/{state-exchange,part-sender,serving,commit,state-comparison}.ts",
+      "packages/service/src/defined/{state-exchange,part-sender,serving,copy-updater,commit,state-comparison}.ts",
       "packages/service/src/defined/{confirmations,copy-updater,ticker,validation-queue,seed}.ts",
     ],
     tests: ["packages/service/test/!(*.long).test.ts"],

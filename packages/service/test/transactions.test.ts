@@ -133,6 +133,24 @@ describe("a function without a caller that throws has no effect, is reported, an
     await expectState(ring, ["before"]);
   });
 
+  it("callerLeft, before a merge", async () => {
+    const ring = BankRing.of({
+      merge: unite,
+      callerLeft: (state, _caller, context) => spoil(state, context, refusal),
+    });
+    ring.form(1);
+    ring.form(2);
+    ring.form(3);
+    await ring.teller(1).note("one");
+    await ring.teller(3).note("three");
+    ring.form(2, 3);
+    await ring.teller(2).note("two");
+    ring.form(1, 2);
+    expect(ring.errors(1).join()).toContain("callerLeft failed");
+    expect(ring.status(1, "problem")).toContain("A timer or callback had no effect");
+    expect((await ring.teller(1).all()).sort()).toEqual(["one", "three", "two"]);
+  });
+
   it("membersChanged", async () => {
     const ring = BankRing.of({ membersChanged: (state, _change, context) => spoil(state, context, refusal) });
     const events = await ring.events(3);
@@ -144,6 +162,16 @@ describe("a function without a caller that throws has no effect, is reported, an
     expect([events, ring.errorCounts[2]]).toEqual([[], 3]);
     await expectState(ring, []);
   });
+});
+
+it("a context that outlives its command can neither emit nor set a timer", async () => {
+  const contexts: CommandContext<{ type: string }>[] = [];
+  const ring = BankRing.of({
+    commands: { custom: (_state, _argument, context) => void contexts.push(context) },
+  });
+  await ring.teller(1).custom();
+  expect(() => contexts[0]!.emit({ type: "added" })).toThrow("only until that function returns");
+  expect(() => contexts[0]!.timers.set("late", 1, "add")).toThrow("only until that function returns");
 });
 
 describe("the error of a command", () => {

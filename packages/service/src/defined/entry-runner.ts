@@ -112,9 +112,11 @@ export class EntryRunner {
     return effects;
   }
 
-  /** Runs `callerLeft` for the callers on absent nodes, before a merge. The events are discarded. */
-  removeAbsentCallers(random: SeededRandom): void {
-    this.#removeAbsentCallers({ effects: {}, random });
+  /** Runs `callerLeft` for the callers on absent nodes, before a merge. Returns its errors, and discards its events. */
+  removeAbsentCallers(random: SeededRandom): string[] {
+    const effects: Effects = {};
+    this.#removeAbsentCallers({ effects, random });
+    return effects.mistakes ?? [];
   }
 
   /** Returns false once the service has cancelled or replaced all timers whose commands are missing. */
@@ -181,7 +183,11 @@ export class EntryRunner {
     work: (state: object, context: CommandContext<TypedEvent>) => unknown,
   ): Outcome {
     const { snapshot } = this;
-    const timers = new TimerChanges(snapshot, caller, (name) => this.#hasCommand(name));
+    const transaction = new Transaction(snapshot);
+    const timers = new TimerChanges(snapshot, caller, (name) => {
+      transaction.assertOpen();
+      return this.#hasCommand(name);
+    });
     const emitted: Effects = {};
     const context: CommandContext<TypedEvent> = {
       caller,
@@ -190,10 +196,12 @@ export class EntryRunner {
       version: snapshot.version,
       now: snapshot.nowMs,
       timers: timers.timers,
-      emit: (event) => void (random !== null && emit(emitted, event)),
+      emit(event) {
+        transaction.assertOpen();
+        if (random !== null) emit(emitted, event);
+      },
     };
     const world: Agreed | null = random && { nowMs: snapshot.nowMs, random };
-    const transaction = new Transaction(snapshot);
     let outcome: Outcome;
     try {
       outcome = { result: runIn(world, () => requireSynchronous(work(snapshot.state, context))) };

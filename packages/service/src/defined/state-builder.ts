@@ -44,6 +44,8 @@ export function initialSnapshot(
  * work on copies without guards, so the parts' states are unchanged if such a function throws.
  */
 export class StateBuilder {
+  /** The errors of the calls of `callerLeft` that precede a merge. */
+  readonly failedCallbacks: string[] = [];
   readonly #random: SeededRandom;
 
   constructor(
@@ -97,9 +99,8 @@ export class StateBuilder {
     const snapshot = this.upgraded(part.snapshot);
     // Remove absent callers first. Otherwise `merge` might keep an absent caller's data instead of a present caller's
     // data.
-    new EntryRunner(this.definition, snapshot, this.task.view, this.running).removeAbsentCallers(
-      this.#random,
-    );
+    const runner = new EntryRunner(this.definition, snapshot, this.task.view, this.running);
+    for (const mistake of runner.removeAbsentCallers(this.#random)) this.failedCallbacks.push(mistake);
     return { ...snapshot, state: plainCopyOf(snapshot.state), members: part.members };
   }
 }

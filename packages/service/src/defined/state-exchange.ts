@@ -140,6 +140,10 @@ export class StateExchange {
             `${parts.length > 1 ? "Merging the partitions' states" : "Upgrading the state"} failed: ${result.withStack}`,
           );
         if (this.#hasEnded) return;
+        for (const text of result.failedCallbacks ?? []) {
+          status.reportMistake(text);
+          status.reportFailedCallback(text);
+        }
         if (!("failure" in result)) this.#accept(this.#describe(result.upgradeFailure), result.isChanged);
         else if (parts.length > 1)
           send({ type: "failure", reason: `The partitions' states cannot be merged: ${result.failure}.` });

@@ -170,6 +170,7 @@ export class StateMachine {
     try {
       this.#prepared = prepared(isMerge ? builder.merged(first, others) : builder.upgraded(first.snapshot));
       return {
+        ...(builder.failedCallbacks.length > 0 && { failedCallbacks: builder.failedCallbacks }),
         upgradeFailure: null,
         isChanged: isMerge || this.#prepared.snapshot.state !== first.snapshot.state,
       };

@@ -61,7 +61,10 @@ export interface Effects {
   hasRunMembersChanged?: true;
   /** The callers that are registered in the state. Set only in the result of a `start` entry. */
   callers?: Caller[];
-  /** The commands that pending timers need, but that not all nodes have. Set only in the result of a `start` entry. */
+  /**
+   * The commands that pending timers need, but that not all nodes have. Set in the result of a `start` entry, and when
+   * the last such timer is gone.
+   */
   missingCommands?: string[];
 }
 
@@ -153,6 +156,8 @@ interface Results
    */
   prepare: ({ readonly upgradeFailure: string | null; readonly isChanged: boolean } | Failure) & {
     readonly withStack?: string;
+    /** The errors of the calls of `callerLeft` that have preceded a merge. */
+    readonly failedCallbacks?: readonly string[];
   };
 }
 

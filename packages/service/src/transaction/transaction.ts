@@ -32,6 +32,14 @@ export class Transaction {
     watch(holder.state);
   }
 
+  /** @throws TypeError if the transaction has ended, as it has in a callback of a promise */
+  assertOpen(): void {
+    if (WriteLog.current !== this.#log)
+      throw new TypeError(
+        "The context of a command or callback can be used only until that function returns.",
+      );
+  }
+
   /**
    * @param isStrict if false, values that cannot be replicated stay in the state, without a guard
    * @throws TypeError if a new value cannot be replicated. The transaction must then be rolled back.
