@@ -70,6 +70,24 @@ it("a value that one command has stored is guarded in the next command", () => {
   expect(template).toEqual({ items: ["tea"] });
 });
 
+it.each<[string, (list: object[]) => unknown]>([
+  ["moved", (list) => list.reverse()],
+  ["frozen the array with", (list) => Object.freeze(list)],
+])("a new value is guarded even if the command has %s it", (_, change) => {
+  const holder = guarded({ list: [{ count: 0 }] });
+  run(holder, ({ list }) => [list.push({ count: 0 }), change(list)]);
+  failAfter(holder, ({ list }) => list.map((item) => item.count++));
+  expect(holder.state.list).toEqual([{ count: 0 }, { count: 0 }]);
+});
+
+it("a loop over a Map continues at its position after the first change", () => {
+  const seen: unknown[] = [];
+  run(guarded(sample()), ({ map }) => {
+    for (const key of map.keys()) if (seen.push(key) === 2) map.set("d", 4).delete("c");
+  });
+  expect(seen).toEqual(["a", "b", "d"]);
+});
+
 it("a loop that keeps deleting the first key of a Map sees each key once", () => {
   const keys = Array.from({ length: 300 }, (_, key) => key);
   const holder = guarded({ queue: new Map(keys.map((key) => [key, key])) });
