@@ -1,16 +1,12 @@
 import { defineService } from "@corosync/service";
 
-/**
- * Registers in a service that requires quorum. `read` is a command, because a query may be stale on a node that has just
- * been cut off.
- */
+/** Registers in a service that requires quorum, which makes its queries linearizable. */
 export const service = defineService({
   name: "registers",
   id: 20,
   requireQuorum: true,
   initial: () => ({ values: new Map<string, string>(), writes: 0 }),
   commands: {
-    read: ({ values }, key: string) => values.get(key),
     /**
      * Returns the number of the write. If a write is lost, its number is given out again, which shows the loss even if
      * no client reads the key before the next write.
@@ -20,4 +16,5 @@ export const service = defineService({
       return ++state.writes;
     },
   },
+  queries: { read: ({ values }, key: string) => values.get(key) },
 });
