@@ -96,6 +96,7 @@ function faultOf(result: NonNullable<TaskResult>): string | undefined {
   if ("failure" in result) return result.failure;
   if ("lostEvent" in result) return `an event cannot be sent. ${result.lostEvent}`;
   if ("failedCallback" in result) return result.failedCallback;
+  if ("failedCallbacks" in result) return result.failedCallbacks[0];
   if (!("mistakes" in result)) return undefined;
   return `${result.mistakes[0]}\nTo refuse a call on purpose, throw a plain Error or a class of your own.`;
 }
