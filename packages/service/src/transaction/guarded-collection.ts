@@ -112,7 +112,7 @@ class CollectionIterator extends GuardedIterator {
     super();
     this.#collection = collection;
     this.#kind = kind;
-    this.#builtIn = leaves.exist ? null : builtInOf(collection)[kind].call(collection);
+    this.#builtIn = builtInOf(collection)[kind].call(collection);
   }
 
   next(): IteratorResult<unknown> {
@@ -120,8 +120,10 @@ class CollectionIterator extends GuardedIterator {
     const draft = this.#isAtAdded ? undefined : draftOf(this.#collection);
     if (this.#builtIn === null || draft !== undefined) return this.#nextWith(draft);
     const step = this.#builtIn.next();
+    this.#steps++;
     if (step.done) this.#isAtAdded = true;
-    else this.#steps++;
+    else if (this.#kind !== "entries") watch(step.value);
+    else if (leaves.exist) (step.value as Entry).forEach(watch);
     return step;
   }
 
