@@ -1,12 +1,14 @@
 /**
- * orders-caller [etcd]
+ * orders-caller etcd|CHECKOUT
  *
  * Writes and reads orders, in the service of this host's daemon or in its etcd. It answers each line
  * "set|read CALLERS SECONDS" of its input with "done" and the calls a second. Both kinds of reads are linearizable,
  * which is the default of etcd and of a service with `requireQuorum`.
  */
+import { createRequire } from "node:module";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { connect } from "@corosync/client";
+import { pathToFileURL } from "node:url";
 import { EtcdStore } from "../store/etcd-store.ts";
 import { callRate } from "../store/write-load.ts";
 import { orderOf, service } from "./orders-service.ts";
@@ -16,7 +18,14 @@ async function open(): Promise<Record<"set" | "read", (id: string) => Promise<un
     const etcd = new EtcdStore();
     return { set: (id) => etcd.set(id, JSON.stringify(orderOf(id))), read: (id) => etcd.read(id) };
   }
-  const orders = (await connect()).service(service);
+  // An older daemon refuses the requests of a newer client, so the client comes from the daemon's checkout.
+  const { resolve } = createRequire(join(process.argv[2] ?? "", "package.json"));
+  const load = (name: string) => import(pathToFileURL(resolve(name)).href);
+  const { connect }: typeof import("@corosync/client") = await load("@corosync/client");
+  const { defineService } = await load("@corosync/service");
+  const orders = (await connect()).service<ReturnType<typeof service.createClient>>(
+    defineService(service.definition),
+  );
   return { set: (id) => orders.put(orderOf(id)), read: (id) => orders.get(id) };
 }
 
