@@ -43,8 +43,13 @@ function assertSupported(value: unknown): false {
   throw new TypeError(`the property "${lastKey}" of an instance of ${value.constructor.name} would be lost`);
 }
 
-/** Whether it has no named properties. Listing its keys instead would make a string of every index. */
+/** Up to this length, listing the keys of an array is the faster way to find named properties. */
+const SHORT_LENGTH = 8;
+
+/** Whether a list without holes has no named properties. Listing its keys makes a string of every index. */
 export function hasOnlyElements(list: unknown[] | Uint8Array): boolean {
+  if (list.length <= SHORT_LENGTH)
+    return Object.keys(list).length === list.length && Object.getOwnPropertySymbols(list).length === 0;
   return isDeepStrictEqual(list, Array.isArray(list) ? list.slice() : list.subarray());
 }
 

@@ -123,7 +123,9 @@ export function contentsOf(container: object, kind: ContainerKind): unknown[] {
 
 function propertiesOf(container: object): unknown[] {
   const contents: unknown[] = [];
-  for (const key of Reflect.ownKeys(container)) {
+  // These two calls are twice as fast as `Reflect.ownKeys`.
+  for (const key of Object.getOwnPropertySymbols(container)) assertReplicable(container, key, {});
+  for (const key of Object.getOwnPropertyNames(container)) {
     const property = Object.getOwnPropertyDescriptor(container, key)!;
     assertReplicable(container, key, property);
     contents.push(key, property.value);

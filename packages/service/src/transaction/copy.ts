@@ -10,9 +10,12 @@ import {
   restrict,
 } from "../defined/value-kinds.ts";
 import { VALUES } from "../serializer.ts";
-import { guard } from "./guard.ts";
+import { guard, sourceOf } from "./guard.ts";
+import { guardArray } from "./guarded-array.ts";
+import { BuiltInDate } from "./guarded-date.ts";
+import { guardObject } from "./guarded-object.ts";
 import { isGuarded } from "./marks.ts";
-import { refusal } from "./replicable.ts";
+import { isOrdinaryObject, refusal } from "./replicable.ts";
 
 export interface CopyOptions {
   /** If true, the copies are guarded. */
@@ -25,20 +28,24 @@ export interface CopyOptions {
   readonly resolve?: (value: object) => object;
 }
 
+interface Unfilled {
+  readonly target: object;
+  readonly kind: ContainerKind;
+  readonly contents: unknown[];
+  readonly integrity: Integrity | undefined;
+}
+
 /** Copies values with their shared and cyclic references. It does not recurse, because a state may be deeply nested. */
 export class Copier {
   /** The copy of each object that has been copied. */
   readonly copies = new Map<object, object>();
-  readonly #unfilled: {
-    readonly target: object;
-    readonly kind: ContainerKind;
-    readonly contents: unknown[];
-    readonly integrity: Integrity | undefined;
-  }[] = [];
+  readonly #unfilled: Unfilled[] = [];
+  /** The shallow copies of ordinary objects and arrays, which still hold the original's values. */
+  readonly #shallow: object[] = [];
 
   constructor(readonly options: CopyOptions) {}
 
-  /** Returns the copy of a value. A copied container is empty until `finish` is called. */
+  /** Returns the copy of a value. A copied container is incomplete until `finish` is called. */
   readonly copyOf = (value: unknown): unknown => {
     const { keepsGuarded, isStrict, resolve } = this.options;
     if (isStrict && (typeof value === "function" || typeof value === "symbol"))
@@ -58,17 +65,30 @@ export class Copier {
   };
 
   finish(): void {
-    for (let next = this.#unfilled.pop(); next !== undefined; next = this.#unfilled.pop()) {
-      const { target, kind, contents, integrity } = next;
-      let at = 0;
-      fillContainer(target, kind, contents.length, () => this.copyOf(contents[at++]));
-      restrict(target, integrity);
+    while (this.#shallow.length > 0 || this.#unfilled.length > 0) {
+      const target = this.#shallow.pop() as Record<string, unknown> | undefined;
+      if (target === undefined) this.#fill(this.#unfilled.pop()!);
+      else if (Array.isArray(target))
+        for (let at = 0; at < target.length; at++) target[at] = this.copyOf(target[at]);
+      else
+        for (const key of Object.keys(target))
+          if (!isPrimitive(target[key])) target[key] = this.copyOf(target[key]);
     }
   }
 
+  #fill({ target, kind, contents, integrity }: Unfilled): void {
+    let at = 0;
+    fillContainer(target, kind, contents.length, () => this.copyOf(contents[at++]));
+    restrict(target, integrity);
+  }
+
   #begin(source: object): object {
+    const fastest = sourceOf(source);
+    if (isOrdinaryObject(fastest)) return this.#beginShallow({ ...fastest }, guardObject);
     const kind = containerKindOf(source);
     const integrity = integrityOf(source);
+    if (kind === "array" && integrity === undefined)
+      return this.#beginShallow(contentsOf(source, kind), guardArray);
     const target = kind === undefined ? copyLeaf(source) : createContainer(kind);
     if (kind !== undefined)
       this.#unfilled.push({ target, kind, contents: contentsOf(source, kind), integrity });
@@ -76,6 +96,15 @@ export class Copier {
     if (kind === undefined) restrict(target, integrity);
     return copy;
   }
+
+  #beginShallow<T extends object>(target: T, guardOf: (target: T) => object): object {
+    this.#shallow.push(target);
+    return this.options.guards ? guardOf(target) : target;
+  }
+}
+
+function isPrimitive(value: unknown): boolean {
+  return typeof value !== "object" && typeof value !== "function" && typeof value !== "symbol";
 }
 
 /** @throws TypeError if the object cannot be replicated */
@@ -83,8 +112,8 @@ function copyLeaf(leaf: object): object {
   const prototype = Object.getPrototypeOf(leaf);
   // The two most common kinds are copied directly. The serializer checks and copies all others.
   const copy =
-    prototype === Date.prototype
-      ? new Date(leaf as Date)
+    prototype === BuiltInDate.prototype
+      ? new BuiltInDate(leaf as Date)
       : prototype === Buffer.prototype
         ? Buffer.from(leaf as Buffer)
         : VALUES.parse(VALUES.stringify(leaf));

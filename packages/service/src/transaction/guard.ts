@@ -1,6 +1,6 @@
 import { guardArray } from "./guarded-array.ts";
 import { guardCollection } from "./guarded-collection.ts";
-import { guardDate } from "./guarded-date.ts";
+import { BuiltInDate, guardDate } from "./guarded-date.ts";
 import { guardLeaf } from "./guarded-leaf.ts";
 import { guardObject, isHidingKeys, watchObjects } from "./guarded-object.ts";
 import { targetOf } from "./marks.ts";
@@ -14,7 +14,7 @@ export function guard(target: object): object {
   if (target instanceof Map || target instanceof Set) return guardCollection(target);
   const prototype = Object.getPrototypeOf(target);
   if (prototype === null || prototype === Object.prototype) return guardObject(target);
-  if (target instanceof Date) return guardDate(target);
+  if (target instanceof BuiltInDate) return guardDate(target);
   watchObjects();
   return guardLeaf(target);
 }

@@ -9,7 +9,7 @@
  * added keys d and b. An iteration yields a and c from the map, and then d and b from the draft.
  */
 import { GuardedIterator, leaves, watch } from "./guarded-leaf.ts";
-import { isNew, Mark, type Overrides, overridesOf } from "./marks.ts";
+import { isNew, Mark, type Overrides } from "./marks.ts";
 import { type PendingChange, WriteLog } from "./write-log.ts";
 
 type AnyMap = Map<unknown, unknown>;
@@ -39,7 +39,7 @@ class Draft implements PendingChange {
   readonly added: AnyMap = new Map();
   /** The collection's keys that have been given new values. */
   readonly newKeys: unknown[] = [];
-  #adopted: Entry[] = [];
+  readonly #adopted: Entry[] = [];
   /** The collection's first keys, of which those before `first` are deleted, and the iterator for the other keys. */
   #head: { readonly keys: unknown[]; first: number; readonly rest: Iterator<unknown> } | null = null;
 
@@ -70,7 +70,7 @@ class Draft implements PendingChange {
     const { collection } = this;
     for (const key of this.newKeys)
       if (!this.hides(key)) store(collection, key, copyOf(Map.prototype.get.call(collection, key)));
-    this.#adopted = Array.from(this.added, ([key, value]) => [copyOf(key), copyOf(value)]);
+    for (const [key, value] of this.added) this.#adopted.push([copyOf(key), copyOf(value)]);
   }
 
   end(isCommitted: boolean): void {
@@ -245,11 +245,12 @@ function size(this: Collection): number {
   return draft === undefined ? own : (draft.isCleared ? 0 : own - draft.deleted.size) + draft.added.size;
 }
 
-/** Returns the overrides for the methods that this version of Node has. */
+/** Returns the overrides for the methods that this version of Node has. Getters take no memory in each instance. */
 function overridesFor(prototype: object, methods: object): Overrides {
   const all: Record<PropertyKey, unknown> = { ...SHARED_METHODS, ...methods };
   const names = Reflect.ownKeys(all).filter((name) => name in prototype);
-  return new Map([["size", { get: size }], ...overridesOf(names.map((name) => [name, all[name]]))]);
+  const getterOf = (method: unknown): PropertyDescriptor => ({ get: () => method });
+  return new Map(names.map((name) => [name, getterOf(all[name])])).set("size", { get: size });
 }
 
 const MAP_OVERRIDES = overridesFor(Map.prototype, MAP_METHODS);

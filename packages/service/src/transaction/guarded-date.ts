@@ -1,20 +1,30 @@
-/** Guards a `Date`. Like a collection, the date stays a real one, and gets properties that override its setters. */
-import { Mark, overridesOf } from "./marks.ts";
+/**
+ * Guards a `Date`. Overriding its 16 setters in each date, as for a collection, would take longer than the rest of a
+ * typical command. So the built-in setters get wrappers, which act only on guarded dates.
+ */
+import { Mark, NO_OVERRIDES } from "./marks.ts";
 import { WriteLog } from "./write-log.ts";
 
-const { setTime } = Date.prototype;
+/** The real class. While a service's function runs, the global `Date` is a wrapper, and slower. */
+export const BuiltInDate = Date;
+const { prototype } = BuiltInDate;
+const { setTime } = prototype;
+let hasWrappers = false;
 
-function recording(builtIn: (...values: unknown[]) => number): (this: Date, ...values: unknown[]) => number {
-  return function (...values) {
-    const old = this.getTime();
-    WriteLog.forWrite().record(this, (date) => setTime.call(date, old));
-    return builtIn.apply(this, values);
+function wrapSetter(name: string): void {
+  const apply = (setter: () => number, date: Date, values: unknown[]): number => {
+    if (Mark.isOn(Object(date))) {
+      const old = date.getTime();
+      WriteLog.forWrite().record(date, () => setTime.call(date, old));
+    }
+    return Reflect.apply(setter, date, values);
   };
+  Reflect.set(prototype, name, new Proxy(Reflect.get(prototype, name), { apply }));
 }
 
-const SETTERS = Object.getOwnPropertyNames(Date.prototype).filter((name) => name.startsWith("set"));
-const OVERRIDES = overridesOf(SETTERS.map((name) => [name, recording(Reflect.get(Date.prototype, name))]));
-
 export function guardDate(date: Date): object {
-  return new Mark(date, OVERRIDES);
+  if (!hasWrappers)
+    for (const name of Object.getOwnPropertyNames(prototype)) if (name.startsWith("set")) wrapSetter(name);
+  hasWrappers = true;
+  return new Mark(date, NO_OVERRIDES);
 }

@@ -25,13 +25,9 @@ function existing(value: object): object {
   return value;
 }
 
-/** The non-enumerable properties that override the methods of a collection or a date. */
+/** The non-enumerable properties that override the methods of a collection. */
 export type Overrides = ReadonlyMap<PropertyKey, PropertyDescriptor>;
-
-/** Returns the overrides for some methods. They are getters, because a getter takes no memory in each instance. */
-export function overridesOf(methods: readonly (readonly [PropertyKey, unknown])[]): Overrides {
-  return new Map(methods.map(([name, method]) => [name, { get: () => method }]));
-}
+export const NO_OVERRIDES: Overrides = new Map();
 
 /**
  * An invisible mark on a guarded object that has no proxy: a collection, a date, or a leaf such as a buffer. Such an

@@ -8,6 +8,16 @@ export function assertReplicable(container: object, key: PropertyKey, property: 
   if (loss !== null) throw refusal(`the property "${String(key)}" ${loss}`);
 }
 
+/** Returns true for an extensible plain object whose properties are all ordinary. Most objects are such. */
+export function isOrdinaryObject(value: object): boolean {
+  if (Object.getPrototypeOf(value) !== Object.prototype || !Object.isExtensible(value)) return false;
+  for (const key of Object.getOwnPropertyNames(value)) {
+    const { writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(value, key)!;
+    if (!(writable && enumerable && configurable)) return false;
+  }
+  return Object.getOwnPropertySymbols(value).length === 0;
+}
+
 function lossOf(container: object, key: PropertyKey, property: PropertyDescriptor): string | null {
   if (typeof key === "symbol") return "has a symbol as its key";
   if ("get" in property || "set" in property) return "has a getter or a setter";
