@@ -137,7 +137,7 @@ export class EntryRunner {
       outcome = { kind: "unsupported", text: "Only a timer can run this command." };
     else if (outcome === null && !this.#canRun(name)) outcome = unsupported(snapshot.version);
     else if (outcome === null) {
-      outcome = this.#command(entry, step);
+      outcome = this.#command(entry.text, entry.caller, step);
       if ("error" in outcome && outcome.isBug)
         noteMistake(step.effects, `The command ${name}`, outcome.error);
       // The stack differs between nodes, so it is not stored.
@@ -169,7 +169,7 @@ export class EntryRunner {
     return false;
   }
 
-  #command({ text, caller }: { readonly text: string; readonly caller: Caller }, step: Step): Outcome {
+  #command(text: string, caller: Caller, step: Step): Outcome {
     const command = this.#allCommands[operationOf(text)]!;
     return this.#transact(caller, step, (state, context) =>
       command(state, deserialize(argumentOf(text)) as never, context),
@@ -237,7 +237,11 @@ export class EntryRunner {
       step.effects.hasRunCallback = true;
       cancelTimer(timers, timer.key);
       this.running?.({ type: "timer", name, atMs: timer.atMs, keyHash: crc32(timer.key) });
-      noteFailedCallback(step.effects, `The command ${name} of a timer`, this.#command(timer, step));
+      noteFailedCallback(
+        step.effects,
+        `The command ${name} of a timer`,
+        this.#command(timer.text, timer.caller, step),
+      );
     }
     if (hasRun) this.running?.(null);
   }

@@ -48,6 +48,8 @@ const SLICE_CHARACTERS = 256 * 1024;
 /** The estimated serialized length of an item, not counting the characters of a string. */
 const ITEM_CHARACTERS = 8;
 const ROOT_NUMBER = 0;
+/** The serialized form of `undefined`, which is the most common argument and result. */
+const NO_VALUE = JSON.stringify([[ROOT_NUMBER, { value: VALUES.stringify(undefined) }]]);
 
 /**
  * Serializes a value to a well-formed Unicode string, with one slice per line.
@@ -55,7 +57,8 @@ const ROOT_NUMBER = 0;
  * @throws TypeError for a value that `deserialize` could not restore exactly
  */
 export function serialize(value: unknown): string {
-  return [...writeSlices(value)].join("\n");
+  if (value === undefined) return NO_VALUE;
+  return isJsonPrimitive(value) ? JSON.stringify([[ROOT_NUMBER, value]]) : [...writeSlices(value)].join("\n");
 }
 
 /**
@@ -64,6 +67,7 @@ export function serialize(value: unknown): string {
  * @throws Error if the text is malformed
  */
 export function deserialize(text: string): unknown {
+  if (text === NO_VALUE) return undefined;
   const reader = new SliceReader();
   for (const slice of text.split("\n")) reader.read(slice);
   return reader.finish();
