@@ -189,9 +189,8 @@ it.each(["daemons", "instances"])(
     const downgraded =
       kind === "daemons" ? first.start("ts", { checkout: pinned }).process : startCaller(first, oldProject);
     expect((await downgraded.exited).code).toBeGreaterThan(0);
-    // The pinned build reads the guard under the record's former name; see downgrade-guard.ts.
     expect(downgraded.log.text + downgraded.errors.text).toMatch(
-      /service_strict_\S+ in the state directory has format 4, which is from a newer release/,
+      /service_strict_\S+ in the state directory has format 5, which is from a newer release/,
     );
     await startUpgraded(first);
     await expectNoLoss();
