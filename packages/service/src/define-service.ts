@@ -8,6 +8,7 @@ import {
   type Schemas,
   type ServiceDefinition,
   type StateOf,
+  type Unreserved,
 } from "./defined/definition.ts";
 import { StateMachine } from "./defined/state-machine.ts";
 import { InlineRunner } from "./defined/tasks.ts";
@@ -98,7 +99,7 @@ export function defineService<
     TimerName,
     Results,
     StateOf<Initial>
-  > & { readonly initial: Initial },
+  > & { readonly initial: Initial; readonly events?: NoInfer<Unreserved<unknown, Event["type"]>> },
 ): DefinedService<State | NewShapes<State, Results>, DefinedClient<Commands & Queries, Validators, Event>>;
 export function defineService(definition: ServiceDefinition): DefinedService<object, object> {
   checkDefinition(definition);

@@ -2,7 +2,8 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { encodeCall, responseText } from "../src/client/call-codec.ts";
-import { REQUEST } from "../src/defined/protocol.ts";
+import { OutcomeUnknownError } from "../src/client/call-errors.ts";
+import { KEY_LIFETIME_MS, REQUEST } from "../src/defined/protocol.ts";
 import { deserialize, serialize } from "../src/defined/state-slices.ts";
 import { DEFAULT_COMMAND_TIMEOUT_MS } from "../src/defined/tasks.ts";
 import { stampRequest } from "../src/message-header.ts";
@@ -279,5 +280,43 @@ describe("an asynchronous schema", () => {
     await turns();
     expect(calls).toMatchObject([{ outcome: { code: "CS_ERR_INIT" } }, { outcome: 1 }]);
     expect(running).toHaveLength(1);
+  });
+
+  it("runs again if the node has restarted the process because another command hung", async () => {
+    const { ring, running, accept } = slowRing();
+    ring.hangs = (_nodeId, activity) => activity.type === "command" && activity.name === "custom";
+    const added = watch(ring.teller(1).add("a"));
+    await turns();
+    void outcomeOf(ring.teller(2).custom());
+    await turns();
+    ring.pass(RESTART_MS);
+    await turns();
+    expect([added, running.length]).toEqual([{}, 2]);
+    await accept(1);
+    expect(added).toEqual({ outcome: 1 });
+  });
+});
+
+describe("a call that repeats an idempotency key", () => {
+  const options = { idempotencyKey: "order 1" };
+  const acceptingOnce = () => {
+    let runs = 0;
+    return ringWith({
+      add: schemaOf((value) => (++runs === 1 ? { value } : { issues: [{ message: "Too late." }] })),
+    });
+  };
+
+  it("gets the first result, even if the schema would refuse it by now", async () => {
+    const ring = acceptingOnce();
+    expect([await ring.teller(1).add("a", options), await ring.teller(2).add("a", options)]).toEqual([1, 1]);
+    await expect(ring.teller(2).add("a", { idempotencyKey: "order 2" })).rejects.toMatchObject(INVALID);
+  });
+
+  it("does not run unvalidated if the key expires on the way", async () => {
+    const ring = acceptingOnce();
+    await ring.teller(1).add("a", options);
+    ring.pass(KEY_LIFETIME_MS);
+    await expect(ring.teller(1).add("b", options)).rejects.toBeInstanceOf(OutcomeUnknownError);
+    expect(await ring.allLines()).toEqual(onAllNodes(["a"]));
   });
 });

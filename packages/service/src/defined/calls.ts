@@ -240,11 +240,13 @@ export class Calls {
   /**
    * Fails all unanswered queries, and the calls whose schemas were running, after the service's process has died. These
    * calls are not retried, because one of them may have caused the crash.
+   *
+   * @param isCauseKnown true if an entry has caused the failure, so that no schema is to blame
    */
-  failQueries(reason: string): void {
+  failQueries(reason: string, isCauseKnown = false): void {
     for (const client of this.clients.values())
       for (let call = client.first; call !== null; call = call.next)
-        if (call.id === REQUEST.query || call.isValidating)
+        if (call.id === REQUEST.query || (call.isValidating && !isCauseKnown))
           this.answer(call, refusalOf({ state: "stopped", reason }));
   }
 

@@ -284,7 +284,7 @@ export interface ServiceDefinition<
    * used, not the value. The event types `synchronized`, `unavailable`, `stateLost`, `disconnected`, `reconnected` and
    * `error` are reserved for the library.
    */
-  readonly events?: Event & Unreserved<unknown, Event["type"]>;
+  readonly events?: Event;
   /**
    * Returns the initial state in the form of version 1. If the service has a higher version, its `upgrades` are then
    * applied. `settings` holds the keys of the service's section in corosync.conf.

@@ -5,7 +5,7 @@ import { SeededRandom } from "../transaction/seeded-random.ts";
 import { Transaction } from "../transaction/transaction.ts";
 import { isCallerOn, NO_CALLER, nodeOfCaller } from "./caller.ts";
 import { type Caller, type CommandContext, MEMBERS_CHANGED, type ServiceDefinition } from "./definition.ts";
-import { aged, isFull, recall, remember, TABLE_FULL } from "./idempotency.ts";
+import { aged, isFull, recall, remember, TABLE_FULL, tableKeyOf } from "./idempotency.ts";
 import { changeOf } from "./known-members.ts";
 import type { Culprit } from "./messages.ts";
 import {
@@ -129,7 +129,7 @@ export class EntryRunner {
   #runCall(entry: CommandEntry, step: Step): void {
     const { snapshot, definition, running } = this;
     const name = operationOf(entry.text);
-    const key = entry.key === undefined ? null : `${name} ${entry.key}`;
+    const key = entry.key === undefined ? null : tableKeyOf(entry.text, entry.key);
     snapshot.callers.add(entry.caller);
     running?.({ type: "command", name });
     let outcome: Outcome | null = key === null ? null : this.#replyWithoutRunning(key, entry);

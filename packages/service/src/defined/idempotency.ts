@@ -6,7 +6,7 @@
  * at most, or up to three if entries are rare, because only an entry can start a generation. Only the time during which
  * a round is serving counts, so neither an outage nor a jump of the clocks expires a key.
  */
-import { KEY_LIFETIME_MS, type Reply } from "./protocol.ts";
+import { KEY_LIFETIME_MS, operationOf, type Reply } from "./protocol.ts";
 
 /** When the current generation has this size, commands with new keys are refused. No key is dropped early. */
 const GENERATION_BYTES_MAX = 64 * 1024 * 1024;
@@ -25,6 +25,11 @@ export interface ReplyTable {
   /** The size and the age of the current generation. */
   bytes: number;
   ageMs: number;
+}
+
+/** Returns the key under which the table stores the reply to a call. Each command has its own keys. */
+export function tableKeyOf(text: string, key: string): string {
+  return `${operationOf(text)} ${key}`;
 }
 
 export function recall(table: ReplyTable | undefined, key: string): Reply | null {

@@ -4,6 +4,7 @@ import { leaveWorld, runIn } from "../transaction/determinism.ts";
 import { endReading, readOnly } from "../transaction/transaction.ts";
 import { FIRST_VERSION, type ServiceDefinition } from "./definition.ts";
 import { EntryRunner } from "./entry-runner.ts";
+import { recall, tableKeyOf } from "./idempotency.ts";
 import { failureOf, noteMistake, replyOf, requireSynchronous, unsupported } from "./outcomes.ts";
 import { argumentOf, describeThrown, describeWithStack, operationOf } from "./protocol.ts";
 import { type Batch, comparedPartOf, PieceReader, type Snapshot, writeLines } from "./snapshot.ts";
@@ -65,6 +66,8 @@ export class StateMachine {
       case "query":
         return this.#query(task.text);
       case "validate":
+        if (task.key !== undefined && recall(this.snapshot.replies, tableKeyOf(task.text, task.key)) !== null)
+          return { isKeyKnown: true };
         this.running({ type: "query", name: operationOf(task.text) });
         return this.#validators.validate(task.id, task.text);
       case "verdict":

@@ -68,12 +68,14 @@ export interface Effects {
   missingCommands?: string[];
 }
 
-/** The result of a schema. It has either `text`, or `isPending`, or the `reply` for an invalid argument. */
+/** The result of a schema. It has `text`, `isPending`, `isKeyKnown`, or the `reply` for an invalid argument. */
 export interface Verdict extends Pick<Effects, "reply" | "mistakes"> {
   /** The text of the call, with the schema's output as its argument. */
   readonly text?: string;
   /** True while an asynchronous schema is running. */
   readonly isPending?: true;
+  /** True if the schema has not run, because the state has the reply for the call's idempotency key. */
+  readonly isKeyKnown?: true;
 }
 
 /** Describes a call of one of the service's functions. */
@@ -113,8 +115,13 @@ export interface Prepare {
 export type Task =
   | Entry
   | { readonly type: "query"; readonly text: string }
-  /** Runs the schema of a call. `id` is unique within the round. */
-  | { readonly type: "validate"; readonly id: number; readonly text: string }
+  /** Runs the schema of a call. `id` is unique within the round, and `key` is the call's idempotency key. */
+  | {
+      readonly type: "validate";
+      readonly id: number;
+      readonly text: string;
+      readonly key?: string | undefined;
+    }
   /** Returns the result of an asynchronous schema. If `isLast` is true, the node will not ask again. */
   | { readonly type: "verdict"; readonly id: number; readonly isLast: boolean }
   /** Hashes the next portion of the state for the comparison between members, or begins a new walk over the state. */

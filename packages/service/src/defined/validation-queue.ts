@@ -8,6 +8,11 @@ import { invalid } from "./validators.ts";
 const POLL_MS_MAX = 50;
 /** The pause before a valid command is offered again to a ring whose send queue is full. */
 const SEND_AGAIN_MS = 5;
+/**
+ * A call whose key is known is not validated, because it must get the first call's reply even if the schema would refuse
+ * it by now. Such a call is sent as a repeat from this time, so that it cannot run if its key expires on the way.
+ */
+const LONG_AGO_MS = Number.MIN_SAFE_INTEGER;
 
 interface Waiting {
   readonly call: Call;
@@ -59,7 +64,7 @@ export class ValidationQueue {
     else list.last = list.last.next = waiting;
     if (state === "ready") return;
     call.isValidating = true;
-    tasks.run({ type: "validate", id: waiting.id, text: request.text }, (verdict) =>
+    tasks.run({ type: "validate", id: waiting.id, text: request.text, key: request.options.key }, (verdict) =>
       this.#receive(waiting, verdict),
     );
   }
@@ -72,7 +77,7 @@ export class ValidationQueue {
     return !isValidated && this.round.outline.validated.includes(operationOf(text));
   }
 
-  #receive(waiting: Waiting, { text, reply, mistakes, isPending }: Verdict): void {
+  #receive(waiting: Waiting, { text, reply, mistakes, isPending, isKeyKnown }: Verdict): void {
     const { calls, status, host } = this.round;
     const { call } = waiting;
     call.isValidating = isPending === true;
@@ -80,6 +85,11 @@ export class ValidationQueue {
     for (const mistake of mistakes ?? []) status.reportMistake(mistake);
     if (reply !== undefined) calls.answer(call, reply);
     if (text !== undefined) waiting.request = { ...waiting.request, text };
+    if (isKeyKnown)
+      waiting.request = {
+        ...waiting.request,
+        options: { ...waiting.request.options, firstSentMs: LONG_AGO_MS },
+      };
     waiting.state = isPending ? "pending" : "ready";
     if (this.#lists.get(call.client)?.first === waiting) this.#advance(call.client);
   }

@@ -6,7 +6,7 @@ import {
   randomInt,
   randomUUID,
 } from "node:crypto";
-import { setImmediate as importedSetImmediate } from "node:timers";
+import { setInterval as importedSetInterval } from "node:timers";
 import { describe, expect, it } from "vitest";
 import { guardedCopyOf } from "./copy.ts";
 import { runIn } from "./determinism.ts";
@@ -75,10 +75,8 @@ it("Date has the agreed time, and makes ordinary dates", () => {
 
 it.each<[string, () => unknown]>([
   ["setTimeout", () => setTimeout(() => undefined)],
-  ["setImmediate", () => importedSetImmediate(() => undefined)],
+  ["setInterval", () => importedSetInterval(() => undefined).unref()],
   ["setInterval", () => setInterval(() => undefined).unref()],
-  ["setImmediate", () => setImmediate(() => undefined)],
-  ["queueMicrotask", () => queueMicrotask(() => undefined)],
   ["fetch", () => fetch("data:,")],
   ["performance.now", () => performance.now()],
   ["process.hrtime", () => process.hrtime()],
@@ -88,6 +86,11 @@ it.each<[string, () => unknown]>([
 ])("%s throws, except in a query", (name, call) => {
   expect(() => agreed(call)).toThrow(`${name}() cannot be called here`);
   expect(() => runIn(null, call)).not.toThrow();
+});
+
+it("a logger may defer its work, which then sees the real clock", async () => {
+  const deferred = agreed(() => [new Promise(setImmediate), new Promise<void>(queueMicrotask)]);
+  for (const turn of deferred) expect(await turn.then(Date.now)).toBeGreaterThan(1e12);
 });
 
 it("a random function refuses a callback", () => {

@@ -28,7 +28,11 @@ interface Replacement {
   wrapper?: unknown;
 }
 
-const TIMERS = ["setTimeout", "setInterval", "setImmediate"];
+/**
+ * `setImmediate` and `queueMicrotask` stay allowed, because streams and loggers need them. Their callbacks run after the
+ * transaction has ended, and so cannot change the state.
+ */
+const TIMERS = ["setTimeout", "setInterval"];
 const USE_TIMERS = "Use timers.set() from the function's context.";
 
 let agreed: Agreed | null = null;
@@ -98,7 +102,7 @@ function globalReplacements(): Replacement[] {
       "structuredClone",
       (original) => (value, options) => original(plainCopyOf(value), options),
     ),
-    ...refused(globalThis, "", [...TIMERS, "queueMicrotask"], USE_TIMERS),
+    ...refused(globalThis, "", TIMERS, USE_TIMERS),
     ...refused(globalThis, "", ["fetch"], "Emit an event, and let a program act on it."),
     ...refused(performance, "performance.", ["now"], useDate),
     ...refused(process.hrtime, "process.hrtime.", ["bigint"], useDate),

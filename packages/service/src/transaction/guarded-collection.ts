@@ -245,12 +245,20 @@ function size(this: Collection): number {
   return draft === undefined ? own : (draft.isCleared ? 0 : own - draft.deleted.size) + draft.added.size;
 }
 
+/** Returns what `console.log` should print, which would otherwise miss the draft. */
+function withDraft(this: Collection): Collection {
+  if (draftOf(this) === undefined) return this;
+  return this instanceof Map ? new Map(this) : new Set(this);
+}
+
 /** Returns the overrides for the methods that this version of Node has. Getters take no memory in each instance. */
 function overridesFor(prototype: object, methods: object): Overrides {
   const all: Record<PropertyKey, unknown> = { ...SHARED_METHODS, ...methods };
   const names = Reflect.ownKeys(all).filter((name) => name in prototype);
   const getterOf = (method: unknown): PropertyDescriptor => ({ get: () => method });
-  return new Map(names.map((name) => [name, getterOf(all[name])])).set("size", { get: size });
+  return new Map(names.map((name) => [name, getterOf(all[name])]))
+    .set("size", { get: size })
+    .set(Symbol.for("nodejs.util.inspect.custom"), getterOf(withDraft));
 }
 
 const MAP_OVERRIDES = overridesFor(Map.prototype, MAP_METHODS);

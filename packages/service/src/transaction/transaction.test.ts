@@ -150,6 +150,13 @@ it("a reference that outlives its command cannot change the state", () => {
     expect(change).toThrow("only while a command or callback is running");
 });
 
+it("console.log shows the changes of a collection before its command has returned", () => {
+  run(guarded(sample()), ({ map, set }) => {
+    map.clear();
+    expect(inspect([map.set("x", 1), set.add(2)])).toBe("[ Map(1) { 'x' => 1 }, Set(2) { 1, 2 } ]");
+  });
+});
+
 it("a guarded state looks like a plain one, and a copy of it is an ordinary value", () => {
   const { state } = guarded(sample());
   expect(isDeepStrictEqual(state, sample())).toBe(true);
