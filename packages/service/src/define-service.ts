@@ -2,16 +2,10 @@ import { checkArgument, OBJECT } from "@corosync/support";
 import { createDefinedClient, type DefinedClient } from "./client/defined-client.ts";
 import type { TypedEvent } from "./client/listeners.ts";
 import { DefinedEngine } from "./defined/defined-engine.ts";
-import {
-  type NewShapes,
-  outlineOf,
-  type Schemas,
-  type ServiceDefinition,
-  type StateOf,
-  type Unreserved,
-} from "./defined/definition.ts";
+import { outlineOf, type Schemas, type ServiceDefinition, type Unreserved } from "./defined/definition.ts";
 import { StateMachine } from "./defined/state-machine.ts";
 import { InlineRunner } from "./defined/tasks.ts";
+import type { NewShapes, StateOf } from "./defined/upgrade-types.ts";
 import type { ServiceClient, ServicePackage } from "./service-package.ts";
 
 /**

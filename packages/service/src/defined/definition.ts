@@ -1,6 +1,7 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { TypedEvent } from "../client/listeners.ts";
 import type { ServiceSettings } from "../service-package.ts";
+import type { NewShapes, Upgrades } from "./upgrade-types.ts";
 
 /** The version of the state that `initial` returns. */
 export const FIRST_VERSION = 1;
@@ -156,63 +157,6 @@ export type Schemas<Operations> = {
   readonly [Name in keyof Operations]?: StandardSchemaV1<unknown, ArgumentOf<Operations[Name]>>;
 };
 
-/** The type of the state that the function `Initial` returns. */
-export type StateOf<Initial> = Initial extends (...parameters: never) => infer State ? State : UnknownState;
-
-/** The type of a state that the compiler cannot work out yet. */
-// biome-ignore lint/suspicious/noExplicitAny: an upgrade must be able to read such a state
-export type UnknownState = any;
-
-/**
- * The shapes that upgrades give the state, apart from `State`. `Results` has the upgrades' return types, by version. A
- * result is a new shape if it does not fit `State`, or has additional fields.
- */
-export type NewShapes<State, Results> = {
-  [Version in keyof Results]-?: unknown extends Results[Version]
-    ? never
-    : [Results[Version], keyof Results[Version]] extends [State, keyof State]
-      ? never
-      : Results[Version];
-}[keyof Results];
-
-/** The type of the state after an upgrade that returns `Result`. It keeps the optional fields of a `State` that it fits. */
-export type StateAfter<State, Result> = unknown extends Result
-  ? UnknownState
-  : Result extends State
-    ? Result & State
-    : Result;
-
-/** The type of the state that the upgrade to `Version` gets. It is found by counting the versions from 2 to 100. */
-export type StateBefore<Version, State, Results, Latest = State, Count extends 0[] = [0, 0]> = Version extends
-  | Count["length"]
-  | `${Count["length"]}`
-  ? Latest
-  : Count["length"] extends 100
-    ? UnknownState
-    : StateBefore<
-        Version,
-        State,
-        Results,
-        Results extends Record<Count["length"], infer Result> ? StateAfter<State, Result> : Latest,
-        [...Count, 0]
-      >;
-
-/**
- * The upgrades of a service, by version. Each must accept the state of the version before it, and return an object. An
- * upgrade whose return type is not in `Results` must keep the state's type.
- */
-export type Upgrades<State, Results, Name extends string> = unknown extends Results
-  ? Readonly<Record<number, (state: State, context: SetupContext<Name>) => State>>
-  : // The compiler infers `Results` from the first part, and checks the upgrades against the second.
-    { readonly [Version in keyof Results]?: (state: never, context: never) => Results[Version] } & NoInfer<{
-      readonly [Version in keyof Results]?: (
-        state: StateBefore<Version, State, Results>,
-        context: SetupContext<Name>,
-      ) => unknown extends Results[Version]
-        ? StateBefore<Version, State, Results>
-        : object & { readonly then?: never };
-    }>;
-
 /**
  * Describes a replicated service; the argument of `defineService`.
  *
@@ -264,7 +208,7 @@ export interface ServiceDefinition<
    * An upgrade may change the state's shape. The other functions then get the union of all shapes, because they also
    * run on the old state during a rolling upgrade. List such an upgrade before them, or declare its parameter types.
    */
-  readonly upgrades?: Upgrades<NoInfer<First>, Results, NoInfer<Name | TimerName>>;
+  readonly upgrades?: Upgrades<NoInfer<First>, Results, SetupContext<NoInfer<Name | TimerName>>>;
   /**
    * If true, the service prefers consistency to availability. It serves only in a quorate partition that has the newest
    * state, and acknowledges a command only when a majority has the command on disk. If false, every partition
