@@ -22,6 +22,8 @@ export class MessageRouter {
   readonly #absent = new Set<number>();
   readonly #group: TotemGroup;
   /** The number of messages that this node has multicast, and how many of them have been delivered here. */
+  /** The engines, including the removed ones. Such an engine may still send what it had queued, and needs its stamp. */
+  readonly #senders: ServiceEngine[] = [];
   #sent = 0;
   #returned = 0;
   /** Set while somebody waits for the two counts to be equal. */
@@ -49,6 +51,7 @@ export class MessageRouter {
     const other = this.#engines[engine.id];
     if (other) throw new Error(`services ${other.name} and ${engine.name} both have id ${engine.id}`);
     this.#engines[engine.id] = engine;
+    this.#senders[engine.id] = engine;
     start();
     this.#keys[engine.id] = new ServiceKeys(this.map, engine);
   }
@@ -67,7 +70,7 @@ export class MessageRouter {
       );
     header.setI32(requestHeader.at.id, messageId(service, fn));
     header.setI32(requestHeader.at.size, size);
-    const formats = this.#engines[service]?.formats;
+    const formats = this.#senders[service]?.formats;
     if (formats !== undefined) writeStamp(header.bytes, header.offset + STAMP_AT, formats);
     const isQueued = this.#group.multicast(header, payload);
     if (!isQueued) return false;
