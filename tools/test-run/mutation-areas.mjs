@@ -125,10 +125,11 @@ export const AREAS = {
     maxTurns: 1000,
   },
   "service-transaction": {
-    files: ["packages/service/src/transaction/*.ts"],
+    // The two excluded files install their wrappers once in each process, so a mutant of them would never be installed.
+    files: ["packages/service/src/transaction/!(determinism|guarded-date).ts"],
     tests: [
       "packages/service/src/transaction/*.test.ts",
-      "packages/service/test/{transactions,recorded-files}.test.ts",
+      "packages/service/test/{rollback,transactions,recorded-files}.test.ts",
     ],
     maxTurns: 1000,
   },

@@ -59,7 +59,12 @@ const ARRAY: Record<string, Change> = {
     [...a.entries()],
     a.concat(a),
     a.indexOf(1),
+    a.reduce((sum: number, element: unknown, at: number) => sum + at * rank(element), j),
+    a.findLast(isObject),
+    a.toSorted(byRank),
   ],
+  inReduce: (a, { i, value }) =>
+    a.reduce((_: unknown, __: unknown, at: number, all: Any) => at === i && all.push(value()), false),
 };
 
 const COLLECTION: Record<string, Change> = {

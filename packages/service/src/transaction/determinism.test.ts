@@ -59,8 +59,24 @@ it("random values have the form that Node documents", () => {
     expect([...dice].sort()).toEqual([1, 2, 3, 4, 5, 6]);
     expect(randomUUID()).toMatch(/^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/);
     expect(randomFillSync(Buffer.alloc(8), 2, 4).toString("hex")).toMatch(/^0000(?!0{8}).{8}0000$/);
-    expect(() => randomInt(3, 3)).toThrow(RangeError);
+    expect([...randomFillSync(new Uint32Array(4), 1, 2)].map(Boolean)).toEqual([false, true, true, false]);
+    expect([...randomFillSync(new Uint32Array(3), 1)].map(Boolean)).toEqual([false, true, true]);
+    expect(randomInt(3, 4)).toBe(3);
+    for (const [min, max] of [
+      [3, 3],
+      [0.5, 3],
+      [0, 2.5],
+      [0, 2 ** 48],
+    ] as const)
+      expect(() => randomInt(min, max)).toThrow(RangeError);
   });
+});
+
+it("randomInt does not favour small results in a large range", () => {
+  const third = 2 ** 46;
+  const draws = agreed(() => Array.from({ length: 3000 }, () => randomInt(3 * third)));
+  // Taking the remainder of 48 random bits would give one half.
+  expect(draws.filter((value) => value < third).length / draws.length).toBeCloseTo(1 / 3, 1);
 });
 
 it("Date has the agreed time, and makes ordinary dates", () => {

@@ -1,8 +1,8 @@
 import { inspect, isDeepStrictEqual } from "node:util";
 import { describe, expect, it } from "vitest";
+import { failAfter, guarded, run } from "../../test/guarded-state.ts";
 import { deserialize, serialize } from "../defined/state-slices.ts";
-import { guardedCopyOf } from "./copy.ts";
-import { readOnly, Transaction } from "./transaction.ts";
+import { readOnly } from "./transaction.ts";
 
 function sample() {
   return {
@@ -18,32 +18,10 @@ function sample() {
     bytes: Buffer.from("abc"),
     url: new URL("https://example.org/?a=1"),
     pattern: /a/g,
+    memory: new ArrayBuffer(2),
   };
 }
 type State = ReturnType<typeof sample>;
-
-function guarded<T extends object>(state: T): { state: T } {
-  return { state: guardedCopyOf(state) as T };
-}
-
-function run<T extends object>(holder: { state: T }, command: (state: T) => unknown): void {
-  const transaction = new Transaction(holder);
-  try {
-    command(holder.state);
-    transaction.commit();
-  } catch (error) {
-    transaction.rollBack();
-    throw error;
-  }
-}
-
-function failAfter<T extends object>(holder: { state: T }, change: (state: T) => unknown): void {
-  const command = (state: T) => {
-    change(state);
-    throw new Error("refused");
-  };
-  expect(() => run(holder, command)).toThrow("refused");
-}
 
 it("a deleted key returns to its position in a Map and in an object", () => {
   const holder = guarded(sample());
@@ -111,6 +89,7 @@ describe.each<[string, (state: State) => unknown]>([
   ["Date", ({ date }) => date.setUTCMonth(3)],
   ["Buffer", ({ bytes }) => bytes.write("x")],
   ["Buffer, through a view", ({ bytes }) => bytes.subarray(1).fill(0)],
+  ["ArrayBuffer", ({ memory }) => new Uint8Array(memory).fill(1)],
   ["URL", ({ url }) => url.searchParams.set("a", "2")],
   ["RegExp", ({ pattern }) => pattern.exec("aa")],
 ])("a change of a %s", (_, change) => {
@@ -127,8 +106,40 @@ describe.each<[string, (state: State) => unknown]>([
   });
 });
 
+it("a query may read binary data, a URL and a RegExp", () => {
+  const { state } = guarded(sample());
+  expect(readOnly(state, () => inspect({ ...state }))).toBe(inspect(sample()));
+});
+
+const withProperty = (descriptor: PropertyDescriptor) => Object.defineProperty({ a: 1 }, "a", descriptor);
+
 it.each<[string, (state: State) => unknown, string]>([
-  ["a function", ({ list }) => list.push({ f() {} }), "cannot hold a function"],
+  ["a function", ({ list }) => list.push(() => 1), "cannot hold a function"],
+  ["a symbol", ({ map }) => map.set("a", Symbol()), "cannot hold a symbol"],
+  ["an object with a method", ({ list }) => list.push({ f() {} }), "cannot hold a function"],
+  ["an object with a symbol", ({ list }) => list.push({ s: Symbol() }), "cannot hold a symbol"],
+  ["an object with a symbol as a key", ({ list }) => list.push({ [Symbol()]: 1 }), "has a symbol as its key"],
+  ["an object with a getter", ({ list }) => list.push(withProperty({ get: () => 1 })), "has a getter"],
+  [
+    "an object with a hidden property",
+    ({ list }) => list.push(withProperty({ enumerable: false })),
+    "is not enumerable",
+  ],
+  [
+    "an object with a constant",
+    ({ list }) => list.push(withProperty({ writable: false })),
+    "is not writable",
+  ],
+  [
+    "an object with a fixed key",
+    ({ list }) => list.push(withProperty({ configurable: false })),
+    "not configurable",
+  ],
+  [
+    "a date with a property",
+    ({ list }) => list.push(Object.assign(new Date(1), { a: 1 })),
+    "cannot be replicated",
+  ],
   ["an instance of a class", ({ map }) => map.set("a", new (class Seat {})()), "an instance of Seat"],
   ["a promise", ({ object }) => (object["p"] = Promise.resolve()), "an instance of Promise"],
   ["a symbol as a key", ({ object }) => (object[Symbol.iterator] = 1), "has a symbol as its key"],
