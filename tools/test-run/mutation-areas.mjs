@@ -119,7 +119,7 @@ export const AREAS = {
       "packages/service/src/defined/{timer-queue,timer-changes,idempotency,validators}.ts",
     ],
     tests: [
-      "packages/service/src/defined/{state-machine*,snapshot,messages,definition,caller,timer-queue,idempotency}.test.ts",
+      "packages/service/src/defined/{state-machine*,snapshot,messages,definition,caller,timer-queue,idempotency,validators}.test.ts",
       "packages/service/test/{transactions,idempotency-keys,renamed-timers,schemas,recorded-files}.test.ts",
     ],
     maxTurns: 1000,

@@ -70,6 +70,34 @@ describe.each<[string, BankOptions]>([
   });
 });
 
+it("a later command that throws undoes its change of a value that an earlier command has stored", async () => {
+  const custom = ({ accounts, lines }: Bank, fails: boolean) => {
+    if (!fails) return [accounts.set("bob", 1).size, lines.push({ count: 0 })];
+    Object.assign(lines[0]!, { count: accounts.get("bob") });
+    throw new Error(`Bob has ${accounts.get("bob")}.`);
+  };
+  const ring = BankRing.of({ commands: { custom } });
+  await ring.teller(1).custom(false);
+  await expect(ring.teller(2).custom(true)).rejects.toThrow("Bob has 1.");
+  await expectState(ring, [{ count: 0 }]);
+});
+
+it("a command that stores a function fails, and has no effect", async () => {
+  const ring = BankRing.of({ commands: { custom: ({ lines }: Bank) => lines.push("first", () => 1) } });
+  await expect(ring.teller(1).custom()).rejects.toThrow("cannot hold a function");
+  await expectState(ring, []);
+});
+
+it("subscribers get the event of a timer and that of the command in the same entry", async () => {
+  const ring = BankRing.of();
+  const events = await ring.events(3);
+  await ring.teller(2).later({ key: "due", ms: 100, command: "add", argument: "due" });
+  ring.node(2).pass(100);
+  await ring.teller(2).add("call");
+  await turns();
+  expect([events, ring.messages(1, "tick")]).toEqual([["due", "call"], []]);
+});
+
 it("timers draw random values that differ from each other, and that are the same on all nodes", async () => {
   const ring = BankRing.of();
   for (const [key, ms] of Object.entries({ a: 100, b: 100, c: 300 }))

@@ -42,6 +42,19 @@ describe("a prepared state", () => {
     expect(machine.inner.snapshot).toMatchObject({ state: [20, 20], version: 4 });
   });
 
+  it.each(["an upgrade", "merge"])("has the round's time and random values in %s", (kind) => {
+    const draw = () => [Date.now(), Math.random()];
+    const options = kind === "merge" ? { merge: draw } : { version: 2, upgrades: { 2: draw } };
+    const parts = Array.from({ length: kind === "merge" ? 2 : 1 }, () => holding().pieces());
+    const [first, second] = [1, 2].map(() => {
+      const machine = new Machine(options);
+      machine.accept(parts, options.version, 20);
+      return machine.lines;
+    });
+    expect(first).toEqual([20, expect.any(Number)]);
+    expect(second).toEqual(first);
+  });
+
   it("is the node's own state, without a copy, if nothing is converted", () => {
     const machine = holding("own");
     const { lines } = machine;

@@ -315,3 +315,12 @@ describe("a walk over the state", () => {
     expect(step(machine)).toMatchObject({ isLast: true });
   });
 });
+
+it("a query that not all nodes have is refused", () => {
+  const machine = new Machine({ queries: { count: (lines) => lines.length } });
+  const ask = (name: string) =>
+    machine.run({ type: "query", text: `${name} ${serialize(undefined)}` }).reply?.kind;
+  expect([ask("count"), ask("add")]).toEqual(["result", "unsupported"]);
+  machine.start(["add"]);
+  expect(ask("count")).toBe("unsupported");
+});
