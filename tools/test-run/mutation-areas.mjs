@@ -126,7 +126,10 @@ export const AREAS = {
   },
   "service-transaction": {
     // The two excluded files install their wrappers once in each process, so a mutant of them would never be installed.
-    files: ["packages/service/src/transaction/!(determinism|guarded-date).ts"],
+    files: [
+      "packages/service/src/transaction/*.ts",
+      "!packages/service/src/transaction/{determinism,guarded-date}.ts",
+    ],
     tests: [
       "packages/service/src/transaction/*.test.ts",
       "packages/service/test/{rollback,transactions,recorded-files}.test.ts",

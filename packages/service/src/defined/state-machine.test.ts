@@ -324,3 +324,30 @@ it("a query that not all nodes have is refused", () => {
   machine.start(["add"]);
   expect(ask("count")).toBe("unsupported");
 });
+
+it("an entry of format 4 keeps the changes of a command that throws, as it did when it first ran", () => {
+  const machine = new Machine();
+  const seats = (lines: Lines) => lines[0] as Map<string, unknown>;
+  machine.do((lines) => lines.push(new Map()));
+  machine.doInFormat4((lines) => [seats(lines).set("a", 1), refuse()]);
+  machine.doInFormat4((lines) => seats(lines).set("b", 2).size);
+  expect(Object.fromEntries(seats(machine.lines as Lines))).toEqual({ a: 1, b: 2 });
+});
+
+it("a timer that a command has set or cancelled counts as such later in that command", () => {
+  const machine = new Machine();
+  machine.do((lines, { timers }) => {
+    timers.set("a", 1, "add");
+    lines.push(timers.cancel("a"), timers.cancel("a"));
+  });
+  expect(machine.lines).toEqual([true, false]);
+});
+
+it("the stored reply of a command that has thrown has no stack, which would differ between nodes", () => {
+  const machine = new Machine({ commands: { fail: refuse } });
+  const text = `fail ${serialize(undefined)}`;
+  const call = () =>
+    machine.run({ type: "command", text, key: "a", caller: ONE, nowMs: 0, seed: SEED, needsReply: true });
+  expect(JSON.stringify([call().reply])).toContain("list-machine");
+  expect(call().reply).toMatchObject({ kind: "thrown", text: expect.not.stringContaining("list-machine") });
+});

@@ -3,7 +3,7 @@ import { failAfter, guarded } from "../../test/guarded-state.ts";
 
 /** Each container has its own buffer, so that only the way under test can report that buffer. */
 function sample() {
-  const bytes = () => Buffer.from([1]);
+  const bytes = (): Buffer => Buffer.from([1]);
   return {
     list: [bytes()],
     pair: [bytes(), bytes()],
@@ -25,7 +25,8 @@ const ways: Record<string, (state: Sample, change: Change) => unknown> = {
   "the comparison of sort": ({ pair }, change) => pair.sort((a, b) => change(a).compare(change(b))),
   "the callback of map": ({ list }, change) => list.map(change),
   "the first sum of reduce": ({ pair }, change) => pair.reduce(change),
-  "an element of reduce": ({ list }, change) => list.reduce((_, bytes) => change(bytes), Buffer.of()),
+  "an element of reduce": ({ list }, change) =>
+    list.reduce((count, bytes) => count + change(bytes).length, 0),
   "the result of reduce": ({ list }, change) => change(list.reduce((sum) => sum)),
   "a loop over an array": ({ list }, change) => Array.from(list, change),
   "the entries of an array": ({ list }, change) => Array.from(list.entries(), ([, bytes]) => change(bytes)),
