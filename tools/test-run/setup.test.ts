@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 
 it("the quick comparison of bytes accepts only what vitest's own accepts", () => {
@@ -8,11 +8,12 @@ it("the quick comparison of bytes accepts only what vitest's own accepts", () =>
   expect(Uint8Array.of(1, 2)).not.toStrictEqual(Buffer.of(1, 2));
 });
 
-it("fast-check uses the seed of the run", () => {
-  expect(`${fc.check(fc.property(fc.nat(), () => true)).seed}`).toBe(process.env["TEST_SEED"]);
+it("fast-check uses the seed of the run", async () => {
+  const failure = async () => await fc.assert(fc.property(fc.nat(), () => false));
+  await expect(failure).rejects.toThrow(`seed: ${process.env["TEST_SEED"]},`);
 });
 
-it("fast-check draws as many items as a generator allows", () => {
-  const lengths = fc.sample(fc.array(fc.nat(), { maxLength: 300 }), 100).map(({ length }) => length);
-  expect(Math.max(...lengths)).toBeGreaterThan(150);
+it("fast-check draws as many items as a generator allows", async () => {
+  const arrays = await fc.sample(fc.array(fc.nat(), { maxLength: 300 }), { numRuns: 100 });
+  expect(Math.max(...arrays.map(({ length }) => length))).toBeGreaterThan(150);
 });

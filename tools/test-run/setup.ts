@@ -1,6 +1,6 @@
 // Runs before each file of unit tests.
 import { statSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeEach, expect, vi } from "vitest";
 
 // Mutation testing sets no seed, and needs the same tests for every mutant.

@@ -8,16 +8,7 @@ export interface ClusterEvent {
 }
 
 export type EventKind =
-  | "start"
-  | "stop"
-  | "ring"
-  | "group"
-  | "message"
-  | "program"
-  | "network"
-  | "check"
-  | "log"
-  | "error";
+  "start" | "stop" | "ring" | "group" | "message" | "program" | "network" | "check" | "log" | "error";
 
 const RESET = "\u001b[0m";
 const DIM = "\u001b[2m";

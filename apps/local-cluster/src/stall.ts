@@ -15,7 +15,7 @@ export async function measureStall(
   const events = group[Symbol.asyncIterator]();
   const roundTrip = async (): Promise<void> => {
     await group.multicast(new Uint8Array(1));
-    for (let event = await events.next(); !event.done && event.value.type !== "message"; )
+    for (let event = await events.next(); !event.done && event.value.type !== "message";)
       event = await events.next();
   };
   await roundTrip();

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { encodeFlightData, FlightDataError, readFlightData } from "./flight-data.ts";
 import { flightDataText } from "./flight-data-text.ts";
@@ -56,8 +56,8 @@ describe("a recorder's file", () => {
     expect(long!.function).toBe("f".repeat(63));
   });
 
-  it("keeps the newest entries when it overflows, whatever their sizes", { tags: "slow" }, () => {
-    fc.assert(
+  it("keeps the newest entries when it overflows, whatever their sizes", { tags: "slow" }, async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 520 }), { minLength: 1, maxLength: 300 }), (lengths) => {
         const entries = lengths.map((length, index) => entry(`${index} ${"x".repeat(length)}`.slice(0, 508)));
         const kept = recorded(entries, 1024);
@@ -107,9 +107,9 @@ describe("reading", () => {
     expect([...readFlightData(file).entries]).toEqual([entry("one", { timeMs: 5_000 })]);
   });
 
-  it("survives any damage with entries or a FlightDataError", { tags: "slow" }, () => {
+  it("survives any damage with entries or a FlightDataError", { tags: "slow" }, async () => {
     const file = whole();
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat(file.length - 1), fc.nat(255)), { minLength: 1, maxLength: 40 }),
         (changes) => {

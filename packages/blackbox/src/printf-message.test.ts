@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { printfMessage } from "./printf-message.ts";
 
@@ -77,7 +77,7 @@ describe("printfMessage", () => {
     expect(printfMessage(new Uint8Array())).toBe("");
   });
 
-  it("takes any bytes, and makes no message longer than widths allow", () => {
+  it("takes any bytes, and makes no message longer than widths allow", async () => {
     const piece = fc.constantFrom(
       "%",
       "s",
@@ -95,7 +95,7 @@ describe("printfMessage", () => {
       "c",
       "f",
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece), fc.uint8Array({ maxLength: 40 }), (pieces, bytes) => {
         const bytesOfMessage = Buffer.concat([Buffer.from(pieces.join("")), bytes]);
         expect(printfMessage(bytesOfMessage).length).toBeLessThan(600 * (pieces.length + 1));

@@ -79,7 +79,7 @@ export function* readChunks(bytes: Uint8Array, { writeWord, readWord, sizeWords 
   const view = new DataView(bytes.buffer, bytes.byteOffset, sizeWords * 4);
   const word = (index: number) => view.getUint32((index % sizeWords) * 4, true);
   let at = readWord;
-  for (let left = sizeWords; left > HEADER_WORDS; ) {
+  for (let left = sizeWords; left > HEADER_WORDS;) {
     if (at === writeWord || word(at + 1) !== MAGIC) return;
     const lengthBytes = word(at);
     const chunkWords = Math.ceil(lengthBytes / 4);

@@ -177,7 +177,7 @@ export class RolloutCluster extends TestRing<RolloutNode> {
 
   /** Runs until the time has passed. */
   run(ms: number): void {
-    for (const endMs = this.elapsedMs + ms; this.elapsedMs <= endMs; ) this.step();
+    for (const endMs = this.elapsedMs + ms; this.elapsedMs <= endMs;) this.step();
   }
 
   #reaches(from: number, to: number): boolean {

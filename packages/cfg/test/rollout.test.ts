@@ -1,7 +1,7 @@
 import { csErrorCode } from "@corosync/ipc/internal";
 import { requestHeader } from "@corosync/service";
 import { TestClient, TestNode } from "@corosync/service/testing";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeJson, encodeJson, REQUEST_ID, RING_MESSAGE } from "../src/rollout/messages.ts";
 import { describeRolloutReasons } from "../src/rollout/reasons.ts";
@@ -454,7 +454,7 @@ describe("a file that something else has written", () => {
   });
 });
 
-it("survives any message and datagram", () => {
+it("survives any message and datagram", async () => {
   const cluster = new RolloutCluster();
   const node = cluster.node(1);
   const type = fc.constantFrom("status", "propose", "vote", "held", "abort", "constructor");
@@ -466,7 +466,7 @@ it("survives any message and datagram", () => {
     fc.jsonValue(),
     fc.tuple(type, fields).map(([one, rest]) => ({ type: one, ...rest })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(json, (value) => {
       node.receive(2, 0, encodeJson(requestHeader.size, value));
       for (const kind of [3, 4, 7]) node.channel.receive(2, encodeJson(1, value).fill(kind, 0, 1), "");

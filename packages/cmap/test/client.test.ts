@@ -2,7 +2,7 @@ import { CmapClient } from "@corosync/cmap";
 import { type CmapTracking, type CmapType, protocol, StatisticsMap } from "@corosync/cmap/internal";
 import { bigValue, numberValue, stringValue } from "@corosync/icmap/internal";
 import { TestConnector } from "@corosync/service/testing";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import { CmapNode } from "./cmap-node.ts";
 
@@ -79,7 +79,7 @@ describe("values through the client", () => {
     const { cmap } = client();
     const lengths = fc.array(fc.integer({ min: 0, max: 1000 }), { maxLength: 5 });
     await fc.assert(
-      fc.asyncProperty(lengths, async (list) => {
+      fc.property(lengths, async (list) => {
         for (const length of list) {
           await cmap.set("a.b", "str", "x".repeat(length));
           expect((await cmap.get("a.b")).bytes).toHaveLength(length + 1);

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { protocol, StatisticsMap } from "@corosync/cmap/internal";
 import { bigValue, numberValue, stringValue } from "@corosync/icmap/internal";
 import { encodeRequest, requestHeader } from "@corosync/service";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CmapNode, type CmapTestClient } from "./cmap-node.ts";
 
@@ -48,9 +48,9 @@ describe("iterations (spec quorum 4.2)", () => {
     expect(keysUnder(client, "t.o.")).toEqual(keys.map((key) => `t.o.${key}`));
   });
 
-  it("continue correctly when keys are added and deleted", { tags: "slow" }, () => {
+  it("continue correctly when keys are added and deleted", { tags: "slow" }, async () => {
     const step = fc.record({ what: fc.constantFrom("set", "delete", "next"), key: fc.nat(5) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const client = new CmapNode().client();
         client.track("it.", 15);
@@ -134,7 +134,7 @@ describe("malformed requests (spec quorum 11, row 5)", () => {
     }
   });
 
-  it("get one answer each, whatever their bytes", () => {
+  it("get one answer each, whatever their bytes", async () => {
     const node = new CmapNode({ statistics: new StatisticsMap() });
     const client = node.client();
     const seeds = [
@@ -144,7 +144,7 @@ describe("malformed requests (spec quorum 11, row 5)", () => {
       encodeRequest(9, protocol.setCurrentMapRequest, { map: 1 }),
     ];
     const patches = fc.array(fc.tuple(fc.integer({ min: 16, max: 300 }), fc.nat(255)), { maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...seeds),
         patches,

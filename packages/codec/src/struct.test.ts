@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { u64Bits } from "./fields.ts";
 import { array, ByteSpan, bytes, CodecError, i32, list, struct, u8, u16, u32, u64 } from "./index.ts";
@@ -14,7 +14,7 @@ const sample = struct("sample", 40, {
 });
 
 describe("struct", () => {
-  it("round-trips arbitrary values", () => {
+  it("round-trips arbitrary values", async () => {
     const value = fc.record({
       ring: fc.record({
         representative: fc.integer({ min: 0, max: 0xffffffff }),
@@ -26,7 +26,7 @@ describe("struct", () => {
       raw: fc.uint8Array({ minLength: 5, maxLength: 5 }),
       handle: fc.bigInt({ min: 0n, max: 0xffff_ffff_ffff_ffffn }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(value, fc.integer({ min: 0, max: 7 }), (v, shift) => {
         const target = new Uint8Array(sample.size + shift);
         sample.encodeInto(v, target, shift);

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { inspect } from "node:util";
 import { stringValue } from "@corosync/icmap/internal";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ConfigMap } from "./config-map.ts";
 
@@ -49,9 +49,9 @@ describe("ConfigMap", () => {
     expect(map.size).toBe(1);
   });
 
-  it("finds the keys under a prefix as a scan does", () => {
+  it("finds the keys under a prefix as a scan does", async () => {
     const key = fc.string({ unit: fc.constantFrom("a", "b", ".", "1"), minLength: 1, maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(key), key, (keys, prefix) => {
         const map = new ConfigMap();
         for (const name of keys) map.setString(name, "");

@@ -1,5 +1,5 @@
 import { type CatalogueKey, KEY_CATALOGUE } from "@corosync/config";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /** The lines of a file, by their keys in the map. Null stands for no line. */
 export type Settings = Readonly<Record<string, string | null>>;

@@ -1,5 +1,5 @@
 import { parseConfig, setValue } from "@corosync/config";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { CATALOGUE, fileOf, settingOf, valuesOf } from "./catalogue-files.ts";
 
@@ -8,7 +8,7 @@ const read = (text: string) => [...parseConfig(text)].filter(([key]) => !/CPG\.(
 
 it("setValue adds, changes and removes every key of the catalogue, and nothing else", {
   tags: "slow",
-}, () => {
+}, async () => {
   const property = fc.property(
     fc.array(settingOf(CATALOGUE)),
     fc.constantFrom("\n", "\r\n"),
@@ -23,5 +23,5 @@ it("setValue adds, changes and removes every key of the catalogue, and nothing e
       }
     },
   );
-  fc.assert(property, { numRuns: 3 });
+  await fc.assert(property, { numRuns: 3 });
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { assert, describe, expect, it } from "vitest";
 import type { ConfigError } from "../src/config-error.ts";
 import { evaluate } from "../src/evaluation/evaluate.ts";
@@ -420,7 +420,7 @@ sytem {
     expect(findingsIn("\xff\xfe: 1\n")[0]?.text).toContain("not a valid key name");
   });
 
-  it("finds an error exactly where the daemon does, in any file", { tags: "slow" }, () => {
+  it("finds an error exactly where the daemon does, in any file", { tags: "slow" }, async () => {
     const lines = fc.constantFrom(
       "totem {",
       "}",
@@ -443,7 +443,7 @@ sytem {
       "debug: x",
       "",
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(lines, { maxLength: 30 }), (chosen) => {
         const content = new TextEncoder().encode(chosen.join("\n"));
         const recorded = caseFiles(BASE_CASE);

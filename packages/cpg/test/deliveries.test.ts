@@ -1,6 +1,6 @@
 import { protocol } from "@corosync/cpg/internal";
 import { responseHeader } from "@corosync/service";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CpgNode, nameBytes } from "./cpg-node.ts";
 import { INTERRUPT, INVALID_PARAM, OK } from "./result-codes.ts";
@@ -164,12 +164,12 @@ describe("messages from peers", () => {
       expect(node.log).toEqual([`warning ${logged} from node 1 is malformed`]);
     });
 
-  it("with arbitrary bytes are dropped without an exception", () => {
+  it("with arbitrary bytes are dropped without an exception", async () => {
     const node = new CpgNode();
     node.member(5, "g");
     const highestFn = RING_FN.partialMcast;
     const seed = protocol.procChange.encode({ name: nameBytes("g"), pid: 5, reason: REASON.join });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.nat(highestFn),
         fc.uint8Array({ maxLength: 260 }),

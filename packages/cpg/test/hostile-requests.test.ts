@@ -1,6 +1,6 @@
 import { protocol } from "@corosync/cpg/internal";
 import { encodeRequest, requestHeader } from "@corosync/service";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { AGREED, CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";
 import {
@@ -331,11 +331,11 @@ describe("zero copy", () => {
 });
 
 describe("arbitrary client bytes", () => {
-  it("get one response, or none for mcast, and never throw", () => {
+  it("get one response, or none for mcast, and never throw", async () => {
     const node = new CpgNode();
     const client = member(node);
     const highestId = REQUEST_ID.partialMcast;
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.nat(highestId),
         fc.uint8Array({ minLength: requestHeader.size, maxLength: 260 }),

@@ -12,8 +12,7 @@ export type ServiceModule = string | URL;
  * keys that a daemon would read from the `service` section of corosync.conf.
  */
 export type ServiceOption<Source = ServiceModule | ServicePackage> =
-  | Source
-  | { readonly service: Source; readonly settings: Readonly<Record<string, string>> };
+  Source | { readonly service: Source; readonly settings: Readonly<Record<string, string>> };
 
 /** A checked element of `services`. If `service` is a URL, it can be sent to a thread. */
 interface ServiceEntry {

@@ -82,7 +82,7 @@ export async function connectThread(
         child[level](text);
       }
     });
-    worker.on("error", (error) => {
+    worker.on("error", (error: Error) => {
       // After the start there is no call to reject. The program gets a warning, and loses its connections to the node.
       if (services !== null)
         process.emitWarning(`The thread of this node has failed: ${error.message}`, "ClusterWarning");

@@ -4,7 +4,7 @@ import { deepStrictEqual } from "node:assert";
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "@corosync/lab-process";
 import { ChangesLostError, type MapChange, type ReplicatedMap, replicatedMap } from "@corosync/replica";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import type { EmbeddedCluster } from "../src/index.ts";
 import { openTestCluster } from "../src/testing.ts";
@@ -284,7 +284,7 @@ class Comparison {
 function forRandomSteps(run: (next: () => Step[]) => Promise<void>): Promise<void> {
   const phases = fc.array(fc.array(STEP, { minLength: 60, maxLength: 60 }), { minLength: 4, maxLength: 4 });
   return fc.assert(
-    fc.asyncProperty(fc.noBias(phases), (lists) => {
+    fc.property(fc.noBias(phases), (lists) => {
       const remaining = lists.values();
       return run(() => remaining.next().value ?? expect.unreachable("a test has at most four phases"));
     }),

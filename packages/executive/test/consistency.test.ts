@@ -1,5 +1,5 @@
 import { CS_OK } from "@corosync/ipc/internal";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { assert, describe, expect, it } from "vitest";
 import { CpgCluster } from "./cpg-cluster.ts";
 
@@ -94,7 +94,7 @@ describe("whatever happens to the ring and its clients", () => {
     tags: "slow",
   }, async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(action, { minLength: 10, maxLength: 80 }), async (actions) => {
+      fc.property(fc.array(action, { minLength: 10, maxLength: 80 }), async (actions) => {
         const run = new Run();
         await run.start();
         for (const step of actions) run.act(step);

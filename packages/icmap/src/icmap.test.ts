@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Icmap } from "./icmap.ts";
 import { bigValue, type IcmapValue, numberValue, stringValue } from "./icmap-value.ts";
@@ -120,9 +120,9 @@ describe("keys (spec services-quorum-cmap-cfg 4.1, 4.2)", () => {
     expect(seen).toEqual(["key.b", "key.c", "key.d"]);
   });
 
-  it("agree with a plain sorted map after any changes", () => {
+  it("agree with a plain sorted map after any changes", async () => {
     const key = fc.stringMatching(/^[ab.]{3,5}$/);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(key, fc.boolean())), key, (changes, prefix) => {
         const map = new Icmap();
         const model = new Set<string>();

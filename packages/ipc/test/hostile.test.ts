@@ -1,5 +1,5 @@
 import { u32 } from "@corosync/codec";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { ByteSink } from "../src/protocol/byte-channel.ts";
 import { ACCEPTED } from "../src/protocol/connection.ts";
@@ -293,8 +293,8 @@ describe("a hostile peer", () => {
     expect(peer.over).toBe(true);
   });
 
-  it("cannot break anything with random bytes after the connection request", () => {
-    fc.assert(
+  it("cannot break anything with random bytes after the connection request", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 10 }), (chunks) => {
         const peer = new RawPeer(loop, server);
         send(peer, CONNECTION_REQUEST, ...chunks);

@@ -1,5 +1,5 @@
 import { closeSync, openSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect, it } from "vitest";
 import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
 import { FrameReader } from "../src/protocol/frame-reader.ts";
@@ -33,9 +33,9 @@ function newRingBuffer() {
   return { ring, header: new DataView(header), woken };
 }
 
-it("a mapped ring buffer carries all messages in order, and publishes both positions", () => {
+it("a mapped ring buffer carries all messages in order, and publishes both positions", async () => {
   const lengths = fc.array(fc.integer({ min: 0, max: 900 }), { minLength: 1, maxLength: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(lengths, fc.integer({ min: 1, max: 9 }), (all, maxPerWrite) => {
       const { ring, header } = newRingBuffer();
       const writer = new RingBufferWriter(ring);
@@ -44,7 +44,7 @@ it("a mapped ring buffer carries all messages in order, and publishes both posit
       const frames = Buffer.concat(messages.map((message) => encodeFrame(FrameType.event, message)));
       const got = new FrameReader(1000);
       const seen: Uint8Array[] = [];
-      for (let at = 0; at < frames.length || ring.messageCount() > 0; ) {
+      for (let at = 0; at < frames.length || ring.messageCount() > 0;) {
         at = writer.write(frames, at, maxPerWrite).next;
         if (ring.messageCount() > 0) {
           const taken = reader.take(ring.messageCount());

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { encodeFrame, FRAME_HEADER_BYTES, FrameType, ProtocolError } from "../src/protocol/frame.ts";
 import { FrameReader } from "../src/protocol/frame-reader.ts";
@@ -75,9 +75,9 @@ describe("a libqb ring buffer", () => {
     }
   });
 
-  it("carries all messages in order, however they are written and read", { tags: "slow" }, () => {
+  it("carries all messages in order, however they are written and read", { tags: "slow" }, async () => {
     const lengths = fc.array(fc.integer({ min: 0, max: 900 }), { minLength: 1, maxLength: 200 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         lengths,
         fc.integer({ min: 1, max: 9 }),
@@ -90,7 +90,7 @@ describe("a libqb ring buffer", () => {
           const frames = Buffer.concat(messages.map((message) => encodeFrame(FrameType.event, message)));
           const got = new FrameReader(1000);
           const seen: Uint8Array[] = [];
-          for (let at = 0; at < frames.length || ring.messages > 0; ) {
+          for (let at = 0; at < frames.length || ring.messages > 0;) {
             at = writer.write(frames, at, maxPerWrite).next;
             if (ring.messages > 0) {
               const taken = reader.take(Math.min(maxPerRead, ring.messages));

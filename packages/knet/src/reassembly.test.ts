@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Reassembly } from "./reassembly.ts";
 
@@ -18,17 +18,17 @@ describe("reassembly (spec knet 6.5)", () => {
     expect(reassembly.add(0xffff, 2, 2, pattern(5))).toHaveLength(15);
   });
 
-  it("reassembles fragments in any order, with duplicates", () => {
+  it("reassembles fragments in any order, with duplicates", async () => {
     const cut = fc.record({
       length: fc.integer({ min: 2, max: 5000 }),
       pieces: fc.integer({ min: 2, max: 40 }),
     });
-    fc.assert(
-      fc.property(cut, fc.infiniteStream(fc.nat()), ({ length, pieces }, random) => {
+    await fc.assert(
+      fc.property(cut, fc.iterator(fc.nat()), ({ length, pieces }, random) => {
         const message = pattern(length);
         const fragments = fragmentsOf(message, Math.max(1, Math.ceil(length / pieces)));
         fc.pre(fragments.length > 1);
-        const rest = [...fragments.keys(), ...fragments.keys()].sort(() => (random.next().value % 3) - 1);
+        const rest = [...fragments.keys(), ...fragments.keys()].sort(() => (random.next().value! % 3) - 1);
         const reassembly = new Reassembly();
         const whole = rest.flatMap((i) => {
           const result = reassembly.add(7, fragments.length, i + 1, fragments[i]!);
@@ -58,9 +58,9 @@ describe("reassembly (spec knet 6.5)", () => {
       expect(reassembly.add(2, 254, fragment, pattern(1000))).toBeNull();
   });
 
-  it("never throws on arbitrary fragments", () => {
+  it("never throws on arbitrary fragments", async () => {
     const frame = fc.tuple(fc.nat(3), fc.nat(255), fc.nat(255), fc.constantFrom(1, 5, 300, 65_000));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(frame, { maxLength: 60 }), (frames) => {
         const reassembly = new Reassembly();
         for (const [sequence, fragments, fragment, length] of frames) {

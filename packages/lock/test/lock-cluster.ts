@@ -235,7 +235,7 @@ export class LockCluster extends TotalOrder<RingMessage, LockNode> {
 
   /** Runs the nodes until no message is under way. */
   settle(): void {
-    for (let busy = true; busy; ) {
+    for (let busy = true; busy;) {
       busy = false;
       for (const node of this.nodes.values()) {
         node.send();

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { LockCluster, type LockNode, type LockRequest } from "./lock-cluster.ts";
 
@@ -172,8 +172,8 @@ class Watch {
 }
 
 describe("locks under any order of requests, deliveries, partitions, merges and restarts", () => {
-  it("have one holder per ring, increasing tokens, the same state everywhere, and no endless wait", () => {
-    fc.assert(
+  it("have one holder per ring, increasing tokens, the same state everywhere, and no endless wait", async () => {
+    await fc.assert(
       fc.property(fc.array(action, { minLength: 20, maxLength: 150, size: "max" }), (actions) =>
         new Watch().run(actions),
       ),

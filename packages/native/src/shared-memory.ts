@@ -95,7 +95,7 @@ export function linuxSharedMemory(
       return {
         add(at, amount) {
           const address = addressOf(at);
-          for (let left = amount; left !== 0; ) left -= addStep(address, left);
+          for (let left = amount; left !== 0;) left -= addStep(address, left);
         },
         clear(at) {
           change(addressOf(at), 1, OP_SET, 0);

@@ -312,7 +312,7 @@ export class SimulatedGroup {
 
   /** Takes steps for a time, or until `isDone`. @param each is called after each step */
   async run(ms: number, each: () => unknown = () => false): Promise<void> {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.step();
       if (each() === true) return;
       if (this.mode !== "disk") continue;

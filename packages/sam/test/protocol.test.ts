@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { constants } from "node:os";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { assert, describe, expect, it } from "vitest";
 import { commandReader, encodeCommand, MAX_STORED_BYTES } from "../src/protocol/commands.ts";
 import { encodeReply, NO_ERROR, replyReader } from "../src/protocol/replies.ts";
@@ -119,8 +119,8 @@ describe("readers", () => {
   }));
   const command = fc.oneof(simpleCommand, storeCommand);
 
-  it("find the same commands however the stream is split", () => {
-    fc.assert(
+  it("find the same commands however the stream is split", async () => {
+    await fc.assert(
       fc.property(
         fc.array(command, { maxLength: 20 }),
         fc.array(fc.integer({ min: 1, max: 50 })),
@@ -140,8 +140,8 @@ describe("readers", () => {
     );
   });
 
-  it("survive arbitrary bytes", () => {
-    fc.assert(
+  it("survive arbitrary bytes", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 64 }), { maxLength: 20 }), (chunks) => {
         readCommands(chunks);
         const replies = replyReader({ reply() {}, checkRequested() {}, instance() {}, broken() {} });

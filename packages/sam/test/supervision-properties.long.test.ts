@@ -1,5 +1,5 @@
 import { constants } from "node:os";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { NO_ERROR } from "../src/protocol/replies.ts";
 import type { RecoveryPolicy } from "../src/recovery-policy.ts";
@@ -178,8 +178,8 @@ class Judge {
 }
 
 describe("for any sequence of events", () => {
-  it("a supervision has one process at a time, sends no unrequested replies, and ends once", () => {
-    fc.assert(
+  it("a supervision has one process at a time, sends no unrequested replies, and ends once", async () => {
+    await fc.assert(
       fc.property(settings, fc.boolean(), fc.array(input, { maxLength: 120 }), (setting, quorate, inputs) => {
         const judge = new Judge(setting, quorate);
         for (const one of inputs) judge.put(one);
@@ -190,8 +190,8 @@ describe("for any sequence of events", () => {
     );
   });
 
-  it("a silent running instance is killed after the interval plus killAfterMs", () => {
-    fc.assert(
+  it("a silent running instance is killed after the interval plus killAfterMs", async () => {
+    await fc.assert(
       fc.property(settings, fc.array(input, { maxLength: 60 }), (setting, inputs) => {
         const judge = new Judge({ ...setting, intervalMs: 400, startTimeoutMs: 400 }, true);
         for (const one of inputs) judge.put(one);
@@ -204,8 +204,8 @@ describe("for any sequence of events", () => {
     );
   });
 
-  it("a termination request ends the supervision once the instance dies", () => {
-    fc.assert(
+  it("a termination request ends the supervision once the instance dies", async () => {
+    await fc.assert(
       fc.property(settings, fc.boolean(), fc.array(input, { maxLength: 60 }), (setting, quorate, inputs) => {
         const judge = new Judge(setting, quorate);
         for (const one of inputs) judge.put(one);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { VALUES } from "./serializer.ts";
 
@@ -9,7 +9,7 @@ function roundTrip(items: readonly unknown[]): unknown[] {
   });
 }
 
-it("round-trips any value through UTF-8", () => {
+it("round-trips any value through UTF-8", async () => {
   const key = fc.oneof(fc.string(), fc.constant("__proto__"));
   const value = fc.anything({
     key,
@@ -22,7 +22,7 @@ it("round-trips any value through UTF-8", () => {
   const specialCharacter = fc.constantFrom("\n", "'", '"', "\ud800", "\udc00", "\ufeff", "é", "<");
   const text = fc.array(specialCharacter).map((list) => list.join(""));
   const lists = fc.array(fc.oneof(value, text));
-  fc.assert(
+  await fc.assert(
     fc.property(lists, (items) => {
       expect(roundTrip(items)).toEqual(items);
     }),

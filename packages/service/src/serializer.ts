@@ -1,4 +1,3 @@
-/// <reference lib="es2024.string" />
 import { isDeepStrictEqual } from "node:util";
 import { parse, stringify } from "devalue";
 

@@ -97,7 +97,7 @@ function serve(machine: GuardedMachine): void {
 async function runTasks(machine: GuardedMachine, tasks: readonly Task[]): Promise<void> {
   let results: TaskResult[] = [];
   let turnStartMs = performance.now();
-  for (let next = 0; next < tasks.length; ) {
+  for (let next = 0; next < tasks.length;) {
     const batch = machine.run(tasks, next);
     for (const result of batch) results.push(result);
     next += batch.length;

@@ -110,10 +110,12 @@ const unpacked = (base64: string) => printable(decompress(base64, 2 ** 20));
 
 it("keeps the layout of the messages and the datagrams", () => {
   const messages = [{ type: "tick", nowMs: 6, seed: SEED } as const, ...piecesOf("line"), LAST_PIECE];
+  // All commands share this buffer, in whose first 16 bytes the executive may have written its header.
+  const header = encodeCommandHeader(TAG, { number: 6, nowMs: 7, connection: 8, seed: SEED }).subarray();
   expectPinned("messages", SERVICE_FORMATS, [
     ...describeSchemas({ control: controlSchema, options: callOptionsSchema }),
     `handlers: ${JSON.stringify(MESSAGE)}`,
-    `command header: ${printable(encodeCommandHeader(TAG, { number: 6, nowMs: 7, connection: 8, seed: SEED }).subarray())}`,
+    `command header: ${printable(Buffer.from(header).fill(0, 0, 16))}`,
     ...[{}, { key: "é", firstSentMs: 9 }].map(
       (options) => `command text: ${printable(formatRequest({ options, text: "add [1]" }))}`,
     ),

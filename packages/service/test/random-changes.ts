@@ -1,5 +1,5 @@
 // Random states and random changes, for comparing a guarded state with a plain one.
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 // biome-ignore lint/suspicious/noExplicitAny: a change works on whatever kind of object its path reaches
 type Any = any;
@@ -91,6 +91,8 @@ const COLLECTION: Record<string, Change> = {
 const MAP: Record<string, Change> = {
   ...COLLECTION,
   set: (m, { key, value }) => m.set(key, value()).get(key),
+  getOrInsert: (m, { key, value }) => m.getOrInsert(key, value()),
+  getOrInsertComputed: (m, { key, value }) => m.getOrInsertComputed(key, value),
   setAnyKey: (m, { value }) => m.set(value(), value()),
   replace: (m, { i, value }) => m.set(keyAt(m, i), value()),
   moveToEnd(m, { i }) {
@@ -105,6 +107,10 @@ const MAP: Record<string, Change> = {
 const SET: Record<string, Change> = {
   ...COLLECTION,
   add: (s, { key }) => s.add(key),
+  combine(s, { key }) {
+    const other = new Set(["a", key]);
+    return [s.union(other), s.intersection(other), s.difference(other), s.isSubsetOf(other), other.union(s)];
+  },
   addAny: (s, { value }) => s.add(value()),
   addInLoop: (s, { key }) => Array.from(s, (member) => [member, s.add(key).size]),
 };

@@ -3,7 +3,7 @@
  * include lost and restored disks, moved hosts and forced starts. The nightly suite `sweep service-sequences` raises
  * their number.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { SEQUENCE_SERVICES, SequenceRun } from "./sequence-run.ts";
 
@@ -19,7 +19,7 @@ it.each(SEQUENCE_SERVICES)(
   "$kind requireQuorum, no replacement of one disk loses an acknowledged command, and no forced start does without a report",
   async ({ service }) => {
     const kindsTaken = new Set<string>();
-    const property = fc.asyncProperty(choices, async (sequence) => {
+    const property = fc.property(choices, async (sequence) => {
       const run = new SequenceRun(service);
       const taken = ["command on 1"];
       try {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { deserialize, serialize } from "../src/defined/state-slices.ts";
 import { guardedCopyOf } from "../src/transaction/copy.ts";
@@ -21,8 +21,8 @@ describe.each([
     clone: (state: object) => deserialize(serialize(state)) as object,
   },
 ])("random changes, compared with a copy by $oracle", ({ isExotic, clone }) => {
-  it("act as on a plain state, and a rollback leaves no trace of them", () => {
-    fc.assert(
+  it("act as on a plain state, and a rollback leaves no trace of them", async () => {
+    await fc.assert(
       fc.property(steps, fc.array(fc.tuple(steps, fc.boolean()), { maxLength: 5 }), (setUp, commands) => {
         let plain = sampleState();
         applySteps(plain, setUp, isExotic);
@@ -47,8 +47,8 @@ describe.each([
   });
 });
 
-it("a query that would change the state fails, and changes nothing", () => {
-  fc.assert(
+it("a query that would change the state fails, and changes nothing", async () => {
+  await fc.assert(
     fc.property(steps, steps, (setUp, list) => {
       const plain = sampleState();
       applySteps(plain, setUp, false);

@@ -327,7 +327,7 @@ it("a reader that has fallen behind lets the event loop turn within half of the 
     await events.next();
     for (let left = bursts.shift() ?? 0; left > 0; left--) ring.tryMulticast(Uint8Array.of(1));
     // The work for each event takes 10 ms in all.
-    for (const endMs = performance.now() + 9; performance.now() < endMs; );
+    for (const endMs = performance.now() + 9; performance.now() < endMs;);
   });
   expect(most).toBeLessThan(15);
 });

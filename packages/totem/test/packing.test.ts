@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Assembly } from "../src/group/assembly.ts";
 import { MessageFifo } from "../src/group/message-fifo.ts";
@@ -80,8 +80,8 @@ describe("packing", () => {
   const longLength = fc.integer({ min: 1, max: 6000 });
   const messageLengths = fc.array(fc.oneof(shortLength, longLength), { minLength: 1, maxLength: 60 });
 
-  it("leaves no room for another message in any packet but the last", { tags: "slow" }, () => {
-    fc.assert(
+  it("leaves no room for another message in any packet but the last", { tags: "slow" }, async () => {
+    await fc.assert(
       fc.property(messageLengths, fc.integer({ min: 200, max: 2000 }), (sizes, limit) => {
         const packer = new Packer();
         for (const size of sizes) {
@@ -95,8 +95,8 @@ describe("packing", () => {
     );
   });
 
-  it("round-trips packed messages of any length", { tags: "slow" }, () => {
-    fc.assert(
+  it("round-trips packed messages of any length", { tags: "slow" }, async () => {
+    await fc.assert(
       fc.property(messageLengths, fc.integer({ min: 200, max: 2000 }), fc.nat(5), (sizes, limit, burst) => {
         const packer = new Packer();
         const assembly = new Assembly();

@@ -1,5 +1,5 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeCommitToken, encodeCommitToken, newCommitToken } from "../src/wire/commit-token.ts";
 import {
@@ -254,9 +254,11 @@ describe("malformed packets", () => {
     );
   });
 
-  it("never make a decoder throw anything but a CodecError, or read past the end", { tags: "slow" }, () => {
+  it("never make a decoder throw anything but a CodecError, or read past the end", {
+    tags: "slow",
+  }, async () => {
     const decoders = [decodeJoin, decodeCommitToken, decodeHoldCancel, decodeMergeDetect];
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...captured.slice(0, 400)),
         fc.nat(),

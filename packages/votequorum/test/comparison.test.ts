@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { History } from "./history.ts";
 import type { QuorumKeys } from "./vote-node.ts";
@@ -56,7 +56,7 @@ describe("quorum and its figures are those of C (spec services-quorum-cmap-cfg 3
     DOWNSCALE,
     DEVICE,
     { ...DEVICE, "device.votes": 2 },
-  ])("in drawn histories with %j", { tags: "slow" }, (keys) => {
+  ])("in drawn histories with %j", { tags: "slow" }, async (keys) => {
     const own = "last_man_standing" in keys ? fc.constant(1) : fc.constantFrom(1, 1, 1, 1, 1, 2);
     const votes = fc.array(own, { minLength: 2, maxLength: 6 });
     const steps = fc.array("device.model" in keys ? fc.oneof(step, deviceStep) : step, {
@@ -64,7 +64,7 @@ describe("quorum and its figures are those of C (spec services-quorum-cmap-cfg 3
       size: "max",
     });
     const cNodes = fc.oneof(fc.constant<number[]>([]), someNodes);
-    fc.assert(fc.property(votes, fc.constant(keys), steps, cNodes, fc.nat(5), compare), {
+    await fc.assert(fc.property(votes, fc.constant(keys), steps, cNodes, fc.nat(5), compare), {
       numRuns: 60,
     });
   });

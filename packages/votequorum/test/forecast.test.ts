@@ -3,7 +3,7 @@ import type { IcmapValue } from "@corosync/icmap";
 import { numberValue, stringValue } from "@corosync/icmap/internal";
 import { encodeRequest } from "@corosync/service";
 import { TestRing } from "@corosync/service/testing";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { voteInformation } from "../src/client/vote-information.ts";
 import { QuorumConfigurationError } from "../src/engine/configuration.ts";
@@ -139,7 +139,7 @@ describe("the forecast agrees with running engines", () => {
   it.each([
     ["our", VOTEQUORUM_BEHAVIOUR],
     ["C", C_VOTEQUORUM_BEHAVIOUR],
-  ])("on the parts of a ring of %s nodes", (_, behaviour) => {
+  ])("on the parts of a ring of %s nodes", async (_, behaviour) => {
     const check = (cluster: Cluster) => {
       const members = idsWith(cluster, 0, 1, 2);
       const rings = [idsWith(cluster, 0), idsWith(cluster, 1)].filter((ring) => ring.length > 0);
@@ -155,10 +155,10 @@ describe("the forecast agrees with running engines", () => {
       });
       expect(forecast).toMatchObject(found);
     };
-    fc.assert(fc.property(clusters, check), RUNS);
+    await fc.assert(fc.property(clusters, check), RUNS);
   });
 
-  it("on the removal and addition of nodes", () => {
+  it("on the removal and addition of nodes", async () => {
     const check = (cluster: Cluster, adds: boolean) => {
       const [members, staying] = [idsWith(cluster, 0, 1, 2), idsWith(cluster, 0, 1)];
       fc.pre(staying.length > 0);
@@ -178,13 +178,13 @@ describe("the forecast agrees with running engines", () => {
       const quorate = after.quorate && (!mayWait || forecast?.after.quorate);
       expect(forecast).toEqual({ before, between, after: { ...after, quorate } });
     };
-    fc.assert(fc.property(clusters, fc.boolean(), check), RUNS);
+    await fc.assert(fc.property(clusters, fc.boolean(), check), RUNS);
     const nodes = (...votes: (1 | 2)[]) => [0, 2, 3].map((fate, index) => ({ fate, votes: votes[index]! }));
     check({ options: ["auto_tie_breaker"], nodes: nodes(1, 2, 1) }, false);
     check({ options: ["auto_tie_breaker", "wait_for_all"], nodes: nodes(2, 1, 1) }, false);
   });
 
-  it.each(["split", "started"] as const)("on a group of nodes that have %s", (history) => {
+  it.each(["split", "started"] as const)("on a group of nodes that have %s", async (history) => {
     const check = (cluster: Cluster) => {
       const group = idsWith(cluster, 0, 1);
       fc.pre(group.length > 0);
@@ -193,6 +193,6 @@ describe("the forecast agrees with running engines", () => {
       engines.form(...group);
       expect(areAllQuorate(engines.rules, [group], history)).toBe(engines.quorate(group).length > 0);
     };
-    fc.assert(fc.property(clusters, check), RUNS);
+    await fc.assert(fc.property(clusters, check), RUNS);
   });
 });

@@ -1,6 +1,6 @@
 import type { RingMessage } from "@corosync/service/testing";
 import { protocol } from "@corosync/votequorum/internal";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { configuration, VoteNode } from "./vote-node.ts";
 
@@ -109,7 +109,7 @@ describe("hostile messages on the ring", () => {
     expect(node.client().info()).toMatchObject({ votes: 5, totalVotes: 4 });
   });
 
-  it("no message makes a quorate node wait for all", () => {
+  it("no message makes a quorate node wait for all", async () => {
     const node = new VoteNode(1, (map) => {
       for (let position = 0; position < 3; position++)
         map.setNumber(`nodelist.node.${position}.nodeid`, "u32", position + 1);
@@ -126,7 +126,7 @@ describe("hostile messages on the ring", () => {
     const changed = fc
       .record({ nodeId, value: expectedVotes, parameter: fc.integer({ min: 1, max: 3 }) })
       .map((fields) => ({ sender: 2, fn: RING_FN.reconfigure, bytes: reconfigure.encode(fields) }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(reported, changed), ({ sender, ...message }) => {
         node.deliver(sender, message);
         node.sent.splice(0);
@@ -138,9 +138,9 @@ describe("hostile messages on the ring", () => {
     expect([...seen].sort()).toEqual(["not quorate", "not quorate, waits", "quorate"]);
   });
 
-  it("arbitrary bytes never throw, and nothing grows without bound", { tags: "slow" }, () => {
+  it("arbitrary bytes never throw, and nothing grows without bound", { tags: "slow" }, async () => {
     const node = startNode();
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0, max: 3 }),
         fc.integer({ min: 0, max: 2000 }),
@@ -201,10 +201,10 @@ describe("hostile requests of clients", () => {
     expect(bytes.subarray(24).every((byte) => byte === 0)).toBe(true);
   });
 
-  it("arbitrary bytes are answered or deferred, and never throw", { tags: "slow" }, () => {
+  it("arbitrary bytes are answered or deferred, and never throw", { tags: "slow" }, async () => {
     const node = startNode();
     const client = node.client();
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0, max: 9 }),
         fc.uint8Array({ minLength: 16, maxLength: 540 }),

@@ -55,7 +55,7 @@ export function encodeSteps(setUp: number, steps: readonly Step[]): Uint8Array {
 
 export function decodeSteps(input: Uint8Array): Step[] {
   const steps: Step[] = [];
-  for (let at = 1; at < input.length && steps.length < STEPS_MAX; ) {
+  for (let at = 1; at < input.length && steps.length < STEPS_MAX;) {
     const kind = input[at]! % KINDS;
     if (kind !== StepKind.packet) {
       steps.push(step(kind, input[at + 1] ?? 0));

@@ -3,7 +3,7 @@ export function nextUncaught(): Promise<Error> {
   return new Promise((resolve) => {
     process.setUncaughtExceptionCaptureCallback((error) => {
       process.setUncaughtExceptionCaptureCallback(null);
-      resolve(error);
+      resolve(error as Error);
     });
   });
 }
@@ -22,7 +22,7 @@ export async function mostStepsInOneTurn(step: () => Promise<unknown>): Promise<
         inTurn = 0;
       });
     most = Math.max(most, inTurn);
-    for (const endMs = performance.now() + 1; performance.now() < endMs; );
+    for (const endMs = performance.now() + 1; performance.now() < endMs;);
   }
   return most;
 }

@@ -46,7 +46,7 @@ async function answer(command: string, args: readonly string[]): Promise<unknown
 /** Multicasts a mark and waits for one from each member. */
 async function mark(members: number): Promise<void> {
   await marks.multicast(new Uint8Array(4));
-  for (let taken = 0; taken < members; ) {
+  for (let taken = 0; taken < members;) {
     const { value, done } = await marked.next();
     if (done === true) throw new Error("the group of marks has ended");
     if (value.type === "message") taken++;

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "@corosync/lab-process";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { ConfigOptions } from "../src/index.ts";
 import { untilLinks } from "./cfgtool.ts";
@@ -155,7 +155,7 @@ it.each([
         );
       const before = rings();
       expect(before.flat()).not.toEqual([]);
-      const random = fc.sample(SETTINGS, { seed: SEED + nodes + dead, numRuns: 12, unbiased: true });
+      const random = await fc.sample(fc.noBias(SETTINGS), { seed: SEED + nodes + dead, numRuns: 12 });
       // The first two make sure that both outcomes occur.
       const edits = [{ ...random[0]!, links: [dead] }, { ...random[0]!, links: [0, 1] }, ...random];
       for (const edit of edits) {

@@ -3,15 +3,7 @@ import type { CommandLine } from "@corosync/support";
 import { ToolFailure } from "../tool-failure.ts";
 
 export type Action =
-  | "list"
-  | "get"
-  | "set"
-  | "delete"
-  | "deletePrefix"
-  | "load"
-  | "track"
-  | "trackPrefix"
-  | "clear";
+  "list" | "get" | "set" | "delete" | "deletePrefix" | "load" | "track" | "trackPrefix" | "clear";
 
 /** The action that the command line asks for. */
 export interface CmapctlCommand {

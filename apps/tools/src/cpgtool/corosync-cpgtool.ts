@@ -102,7 +102,7 @@ async function* all(
   first: IteratorResult<GroupEntry, void>,
   groups: AsyncIterator<GroupEntry, void>,
 ): AsyncGenerator<GroupEntry, void, undefined> {
-  for (let step = first; step.done !== true; ) {
+  for (let step = first; step.done !== true;) {
     yield step.value;
     step = await request("Cannot list the remaining process groups", () => groups.next());
   }

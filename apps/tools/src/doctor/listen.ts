@@ -47,7 +47,7 @@ export async function listen(
     const errorsBefore = udpChecksumErrors();
     for (const end = performance.now() + listenMs; performance.now() < end; await sleep(READ_INTERVAL_MS))
       // On a busy interface the packets never run out.
-      for (const pause = performance.now() + READ_MAX_MS; performance.now() < pause; ) {
+      for (const pause = performance.now() + READ_MAX_MS; performance.now() < pause;) {
         const packet = tap.read();
         if (packet === null) break;
         record.add(packet);

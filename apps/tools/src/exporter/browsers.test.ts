@@ -24,12 +24,12 @@ describe("connected browsers", () => {
     while (browsers.count === 2) {
       browsers.broadcast(update);
       reported++;
-      for (; read < reported * update.length; ) read += (await body.read()).value!.length;
+      for (; read < reported * update.length;) read += (await body.read()).value!.length;
     }
     // The kernel's socket buffers hold data in addition to our limit.
     expect(reported).toBeLessThan(200);
     browsers.broadcast(update);
-    for (; read < (reported + 1) * update.length; ) read += (await body.read()).value!.length;
+    for (; read < (reported + 1) * update.length;) read += (await body.read()).value!.length;
     expect(browsers.count).toBe(1);
     browsers.close();
     stalled.destroy();

@@ -122,7 +122,7 @@ function writeNewKey({ keyFile, randomFile, sizeBytes }: KeygenOptions, io: Keyg
 }
 
 function fillFrom(random: number, randomFile: string, bytes: Uint8Array, io: KeygenIo): void {
-  for (let filled = 0; filled < bytes.length; ) {
+  for (let filled = 0; filled < bytes.length;) {
     const count = attempt(1, `Cannot read ${randomFile}`, () => {
       return readSync(random, bytes, filled, bytes.length - filled, null);
     });
@@ -137,7 +137,7 @@ function fillFrom(random: number, randomFile: string, bytes: Uint8Array, io: Key
 }
 
 function writeAll(file: number, bytes: Uint8Array): void {
-  for (let written = 0; written < bytes.length; ) {
+  for (let written = 0; written < bytes.length;) {
     written += writeSync(file, bytes, written, bytes.length - written);
   }
 }

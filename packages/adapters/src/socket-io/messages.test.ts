@@ -1,12 +1,12 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { decodeMessage, encodeMessage, type Message } from "./messages.ts";
 
 const emit = (...data: unknown[]): Message => ({ namespace: "/", command: { kind: "emit", data } });
 
-it("keeps JSON values and bytes under any key", () => {
+it("keeps JSON values and bytes under any key", async () => {
   const key = fc.oneof(fc.string(), fc.constantFrom("__proto__", "length", "0"));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json(), key, fc.uint8Array(), (json, key, bytes) => {
       const value = JSON.parse(JSON.stringify(JSON.parse(json)));
       const message = emit(value, [Object.fromEntries([[key, Buffer.from(bytes)]])], Buffer.from(bytes));

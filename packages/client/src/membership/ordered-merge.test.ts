@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type MembershipEvent, type Position, type PositionedEvent, STEP } from "./event-order.ts";
 import { type MergeInput, mergeInOrder } from "./ordered-merge.ts";
@@ -194,7 +194,7 @@ describe("the order of a membership change", () => {
     const anyHistory = fc.array(anyRing, { minLength: 1, maxLength: 6 });
     const anyReads = fc.array(anyService, { maxLength: 80 });
     await fc.assert(
-      fc.asyncProperty(anyHistory, anyReads, async (rings, reads) => {
+      fc.property(anyHistory, anyReads, async (rings, reads) => {
         const written = eventsOfHistory(rings);
         const merged = await mergeWithReads(written, reads);
         expect(merged).toHaveLength(written.length);

@@ -63,9 +63,7 @@ export interface HealthOptions {
  * - `{ warning }` needs attention, but leaves the program ready.
  */
 export type Unready =
-  | string
-  | { readonly live: false; readonly reason: string }
-  | { readonly warning: string };
+  string | { readonly live: false; readonly reason: string } | { readonly warning: string };
 
 /**
  * A custom check for `Cluster.health`. The function returns the problem that it found, or null if the program is ready.

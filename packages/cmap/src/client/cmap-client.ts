@@ -58,7 +58,7 @@ export class CmapClient {
   async get(key: string, signal?: AbortSignal): Promise<CmapValue> {
     const connection = await this.#access.connection(signal);
     const operation = "cmap get";
-    for (let bufferLength = USUAL_VALUE_BYTES; ; ) {
+    for (let bufferLength = USUAL_VALUE_BYTES; ;) {
       const response = await abortable(
         connection.request(encodeKey(REQUEST_ID.get, getRequest, { key, bufferLength }, operation)),
         signal,

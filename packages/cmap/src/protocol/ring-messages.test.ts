@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { bigValue, numberValue } from "@corosync/icmap/internal";
 import { messageId, requestHeader } from "@corosync/service";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CMAP_SERVICE_ID, RING_FN, receivedValue } from "./message-ids.ts";
 import { decodeMapMessage, encodeMapMessage } from "./ring-messages.ts";
@@ -51,8 +51,8 @@ describe("untrusted map messages", () => {
     ],
   });
 
-  it("decode or throw a CodecError, whatever the bytes", () => {
-    fc.assert(
+  it("decode or throw a CodecError, whatever the bytes", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat(700), fc.nat(255)), { maxLength: 6 }),
         fc.nat(700),

@@ -15,8 +15,7 @@ export interface InterfaceAddress {
 
 /** The result of reading a key file: its length, or the system's message for the failure. */
 export type KeyFileResult =
-  | { readonly lengthBytes: number }
-  | { readonly failed: "open" | "read"; readonly reason: string };
+  { readonly lengthBytes: number } | { readonly failed: "open" | "read"; readonly reason: string };
 
 /** Why a log file cannot be opened: the system's message and the error number. */
 export interface LogFileFailure {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ConfigError, EXIT_CODES, LineError } from "../config-error.ts";
 import { readSections, type SectionReader } from "./grammar.ts";
@@ -99,9 +99,9 @@ describe("readSections", () => {
     expect(values).toEqual(["\xff\x80"]);
   });
 
-  it("throws only ConfigError for any input", () => {
+  it("throws only ConfigError for any input", async () => {
     const piece = fc.constantFrom("a", "key", " ", "\t", ":", "{", "}", "\n", "\r\n", "#", "\0", "é", "\xa0");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 60 }), (pieces) => {
         try {
           read(pieces.join(""));
@@ -112,11 +112,11 @@ describe("readSections", () => {
     );
   });
 
-  it("preserves every value that a line can contain", () => {
+  it("preserves every value that a line can contain", async () => {
     const value = fc
       .string({ maxLength: 60, unit: "binary" })
       .map((text) => text.replace(/[\0\n{]/g, "").trim());
-    fc.assert(
+    await fc.assert(
       fc.property(value, (text) => {
         expect(read(`k: ${text}\n`)).toEqual([`k = ${Buffer.from(text).toString("latin1")} @0`]);
       }),

@@ -209,7 +209,7 @@ function parserError(file: string, line: number, section: string, error: LineErr
 
 /** Splits a file into lines, without their newlines. */
 export function* cutLines(content: Uint8Array): Generator<Uint8Array> {
-  for (let start = 0; start < content.length; ) {
+  for (let start = 0; start < content.length;) {
     const newline = content.indexOf(NEWLINE, start);
     const end = newline === -1 ? content.length : newline;
     yield content.subarray(start, end);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { parseInteger, parseUnsigned64 } from "./values.ts";
 
@@ -35,8 +35,8 @@ describe("parseInteger", () => {
     );
   });
 
-  it("takes exactly the values of a type", () => {
-    fc.assert(
+  it("takes exactly the values of a type", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: -70_000, max: 70_000 }), (value) => {
         const read = () => parseInteger("k", String(value), "i16");
         if (value >= -32768 && value <= 32767) expect(read()).toBe(value);
@@ -52,12 +52,12 @@ describe("parseUnsigned64", () => {
     expect(parseUnsigned64("k", "+007")).toBe(7n);
   });
 
-  it("refuses everything else", () => {
+  it("refuses everything else", async () => {
     const isNumber = (text: string): boolean => /^\s*\+?[0-9]+$/.test(text);
     const beyond = fc.bigInt({ min: 2n ** 64n, max: 2n ** 300n }).map(String);
     const negative = fc.bigInt({ min: -(2n ** 80n), max: -1n }).map(String);
     const word = fc.string().filter((text) => !isNumber(text));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(beyond, negative, word), (text) => {
         expect(() => parseUnsigned64("k", text)).toThrow(
           `k must be an unsigned 64-bit integer, but is "${text}"`,

@@ -1,6 +1,6 @@
 import { ConfigError, type Configuration, parseConfig } from "@corosync/config";
 import { changedKeys } from "@corosync/config/internal";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { CATALOGUE, fileOf, type Settings, settingOf, valuesOf } from "../catalogue-files.ts";
 import { environmentOf, ReloadHarness, started } from "./reload-harness.ts";
@@ -79,7 +79,7 @@ function startOrNull(settings: Settings, links: readonly number[]): Configuratio
 
 it("a reload gives the settings of a fresh start, except for the keys that it says wait for one", {
   tags: "slow",
-}, () => {
+}, async () => {
   const ofSockets = CATALOGUE.filter(({ key }) =>
     /mcast|broadcast|ttl|m\.transport|netmtu|ip_v|secauth|_hash/.test(key),
   );
@@ -125,5 +125,5 @@ it("a reload gives the settings of a fresh start, except for the keys that it sa
       expect(sockets(fresh)).toEqual(sockets(before));
     }
   });
-  fc.assert(property, { numRuns: 150 });
+  await fc.assert(property, { numRuns: 150 });
 });

@@ -1,6 +1,6 @@
 import { ConfigError, type Configuration } from "@corosync/config";
 import { Icmap } from "@corosync/icmap";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { storeConfiguration } from "../../src/config-map.ts";
 import { filesOfOneNode } from "./generated-files.ts";
@@ -38,10 +38,10 @@ function effects({ totem, members, links, logging, crypto, port, multicast, node
 }
 
 describe("a reload", () => {
-  it("gives the state that a restart gives, or leaves everything as it was", () => {
+  it("gives the state that a restart gives, or leaves everything as it was", async () => {
     let reloads = 0;
     let refusals = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(filesOfOneNode, ({ first, next }) => {
         if (restarted(first) instanceof ConfigError) return;
         const harness = new ReloadHarness(first, environment);
@@ -69,8 +69,8 @@ describe("a reload", () => {
     expect(refusals).toBeGreaterThan(100);
   });
 
-  it("of the file that it runs with changes nothing but the flags", () => {
-    fc.assert(
+  it("of the file that it runs with changes nothing but the flags", async () => {
+    await fc.assert(
       fc.property(filesOfOneNode, ({ first: file }) => {
         const expected = restarted(file);
         if (expected instanceof ConfigError) return;

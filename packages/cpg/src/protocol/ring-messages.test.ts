@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { ByteSpan, u32 } from "@corosync/codec";
 import { messageId, requestHeader } from "@corosync/service";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CPG_NAME_DATA_AT } from "./cpg-name.ts";
 import { CPG_SERVICE_ID, MAX_NODES, RING_FN } from "./message-ids.ts";
@@ -163,9 +163,9 @@ describe("ring messages recorded from C nodes", () => {
 });
 
 describe("arbitrary ring messages", () => {
-  it("decode or throw a CodecError, whatever the bytes", () => {
+  it("decode or throw a CodecError, whatever the bytes", async () => {
     const seeds = recorded.map((m) => m.bytes);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...seeds),
         fc.array(fc.record({ at: fc.nat(300), value: fc.nat(255) }), { maxLength: 6 }),

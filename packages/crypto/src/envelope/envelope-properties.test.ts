@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Authkey } from "../authkey.ts";
 import { fillSystemRandom } from "../system-random.ts";
@@ -55,8 +55,8 @@ function untouched(buffer: Uint8Array, offset: number, length: number): boolean 
 }
 
 describe.each(combinations)("$name", ({ seals, opens }) => {
-  it("round-trips at any offset of any buffer", { tags: "slow" }, () => {
-    fc.assert(
+  it("round-trips at any offset of any buffer", { tags: "slow" }, async () => {
+    await fc.assert(
       fc.property(plaintext, fc.nat(40), fc.nat(40), (plain, before, after) => {
         const from = new Uint8Array(before + plain.length + after);
         from.set(plain, before);
@@ -116,12 +116,12 @@ describe.each(combinations)("$name", ({ seals, opens }) => {
     expect(opens.open(packet, 1, packet.length, out, 0)).toBe(OpenFailure.TooShort);
   });
 
-  it("survives random bytes and still opens valid packets", { tags: "slow" }, () => {
+  it("survives random bytes and still opens valid packets", { tags: "slow" }, async () => {
     const out = new Uint8Array(2000);
     const marked = fc
       .uint8Array({ maxLength: 300 })
       .map((bytes) => Uint8Array.from([FORMAT_MARK, FORMAT_MARK, 0, 0, ...bytes]));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.uint8Array({ maxLength: 300 }), marked), (bytes) => {
         const code = opens.open(bytes, 0, bytes.length, out, 0);
         expect(isOpenFailure(code)).toBe(true);

@@ -1,4 +1,10 @@
-import { type Cipher, createCipheriv, createDecipheriv, type Decipher, hash as digestOf } from "node:crypto";
+import {
+  type Cipheriv,
+  createCipheriv,
+  createDecipheriv,
+  type Decipheriv,
+  hash as digestOf,
+} from "node:crypto";
 import { CbcChain } from "./cbc-chain.ts";
 import {
   CIPHER_BLOCK_BYTES,
@@ -78,8 +84,8 @@ export class NodeCryptoCbc implements PacketCipher {
   readonly blockBytes: number;
   readonly #scratch: PacketScratch;
   readonly #chain: CbcChain;
-  #cipher: Cipher;
-  #decipher: Decipher;
+  #cipher: Cipheriv;
+  #decipher: Decipheriv;
   readonly #name: string;
   readonly #keyBytes: number;
   /** For decryption, the IV is fed from right before the data. */

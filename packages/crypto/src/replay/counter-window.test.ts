@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CounterWindow, WINDOW_COUNTERS } from "./counter-window.ts";
 
@@ -27,10 +27,10 @@ describe("the window of counters (spec replay 2)", () => {
     expect([window.take(15), window.take(16)]).toEqual(["overtaken", "fresh"]);
   });
 
-  it("agrees with a set of all counters", () => {
+  it("agrees with a set of all counters", async () => {
     const near = (middle: number) => fc.integer({ min: middle - 40, max: middle + 40 });
     const step = fc.oneof(near(0), near(WINDOW_COUNTERS), near(-WINDOW_COUNTERS), near(3 * WINDOW_COUNTERS));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200, size: "max" }), (steps) => {
         let highest = 2 ** 32 - 50_000;
         const window = new CounterWindow(0);

@@ -46,8 +46,7 @@ interface SuiteId {
  * is accepted too. In `activated` it is the other way round.
  */
 type Change =
-  | { readonly phase: "none" }
-  | { readonly phase: "accepting" | "activated"; readonly alsoAccepted: SuiteId };
+  { readonly phase: "none" } | { readonly phase: "accepting" | "activated"; readonly alsoAccepted: SuiteId };
 
 /** The envelope of a ring, and the progress of a change of its key, cipher or hash. */
 export class RingCrypto {

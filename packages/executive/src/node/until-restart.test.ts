@@ -14,7 +14,7 @@ import { encodeRequest, messageId, requestHeader } from "@corosync/service";
 import { TestConnector, TestNode } from "@corosync/service/testing";
 import { createVotequorumEngine, Votequorum } from "@corosync/votequorum";
 import { type ExpectedVotesStore, protocol as voting } from "@corosync/votequorum/internal";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { assert, describe, expect, it } from "vitest";
 import { UntilRestart } from "./until-restart.ts";
 
@@ -231,7 +231,7 @@ it("votequorum has the same state after a reload as after a start, unless a key 
     keepsStartOptions: fc.boolean(),
   });
   await fc.assert(
-    fc.asyncProperty(pairs, async ({ nodes, before, after, keepsStartOptions }) => {
+    fc.property(pairs, async ({ nodes, before, after, keepsStartOptions }) => {
       const fileOf = ({ votes, atStart, atAnyTime }: typeof before): File => {
         const enabled = atStart.map((name) => `${name}: 1\n`).join("");
         return { nodes, votes, quorum: enabled + atAnyTime };
@@ -290,7 +290,7 @@ function watched(first: File, ...next: readonly File[]) {
   return { values, ends, timeoutS, tickledEveryMs };
 }
 
-it("resources are watched after a reload as after a start", { tags: "slow" }, () => {
+it("resources are watched after a reload as after a start", { tags: "slow" }, async () => {
   const line = (key: string, values: readonly (string | number)[]) =>
     fc.constantFrom("", ...values.map((value) => `${key}: ${value}\n`));
   // No resource ever exceeds its limit, so any reboot is a false alarm.
@@ -305,7 +305,7 @@ it("resources are watched after a reload as after a start", { tags: "slow" }, ()
       const systems = `memory_used {\n${memory.join("")}}\nload_15min {\n${load.join("")}}\n`;
       return { more: `resources {\nwatchdog_device: /dev/w\n${timeout}system {\n${systems}}\n}\n` };
     });
-  fc.assert(
+  await fc.assert(
     fc.property(resources, resources, (first, next) => {
       const expected = watched(next);
       expect(expected.ends).toEqual([]);

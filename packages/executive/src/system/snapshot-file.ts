@@ -61,7 +61,7 @@ export async function* readSnapshotFile(path: string): AsyncGenerator<string> {
     while (position < contentBytes) hash.update(await read(Math.min(READ_BYTES, contentBytes - position)));
     if (contentBytes < 0 || !hash.digest().equals(await read(HASH_BYTES)))
       throw new Error(`${path} is damaged`);
-    for (position = 0; position < contentBytes; ) {
+    for (position = 0; position < contentBytes;) {
       const length = (await read(LENGTH_BYTES)).readUInt32LE();
       yield (await read(length)).toString();
     }

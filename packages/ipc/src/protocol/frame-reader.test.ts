@@ -1,5 +1,5 @@
 import { struct, u8, u16, u32 } from "@corosync/codec";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { encodeFrame, FRAME_HEADER_BYTES, FrameType, ProtocolError } from "./frame.ts";
 import { FrameReader } from "./frame-reader.ts";
@@ -49,8 +49,8 @@ const anyFrame = fc.record({ type: anyType, body: anyLength.map(bodyOfLength) })
 const frames = fc.array(anyFrame, { maxLength: 12 });
 
 describe("frame reader", () => {
-  it("yields the same frames however the stream is split", { tags: "slow" }, () => {
-    fc.assert(
+  it("yields the same frames however the stream is split", { tags: "slow" }, async () => {
+    await fc.assert(
       fc.property(frames, fc.array(fc.integer({ min: 1, max: 5000 })), fc.nat(3), (sent, cuts, lag) => {
         const stream = join(sent.map(({ type, body }) => encodeFrame(type, body)));
         const reader = new FrameReader(9000);
@@ -100,9 +100,9 @@ describe("frame reader", () => {
     expect(reader.body.bytes).toBe(chunk);
   });
 
-  it("throws only ProtocolError on random bytes", () => {
+  it("throws only ProtocolError on random bytes", async () => {
     let refused = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ minLength: 1, maxLength: 64 }), { maxLength: 20 }), (chunks) => {
         const reader = new FrameReader(1024);
         try {

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { u32 } from "@corosync/codec";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ACCEPTED } from "./connection.ts";
 import { Errno } from "./errno.ts";
@@ -106,8 +106,8 @@ describe("handshake of the stream transport", () => {
     expect(Buffer.from(magic).toString()).toBe("TSIP");
   });
 
-  it("decodes what it encodes", () => {
-    fc.assert(
+  it("decodes what it encodes", async () => {
+    await fc.assert(
       fc.property(fc.nat(), fc.nat(), fc.integer({ max: 0 }), fc.maxSafeNat(), (max, features, error, id) => {
         expect(decodeConnectionRequest(encodeConnectionRequest(max, features))).toEqual({
           kind: "stream",

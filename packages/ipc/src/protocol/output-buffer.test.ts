@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { FRAME_HEADER_BYTES, FrameType } from "./frame.ts";
 import { FrameReader } from "./frame-reader.ts";
@@ -7,13 +7,15 @@ import { ChunkPool, OutputBuffer } from "./output-buffer.ts";
 const MIB = 1024 * 1024;
 
 describe("output buffer", () => {
-  it("writes reserved frames in order, for any interleaving of flushes and writes", { tags: "slow" }, () => {
+  it("writes reserved frames in order, for any interleaving of flushes and writes", {
+    tags: "slow",
+  }, async () => {
     const anyStep = fc.oneof(
       fc.record({ do: fc.constant("reserve" as const), length: fc.integer({ min: 1, max: 3000 }) }),
       fc.record({ do: fc.constant("reserve" as const), length: fc.integer({ min: 30_000, max: 70_000 }) }),
       fc.record({ do: fc.constantFrom("flush" as const, "written" as const) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 60 }), (steps) => {
         const reader = new FrameReader(70_000);
         let unwritten = 0;

@@ -133,7 +133,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
     const runs = this.#runs;
     runs.divide(packets, this.#segmentation && packets.maySegment !== false);
     const total = this.#fillHeaders(first, end);
-    for (let next = skipped; next < total; ) {
+    for (let next = skipped; next < total;) {
       const sent = this.congested ? -EAGAIN : this.#send(next, total);
       if (sent > 0) {
         next += sent;

@@ -47,7 +47,7 @@ export class SegmentedRuns {
       this.#bytesAddress = Number(this.#addressOf(bytes));
     }
     this.#count = 0;
-    for (let next = 0; next < count; ) {
+    for (let next = 0; next < count;) {
       const first = next;
       const segmentBytes = lengths[first]!;
       const end = segment ? Math.min(count, first + SEGMENTS_MAX) : first + 1;

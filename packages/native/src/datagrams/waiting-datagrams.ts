@@ -32,7 +32,7 @@ export function sendMessages(
   headers: ArrayBuffer | Uint8Array,
   count: number,
 ): number {
-  for (let isRepeat = false; ; ) {
+  for (let isRepeat = false; ;) {
     const sent = calls.sendMessages(descriptor, headers, count, MSG_DONTWAIT);
     if (sent > 0) return sent;
     const errno = calls.errno();

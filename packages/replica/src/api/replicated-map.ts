@@ -241,7 +241,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     checkArgument("prefix", prefix, STRING);
     const namespace = this.#namespace;
     const start = encodeKey(prefix);
-    for (let from: Buffer | null = start; from !== null; ) {
+    for (let from: Buffer | null = start; from !== null;) {
       const first: Buffer = from;
       const [rows, next] = namespace.query((reader, map) => reader.keys(map, start, first));
       const { timeMs } = namespace;
@@ -315,7 +315,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   async drop(options?: WriteOptions): Promise<void> {
     checkOptions(options, WRITE_OPTIONS);
     const step = this.#steps(options);
-    for (let isGone = false; !isGone; ) isGone = await step(["drop", []]);
+    for (let isGone = false; !isGone;) isGone = await step(["drop", []]);
     await this.close();
   }
 
@@ -531,7 +531,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   *#entries(prefix: string): Generator<Entry, void, undefined> {
     const namespace = this.#namespace;
     const start = encodeKey(prefix);
-    for (let from: Buffer | null = start; from !== null; ) {
+    for (let from: Buffer | null = start; from !== null;) {
       const first: Buffer = from;
       const [entries, next] = namespace.query((reader, map) => reader.entries(map, start, first));
       const { timeMs } = namespace;

@@ -69,7 +69,7 @@ export class Copy {
     const { log } = this;
     if (this.appliedIndex < log.startIndex || this.appliedIndex > log.commitIndex)
       invariantViolated(`applied index ${this.appliedIndex} is not in ${log.startIndex}..${log.commitIndex}`);
-    for (let bytes = 0; bytes < maxBytes && this.appliedIndex < log.commitIndex; ) {
+    for (let bytes = 0; bytes < maxBytes && this.appliedIndex < log.commitIndex;) {
       const entry = log.at(++this.appliedIndex);
       if (entry.kind === "commands") this.#apply(entry);
       bytes += sizeOf(entry);

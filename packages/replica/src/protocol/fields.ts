@@ -26,7 +26,7 @@ export function joinFields(fields: readonly (Uint8Array | string)[]): Buffer {
  */
 export function splitFields(bytes: Buffer): Buffer[] | null {
   const fields: Buffer[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const start = at + LENGTH_BYTES;
     if (start > bytes.length) return null;
     at = start + bytes.readUInt32LE(at);

@@ -124,7 +124,7 @@ export function answer(
 }
 
 function* chunksOf(entries: readonly Entry[]): Generator<Uint8Array, undefined, undefined> {
-  for (let at = 0; at < entries.length; ) {
+  for (let at = 0; at < entries.length;) {
     const fields: Uint8Array[] = [];
     for (let bytes = 0; bytes < PART_BYTES && at < entries.length; bytes += fields.at(-1)!.length)
       fields.push(encodeEntry(entries[at++]!));

@@ -127,7 +127,7 @@ export function* scanEntries(tables: Tables, mapId: number): Generator<Entry[], 
     while (readId < lastId) {
       if (!tables.observers.has(observe)) throw new SnapshotLostError();
       const entries: Entry[] = [];
-      for (let bytes = 0; bytes < CHUNK_BYTES; ) {
+      for (let bytes = 0; bytes < CHUNK_BYTES;) {
         const old = kept.pop();
         const entry = old ?? nextRow();
         if (entry === undefined) break;

@@ -18,8 +18,7 @@ export interface StoreConnection {
 
 /** What a store's thread starts with: a port to its `StoreLink`, or what it needs to be its own link beside a daemon. */
 export type StoreEndpoint =
-  | { readonly ring: MessagePort }
-  | (StoreConnection & { readonly connectOptions: ConnectOptions });
+  { readonly ring: MessagePort } | (StoreConnection & { readonly connectOptions: ConnectOptions });
 
 export interface WorkerData {
   readonly endpoint: StoreEndpoint;
@@ -46,7 +45,7 @@ export class Outbox<Message> {
 
 /** An error loses its class and its own properties on its way between threads. */
 export interface SavedError extends Pick<CsError, "code" | "message"> {
-  readonly cause?: Pick<NodeJS.ErrnoException, "code" | "errno" | "message">;
+  readonly cause?: { readonly message: string } & ReturnType<typeof pick>;
 }
 
 export function saveError({ code = "CS_ERR_LIBRARY", message, cause }: CsError): SavedError {

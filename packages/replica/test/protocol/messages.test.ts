@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { joinFields, splitFields } from "../../src/protocol/fields.ts";
 import {
@@ -63,9 +63,9 @@ it("refuses a message that lacks a required field, or has a field of another typ
         expect(decodeMessage(Buffer.from(JSON.stringify({ ...message, [field]: value }))), field).toBeNull();
 });
 
-it("does not throw for damaged bytes", () => {
+it("does not throw for damaged bytes", async () => {
   const damage = fc.tuple(fc.constantFrom(...MESSAGES), fc.nat(60), fc.nat(255), fc.nat(100));
-  fc.assert(
+  await fc.assert(
     fc.property(damage, ([message, at, byte, length]) => {
       const bytes = Uint8Array.from(encodeMessage(message).subarray(0, length));
       bytes[at] = byte;

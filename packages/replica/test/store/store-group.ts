@@ -88,7 +88,7 @@ export class StoreGroup {
   async settle(): Promise<void> {
     const activity = () => this.#posts.calls.length + this.#commits.calls.length;
     const start = activity();
-    for (let quietTurns = 0; quietTurns < 4; ) {
+    for (let quietTurns = 0; quietTurns < 4;) {
       const before = activity();
       if (before - start > 5000) throw new Error("the stores do not come to rest");
       await nextTurn();

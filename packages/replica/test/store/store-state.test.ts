@@ -400,7 +400,7 @@ describe("in slices", () => {
     const { run, set, keysOf } = filled(2500);
     for (const key of ["j", "l"]) set("m", key);
     const counts: number[] = [];
-    for (let next: ClearResult[1] = null; counts.length === 0 || next !== null; ) {
+    for (let next: ClearResult[1] = null; counts.length === 0 || next !== null;) {
       const result = run("m", ["clear", ["k", next]]) as ClearResult;
       if (counts.push(result[0]) === 1) set("m", "k999");
       next = result[1];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { DamageError } from "../../src/storage/database.ts";
 import { decodeKey, type Entry, entryBytes } from "../../src/store/entry.ts";
@@ -265,7 +265,7 @@ describe("the chunks of a snapshot", () => {
 
 it("behaves like a Map for any keys and lengths of values, counts its bytes, and is the same when it is read again", {
   tags: "slow",
-}, () => {
+}, async () => {
   const key = fc.oneof(fc.nat(40).map(String), fc.constantFrom("", "\ud800", "é\n\0", "k".repeat(200)));
   const length = fc.oneof({ arbitrary: fc.nat(200), weight: 30 }, { arbitrary: fc.nat(200_000), weight: 1 });
   const step = fc.tuple(fc.constantFrom("a", "b"), key, fc.option(length));
@@ -286,13 +286,13 @@ it("behaves like a Map for any keys and lengths of values, counts its bytes, and
     }
     expect(state.tables.bytes).toBe(bytes);
   });
-  fc.assert(property, { numRuns: 10 });
+  await fc.assert(property, { numRuns: 10 });
 });
 
 describe("a snapshot that follows the writes", () => {
   it("has the state at its last chunk, whatever happens between its chunks, and beside another", {
     tags: "slow",
-  }, () => {
+  }, async () => {
     const key = fc.nat(14).map(String);
     const step = fc.tuple(
       fc.constantFrom("set", "set", "delete", "touch", 0, 1),
@@ -331,7 +331,7 @@ describe("a snapshot that follows the writes", () => {
       }
       expect(state.tables.observers.size).toBe(0);
     });
-    fc.assert(property, { numRuns: 8 });
+    await fc.assert(property, { numRuns: 8 });
   });
 
   it("ends although more is overwritten between its steps than a usual chunk has", () => {

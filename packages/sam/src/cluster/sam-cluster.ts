@@ -2,8 +2,7 @@
  * The value of a key in the daemon's configuration map (cmap). SAM writes only strings and unsigned 64-bit integers.
  */
 export type ProcessKeyValue =
-  | { readonly type: "str"; readonly value: string }
-  | { readonly type: "u64"; readonly value: bigint };
+  { readonly type: "str"; readonly value: string } | { readonly type: "u64"; readonly value: bigint };
 
 /** Write access to the daemon's configuration map (cmap), in which SAM publishes the status of a program. */
 export interface ProcessMap {

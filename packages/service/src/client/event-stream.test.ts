@@ -4,8 +4,7 @@ import { describe, expect, it, vi } from "vitest";
 import { EventStream } from "./event-stream.ts";
 
 type Event =
-  | { readonly type: "number"; readonly value: number }
-  | { readonly type: "end"; readonly why: string };
+  { readonly type: "number"; readonly value: number } | { readonly type: "end"; readonly why: string };
 const number = (value: number): Event => ({ type: "number", value });
 
 /** A stream that queues up to 3 events, with a flow that records whether it is paused. */

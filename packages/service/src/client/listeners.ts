@@ -10,8 +10,7 @@ export type EventType<E extends TypedEvent> = E extends TypedEvent ? E["type"] :
 
 /** What a listener for that type receives: the events of the union that have it, or the error that ended them. */
 export type EventOf<E extends TypedEvent, T extends string> =
-  | Extract<E, { readonly type: T }>
-  | (T extends "error" ? Error : never);
+  Extract<E, { readonly type: T }> | (T extends "error" ? Error : never);
 
 /** Options for adding a listener. */
 export interface ListenOptions {

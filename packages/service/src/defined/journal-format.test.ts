@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { sampleHead } from "../../test/sample-copy.ts";
 import { decompress } from "../compression.ts";
@@ -53,10 +53,10 @@ it("the end that was parsed continues the file like the end that was written", (
   expect(written.batchBytes).toBeGreaterThan(2 * batchOf(1).length);
 });
 
-it("the result does not depend on the sizes of the reads, even if a byte is changed", () => {
+it("the result does not depend on the sizes of the reads, even if a byte is changed", async () => {
   const offset = fc.nat(FILE.length - 1);
   const change = fc.option(fc.tuple(offset, fc.constantFrom(0, NEWLINE, 0x41)), { freq: 2 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(offset, { maxLength: 20 }), change, (cuts, changed) => {
       const file = changed === null ? FILE : FILE.with(...changed);
       const starts = [0, ...cuts.sort((a, b) => a - b)];
@@ -76,10 +76,10 @@ describe("a torn last write", () => {
     expect(parse(FILE.subarray(0, LAST_LINE_AT), stale)).toEqual(WITHOUT_LAST_WRITE);
   });
 
-  it("is ignored whichever of its sectors are missing", () => {
+  it("is ignored whichever of its sectors are missing", async () => {
     const lengths = fc.tuple(fc.nat(SECTOR_BYTES), fc.nat(4 * SECTOR_BYTES));
     const sectors = fc.array(fc.nat(), { minLength: 1, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(lengths, sectors, fc.nat(SECTOR_BYTES), ([earlier, last], missing, padding) => {
         const texts = [SLICE, batchOf(1, "x".repeat(earlier))];
         const bytes = Buffer.concat(linesOf(texts)).length;

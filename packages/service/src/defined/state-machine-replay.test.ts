@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   ABSENT,
@@ -95,7 +95,7 @@ function replayed(source: JournaledMachine, options: Options = SERVICE): Machine
   return machine;
 }
 
-it("a replay arrives at the state, the callers and the timers of the machine that ran the entries", () => {
+it("a replay arrives at the state, the callers and the timers of the machine that ran the entries", async () => {
   const model = new Machine(SERVICE);
   const caller = fc.constantFrom(ONE, TWO, ABSENT);
   const culprit = fc.oneof(
@@ -113,7 +113,7 @@ it("a replay arrives at the state, the callers and the timers of the machine tha
       .map((round) => startOf(model, ...round)),
   );
   const step = fc.record({ entry, delayMs: fc.integer({ min: -2, max: 6 }), sharesWrite: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), fc.nat(15), (steps, snapshotAt) => {
       const live = new JournaledMachine(SERVICE);
       for (const [at, { entry, delayMs, sharesWrite }] of steps.entries()) {

@@ -1,5 +1,5 @@
 import { inspect } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { deserialize, SliceReader, serialize } from "./state-slices.ts";
 
@@ -7,7 +7,7 @@ function copy<Value>(value: Value): Value {
   return deserialize(`${Buffer.from(serialize(value))}`) as Value;
 }
 
-it("gives back any value", () => {
+it("gives back any value", async () => {
   const value = fc.anything({
     key: fc.oneof(fc.string(), fc.constant("__proto__")),
     withBigInt: true,
@@ -17,7 +17,7 @@ it("gives back any value", () => {
     withTypedArray: true,
     withNullPrototype: true,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(value, (any) => {
       expect(copy(any)).toEqual(any);
     }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { plainCopyOf } from "../transaction/copy.ts";
 import { SliceReader, writeSlices } from "./state-slices.ts";
@@ -42,8 +42,8 @@ function drain(queue: TimerQueue): Timer[] {
   return timers;
 }
 
-it("behaves as a sorted list, and holds at most twice as many timers as are pending", () => {
-  fc.assert(
+it("behaves as a sorted list, and holds at most twice as many timers as are pending", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 150 }), (steps) => {
       let queue = emptyTimerQueue();
       const pending = new Map<string, Timer>();

@@ -72,7 +72,7 @@ export class TestRing<Node extends TestNode> extends TotalOrder<RingMessage, Nod
 
   /** Delivers all multicasts, including those that the deliveries cause. */
   settle(): void {
-    for (let busy = true; busy; ) {
+    for (let busy = true; busy;) {
       busy = false;
       for (const sender of this.nodes.values()) {
         sender.token();

@@ -88,7 +88,8 @@ function wrapDate(original: BuiltIn): BuiltIn {
 
 function globalReplacements(): Replacement[] {
   const useDate = "Use Date.now(), which returns the agreed time.";
-  const temporalNow: object = Reflect.get(globalThis, "Temporal")?.Now ?? {};
+  // Some builds of Node have no `Temporal`.
+  const temporalNow: object = globalThis.Temporal?.Now ?? {};
   const temporalKeys = ["instant", "plainDateISO", "plainDateTimeISO", "plainTimeISO", "zonedDateTimeISO"];
   return [
     replacing(globalThis, "Date", wrapDate),
@@ -118,6 +119,7 @@ function moduleReplacements(): Replacement[] {
   ]);
   return [
     deterministic(nodeCrypto, "randomUUID", ({ random }) => random.uuid()),
+    deterministic(nodeCrypto, "randomUUIDv7", ({ random, nowMs }) => random.uuid(nowMs)),
     deterministic(nodeCrypto, "randomBytes", ({ random }, size: number, callback?: unknown) => {
       refuseCallback(callback);
       return random.fill(Buffer.alloc(size));
@@ -130,7 +132,12 @@ function moduleReplacements(): Replacement[] {
       return other === undefined ? random.integer(0, one) : random.integer(one, other);
     }),
     ...refused(nodeCrypto, "crypto.", ["randomFill"], "Use crypto.randomFillSync()."),
-    ...refused(nodeCrypto, "crypto.", generators, "Let the caller pass the value as an argument."),
+    ...refused(
+      nodeCrypto,
+      "crypto.",
+      [...generators, "encapsulate"],
+      "Let the caller pass the value as an argument.",
+    ),
     ...refused(nodeTimers, "", TIMERS, USE_TIMERS),
   ];
 }

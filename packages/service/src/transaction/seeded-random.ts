@@ -1,4 +1,4 @@
-import { type Cipher, createCipheriv, createHash } from "node:crypto";
+import { type Cipheriv, createCipheriv, createHash } from "node:crypto";
 
 /** The number of bytes that are generated at once for small requests. */
 const POOL_BYTES = 256;
@@ -12,7 +12,7 @@ const INTEGER_RANGE = 2 ** (8 * INTEGER_BYTES);
 export class SeededRandom {
   readonly #seed: string;
   /** Created on first use, because most entries need no random values. */
-  #cipher: Cipher | null = null;
+  #cipher: Cipheriv | null = null;
   #pool: Buffer | null = null;
 
   constructor(seed: string) {
@@ -39,10 +39,11 @@ export class SeededRandom {
     }
   }
 
-  /** Returns a UUID of version 4. */
-  uuid(): string {
+  /** Returns a UUID of version 4, or of version 7 if it is given a time. */
+  uuid(nowMs?: number): string {
     const bytes = this.#take(16);
-    bytes[6] = (bytes[6]! & 0x0f) | 0x40;
+    if (nowMs !== undefined) bytes.writeUIntBE(Math.floor(nowMs), 0, 6);
+    bytes[6] = (bytes[6]! & 0x0f) | (nowMs === undefined ? 0x40 : 0x70);
     bytes[8] = (bytes[8]! & 0x3f) | 0x80;
     return bytes.toString("hex").replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
   }

@@ -108,7 +108,8 @@ describe.each<[string, (state: State) => unknown]>([
 
 it("a query may read binary data, a URL and a RegExp", () => {
   const { state } = guarded(sample());
-  expect(readOnly(state, () => inspect({ ...state }))).toBe(inspect(sample()));
+  const read = ({ bytes, memory, url, pattern }: State) => inspect([bytes, memory, url, pattern]);
+  expect(readOnly(state, () => read(state))).toBe(read(sample()));
 });
 
 const withProperty = (descriptor: PropertyDescriptor) => Object.defineProperty({ a: 1 }, "a", descriptor);
@@ -141,6 +142,11 @@ it.each<[string, (state: State) => unknown, string]>([
     "cannot be replicated",
   ],
   ["an instance of a class", ({ map }) => map.set("a", new (class Seat {})()), "an instance of Seat"],
+  [
+    "a Temporal value",
+    ({ list }) => list.push(Temporal.PlainDate.from("2027-01-01")),
+    "cannot be replicated",
+  ],
   ["a promise", ({ object }) => (object["p"] = Promise.resolve()), "an instance of Promise"],
   ["a symbol as a key", ({ object }) => (object[Symbol.iterator] = 1), "has a symbol as its key"],
   ["a getter", ({ object }) => Object.defineProperty(object, "a", { get: () => 1 }), "has a getter"],
@@ -171,7 +177,8 @@ it("console.log shows the changes of a collection before its command has returne
 it("a guarded state looks like a plain one, and a copy of it is an ordinary value", () => {
   const { state } = guarded(sample());
   expect(isDeepStrictEqual(state, sample())).toBe(true);
-  expect(inspect(state)).toBe(inspect(sample()));
+  // Node marks each proxy.
+  expect(inspect(state).replace(/Proxy\(|(?<=[}\]])\)/g, "")).toBe(inspect(sample()));
   expect(JSON.stringify(state)).toBe(JSON.stringify(sample()));
   expect(Object.values(deserialize(serialize(state)) as State).every(Object.isExtensible)).toBe(true);
 });

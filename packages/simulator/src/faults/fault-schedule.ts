@@ -137,7 +137,7 @@ export function drawFaults(
   const sum = rates.reduce((total, [, rate]) => total + rate, 0);
   const faults = drawLinkFaults(random, profile, nodeIds, durationMs, sum === 0);
   if (sum === 0) return faults;
-  for (let atMs = FIRST_FAULT_MS; ; ) {
+  for (let atMs = FIRST_FAULT_MS; ;) {
     // Short gaps are mixed with long ones, so that some faults hit the recovery from the previous one.
     atMs += random.chance(0.3)
       ? random.next() * 0.2 * tokenTimeoutMs
@@ -175,7 +175,7 @@ function drawLinkFaults(
 ): Fault[] {
   const faults: Fault[] = [];
   if (links === 0 || linkFaults === 0) return faults;
-  for (let atMs = random.exponential(1000 / linkFaults); atMs < durationMs; ) {
+  for (let atMs = random.exponential(1000 / linkFaults); atMs < durationMs;) {
     // Without a cipher, knet takes the late first ping of a process for another restart (spec knet 6.3), and may then
     // deliver a message twice. So a queue, of 32 to 1024 ms in each direction, is drawn only while no node starts.
     const queues = areOnlyFaults && atMs >= FIRST_FAULT_MS ? [{ delayMs: 2 ** (5 + 5 * random.next()) }] : [];

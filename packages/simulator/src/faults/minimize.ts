@@ -14,10 +14,10 @@ export async function minimize<Item>(
   // Many failures need no item at all.
   if (current.length > 1 && mayTry() && (await stillFails([]))) return [];
   // Repeat, because an item that was needed at first may become unnecessary once others are gone.
-  for (let before = Number.POSITIVE_INFINITY; current.length < before && mayTry(); ) {
+  for (let before = Number.POSITIVE_INFINITY; current.length < before && mayTry();) {
     before = current.length;
     for (let size = Math.ceil(before / 2); size > 0; size = size === 1 ? 0 : Math.ceil(size / 2))
-      for (let at = 0; at < current.length && mayTry(); ) {
+      for (let at = 0; at < current.length && mayTry();) {
         const candidate = [...current.slice(0, at), ...current.slice(at + size)];
         if (await stillFails(candidate)) current = candidate;
         else at += size;

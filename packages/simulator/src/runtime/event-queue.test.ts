@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { EventQueue } from "./event-queue.ts";
 
 describe("the event queue", () => {
-  it("runs events in time order, and simultaneous ones in scheduling order", () => {
+  it("runs events in time order, and simultaneous ones in scheduling order", async () => {
     const scheduled = fc.array(fc.tuple(fc.integer({ min: 0, max: 20 }), fc.boolean()), { maxLength: 200 });
-    fc.assert(
+    await fc.assert(
       fc.property(scheduled, (events) => {
         const queue = new EventQueue();
         const expected: { at: number; order: number }[] = [];

@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MessageFifo } from "./message-fifo.ts";
 
@@ -20,12 +20,12 @@ function stream(from: number, length: number): Uint8Array {
 }
 
 describe("MessageFifo", () => {
-  it("returns all bytes in order for any sequence of pushes and takes", { tags: "slow" }, () => {
+  it("returns all bytes in order for any sequence of pushes and takes", { tags: "slow" }, async () => {
     const step = fc.oneof(
       fc.record({ push: fc.integer({ min: 1, max: 50_000 }) }),
       fc.record({ take: fc.double({ min: 0, max: 1, noNaN: true }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const fifo = new MessageFifo();
         let pushed = 0;

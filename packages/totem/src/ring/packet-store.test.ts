@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { PacketStore, SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { sequenceAfter, sequenceBefore } from "./sequence.ts";
@@ -10,12 +10,12 @@ function packet(seq: number, length: number): Uint8Array {
 }
 
 describe("PacketStore", () => {
-  it("behaves as a map with a window, whatever is added and released", { tags: "slow" }, () => {
+  it("behaves as a map with a window, whatever is added and released", { tags: "slow" }, async () => {
     const step = fc.oneof(
       fc.record({ add: fc.integer({ min: 0, max: 900 }), length: fc.integer({ min: 1, max: 90 }) }),
       fc.record({ release: fc.integer({ min: 0, max: 60 }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(step, { maxLength: 300 }),
         fc.constantFrom(0, SHORTLY_BEFORE_WRAP),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { hasTieBreaker, parseTieBreakerNode, TIE_BREAKER, winsTie } from "./tie-breaker.ts";
 import { calculateQuorum, possibleVotes, type VoteCount } from "./vote-calculation.ts";
@@ -54,9 +54,9 @@ describe("the calculation of quorum (spec services-quorum-cmap-cfg 3.5)", () => 
     expect(calculate({ ...votes, allowDownscale: false }, true, 3).quorum).toBe(2);
   });
 
-  it("never makes two disjoint halves both quorate without two_node", () => {
+  it("never makes two disjoint halves both quorate without two_node", async () => {
     const votes = fc.array(fc.integer({ min: 0, max: 20 }), { minLength: 1, maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(votes, fc.array(fc.boolean(), { minLength: 12, maxLength: 12 }), (all, sides) => {
         const total = all.reduce((sum, own) => sum + own, 0);
         const halves = [true, false].map((side) => all.filter((_, i) => sides[i] === side));
@@ -90,9 +90,9 @@ describe("the tie breaker", () => {
     expect(hasTieBreaker({ type: TIE_BREAKER.lowest, nodeIds: [] }, ids)).toBe(true);
   });
 
-  it("favours only one half, for any list and split", () => {
+  it("favours only one half, for any list and split", async () => {
     const all = [1, 2, 3, 4, 5, 6];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.shuffledSubarray(all), fc.subarray(all), (nodeIds, left) => {
         const right = all.filter((nodeId) => !left.includes(nodeId));
         const wins = [left, right].map((ring) =>

@@ -47,7 +47,7 @@ export function hostOutcome({ deliveriesMs, quorum, endMs }: HostTrace): HostOut
     return Infinity;
   };
   const expires = (phase: number): boolean => {
-    for (let fedMs = startMs - (phase * RENEWAL_MS) / PHASES; fedMs < endMs; ) {
+    for (let fedMs = startMs - (phase * RENEWAL_MS) / PHASES; fedMs < endMs;) {
       const deadlineMs = fedMs + EXPIRY_MS;
       fedMs = renew(fedMs + RENEWAL_MS, deadlineMs);
       if (fedMs > deadlineMs) return true;

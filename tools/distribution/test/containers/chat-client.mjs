@@ -44,7 +44,7 @@ const commands = {
   /** Waits for three more attempts. Returns the status of each attempt. */
   async stop() {
     const { state, done } = writing;
-    for (const count = state.statuses.length + 3; state.statuses.length < count; ) await sleep(50);
+    for (const count = state.statuses.length + 3; state.statuses.length < count;) await sleep(50);
     state.runs = false;
     await done;
     return state.statuses;

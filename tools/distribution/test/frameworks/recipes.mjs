@@ -44,7 +44,7 @@ const recipes = {
     while (ticks.length < 5) await sleep(20);
     stops[0].abort();
     await cluster.kill(cluster.nodes[0]);
-    for (const count = ticks.length + 5; ticks.length < count; ) await sleep(20);
+    for (const count = ticks.length + 5; ticks.length < count;) await sleep(20);
     for (const stop of stops) stop.abort();
     await Promise.all(loops);
     return ticks;

@@ -125,7 +125,7 @@ class Instrumenter {
 
   #count(at: number): string {
     let line = 0;
-    for (let low = 0, high = this.#lineStarts.length; low < high; ) {
+    for (let low = 0, high = this.#lineStarts.length; low < high;) {
       const middle = (low + high) >> 1;
       if (this.#lineStarts[middle]! <= at) {
         line = middle;

@@ -115,7 +115,7 @@ export class ServiceNode {
       check(tokens < TOKENS_MAX, `does not synchronize in ${TOKENS_MAX} tokens`);
       this.#pass();
     }
-    for (let left = Number.POSITIVE_INFINITY; left > 0; ) {
+    for (let left = Number.POSITIVE_INFINITY; left > 0;) {
       for (let i = 0; i < 4; i++) this.#pass();
       // A load test fills the queue as long as it lasts, and nothing is read from clients meanwhile.
       if (this.ring.queueLevel === "critical") return;

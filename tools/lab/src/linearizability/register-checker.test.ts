@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { checkRegister, type Operation } from "./register-checker.ts";
 
@@ -18,7 +18,7 @@ function hasLinearization(left: readonly Operation[], value: string | null): boo
   );
 }
 
-it("agrees with a search through all orders", { tags: "slow" }, () => {
+it("agrees with a search through all orders", { tags: "slow" }, async () => {
   const call = fc.record({ reads: fc.boolean(), start: fc.nat(20), length: fc.nat(8), source: fc.nat(6) });
   const verdicts = new Set<boolean>();
   const agrees = fc.property(fc.array(call, { maxLength: 7 }), (calls) => {
@@ -36,6 +36,6 @@ it("agrees with a search through all orders", { tags: "slow" }, () => {
     verdicts.add(isLinearizable);
     expect(checkRegister(operations).length === 0).toBe(isLinearizable);
   });
-  fc.assert(agrees, { numRuns: 3000 });
+  await fc.assert(agrees, { numRuns: 3000 });
   expect(verdicts.size).toBe(2);
 });

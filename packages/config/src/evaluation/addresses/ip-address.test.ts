@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { address } from "../../../test/ip-literal.ts";
 import { ipAddress, parseIpAddress, sameAddress, sameNetwork } from "./ip-address.ts";
@@ -37,9 +37,9 @@ describe("parseIpAddress", () => {
     expect(parseIpAddress(text)).toBeNull();
   });
 
-  it("agrees with Node on what an address is", () => {
+  it("agrees with Node on what an address is", async () => {
     const text = fc.string({ unit: fc.constantFrom("0", "1", "f", "25", ":", "::", "."), maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(text, (candidate) => {
         expect(parseIpAddress(candidate) !== null).toBe(isIP(candidate) !== 0);
       }),
@@ -47,7 +47,7 @@ describe("parseIpAddress", () => {
     );
   });
 
-  it("reads back what it writes", () => {
+  it("reads back what it writes", async () => {
     const bytes = fc.oneof(
       fc.uint8Array({ minLength: 4, maxLength: 4 }),
       fc.uint8Array({ minLength: 16, maxLength: 16 }),
@@ -55,7 +55,7 @@ describe("parseIpAddress", () => {
         .array(fc.constantFrom(0, 0, 0, 1), { minLength: 16, maxLength: 16 })
         .map((list) => Uint8Array.from(list)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, (list) => {
         const written = ipAddress(list);
         expect(sameAddress(address(written.text), written)).toBe(true);

@@ -238,7 +238,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
 
   #respond(frames: Uint8Array): void {
     const view = new DataView(frames.buffer, frames.byteOffset, frames.byteLength);
-    for (let at = 0; at < frames.length; ) {
+    for (let at = 0; at < frames.length;) {
       const end = at + FRAME_HEADER_BYTES + view.getUint32(at, true);
       const type = view.getUint32(at + FRAME_TYPE_AT, true);
       if (type === FrameType.response) this.#responses.push(frames.subarray(at, end));

@@ -37,8 +37,7 @@ export function showsHearing(status: PeerStatus | undefined): boolean {
  * | `oneWay`    | `reachable` | the peer answers: its hello or join shows that it receives this node       |
  */
 export type PeerState =
-  | { readonly name: "reachable" }
-  | { readonly name: PathFault; readonly untilMs: number };
+  { readonly name: "reachable" } | { readonly name: PathFault; readonly untilMs: number };
 
 export const REACHABLE: PeerState = { name: "reachable" };
 
