@@ -33,7 +33,7 @@ jobs:
     container:
       # The tests compare with Corosync 3.1.7, which Debian 12 has, and make hosts in network namespaces.
       # Node is the release that the .deb and the .rpm carry.
-      image: node:24.24.0-bookworm
+      image: node:26.15.1-bookworm
       options: --privileged --init --shm-size 2g
     steps:
       - uses: actions/checkout@v5

@@ -32,7 +32,7 @@ jobs:
     timeout-minutes: 180
     container:
       # The oldest supported line of Node, since CI has the one that the packages carry.
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --shm-size 2g
     steps:
       - uses: actions/checkout@v5

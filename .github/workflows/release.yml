@@ -27,7 +27,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24.24.0
+          node-version: 26.15.1
           package-manager-cache: false
       - run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends rpm
       - run: npm ci

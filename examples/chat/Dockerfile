@@ -1,12 +1,12 @@
 # Build it in the root of the checkout: docker build -f examples/chat/Dockerfile -t chat .
-FROM node:22-slim AS build
+FROM node:26-slim AS build
 COPY . /checkout
 WORKDIR /checkout
 RUN npm run build
 RUN cp -r examples/chat /app \
   && npm run install-into -- /app @corosync/adapters @corosync/embedded @corosync/lock @corosync/replica
 
-FROM node:22-slim
+FROM node:26-slim
 COPY --from=build /app /app
 RUN install -d -o node -g node /var/lib/chat
 USER 1000:1000

@@ -4,6 +4,8 @@ import { spawn, spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
+const OLDEST_NODE = 26;
+
 /**
  * Installs the packages that package-lock.json names, unless they are there. Ends the process with 1, and says
  * why, when this Node is too old or npm fails.
@@ -82,18 +84,13 @@ function exitAfterFailure(commandLine, output, error) {
 
 function requireNode() {
   if (isSupportedNode(process.versions.node)) return;
-  console.error(`Node 20.19, or 22.12 or newer, is required, but this is ${process.versions.node}`);
+  console.error(`Node ${OLDEST_NODE} or newer is required, but this is ${process.versions.node}`);
   process.exit(1);
 }
 
-/**
- * Whether the build tools run on a version of Node. npm would leave out their binaries on the others.
- *
- * @param {string} version such as `22.12.0`
- */
+/** @param {string} version such as `26.1.0` */
 export function isSupportedNode(version) {
-  const [major = 0, minor = 0] = version.split(".").map(Number);
-  return major > 22 || (major === 22 && minor >= 12) || (major === 20 && minor >= 19);
+  return Number.parseInt(version, 10) >= OLDEST_NODE;
 }
 
 /**

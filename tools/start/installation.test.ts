@@ -69,9 +69,9 @@ describe("whyInstall", () => {
   });
 });
 
-it("accepts the versions of Node on which the build tools run", () => {
-  const versions = ["18.20.0", "20.18.3", "20.19.0", "21.7.3", "22.11.0", "22.12.0", "23.0.0", "26.1.0"];
-  expect(versions.filter(isSupportedNode)).toEqual(["20.19.0", "22.12.0", "23.0.0", "26.1.0"]);
+it("accepts Node 26 and newer", () => {
+  const versions = ["8.17.0", "24.24.0", "25.9.0", "26.0.0", "27.1.0"];
+  expect(versions.filter(isSupportedNode)).toEqual(["26.0.0", "27.1.0"]);
 });
 
 describe("runWithProgress", () => {

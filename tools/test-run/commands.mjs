@@ -31,7 +31,7 @@ export function repeatCommand(seed, args) {
 /**
  * The command that starts vitest on another version of Node, which npm fetches.
  *
- * @param {string} version a release such as `22.12.0`, or a line such as `24` for its newest release
+ * @param {string} version a release such as `26.0.0`, or a line such as `26` for its newest release
  */
 export function vitestOnNode(version) {
   const node = `node-${process.platform}-${process.arch}@${version}`;
@@ -40,8 +40,8 @@ export function vitestOnNode(version) {
 }
 
 /**
- * Makes a command, and the programs that it starts, run on the Node that administrators get. That also simulates faster
- * than Node 20. It exists only for Linux, and the workspace must have been built.
+ * Makes a command, and the programs that it starts, run on the Node that administrators get. It exists only for Linux,
+ * and the workspace must have been built.
  *
  * @param {string[]} command
  * @throws Error if that Node cannot be fetched, checked or started

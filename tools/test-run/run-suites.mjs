@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
-import { newSeed, onPackagedNode, repeatCommand, root, run } from "./commands.mjs";
+import { newSeed, repeatCommand, root, run } from "./commands.mjs";
 import { interopLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
 import { listSuites, selectSuites } from "./suites.mjs";
 
@@ -20,13 +20,11 @@ for (const { name, skipReason } of plan) if (skipReason) console.error(`${name} 
 
 console.log(`TEST_SEED=${seed}`);
 const rows = [];
-for (const { name, command, simulates, skipReason } of plan) {
+for (const { name, command, skipReason } of plan) {
   const startMs = performance.now();
   // A failed test prints its suite with -t, which vitest accepts only once.
   const env = { TEST_SEED: seed, TEST_SUITE: command.includes("-t") ? "" : name };
-  const passed =
-    skipReason === undefined &&
-    (await run(name, simulates ? await onFasterNode(command) : command, { env })) === 0;
+  const passed = skipReason === undefined && (await run(name, command, { env })) === 0;
   if (!passed) process.exitCode = 1;
   const args = suites.length === 1 ? process.argv.slice(2) : name.split(" ");
   const failure = `FAILED; to repeat: ${repeatCommand(seed, args)}`;
@@ -57,14 +55,4 @@ function whyNot({ needsLab, programs = [] }) {
 /** @param {string} name @param {string} minutes @param {string} result */
 function row(name, minutes, result) {
   return `${name.padEnd(32)}${minutes.padStart(7)}  ${result}`;
-}
-
-/** A simulation gives the same result on every Node, so it need not fail offline. @param {string[]} command */
-function onFasterNode(command) {
-  return onPackagedNode(command).catch((error) => {
-    console.log(
-      `using Node ${process.version}, because that of the packages is not available: ${error.message}`,
-    );
-    return command;
-  });
 }

@@ -6,29 +6,24 @@ import { AREAS } from "./mutation-areas.mjs";
 
 /**
  * @typedef {object} Suite
- * @property {string} name the arguments of `npm test` that select it: one word, or two as in `node 24`
+ * @property {string} name the arguments of `npm test` that select it: one word, or two as in `node 26`
  * @property {string} [about] for `npm test -- --help`, where suites with the same first word share a line
  * @property {string} [parameter] what stands for the second word there, if one is required
  * @property {string[]} command
  * @property {boolean} [needsLab] whether it needs root and the packages of the interop tests
  * @property {string[]} [programs] what it needs besides, each from the Debian package of that name, or from docker.io
- * @property {boolean} [simulates] whether it only simulates, and therefore runs on the faster Node of the packages
  * @property {boolean} [nightly] whether `npm test -- nightly` runs it
  * @property {boolean} [ci] whether it is a job of the hosted CI
  */
 
-/**
- * The oldest supported releases of Node 20, 22 and 24, and the newest of 24 and 26; the other releases lie between these.
- * The store needs `crc32` of 22.2.
- */
-const NODES = ["20.19.0", "22.2.0", "24.0.0", "24", "26"];
+/** The oldest supported release of Node, and the newest release of its line. */
+const NODES = ["26.0.0", "26"];
 const SCENARIOS = ".scenarios.ts";
 const LINE_OF_WORDS = /\S.{0,109}(?= |$)/g;
 /** @type {Record<string, string[]>} */
 const PROGRAMS = {
   newest: ["debootstrap"],
   "debian-12": ["debootstrap"],
-  "debian-13-node": ["debootstrap"],
   release: ["rpm"],
   "rpm-package": ["rpm", "rpmlint", "dnf", "zypper", "createrepo_c"],
   "routine-operations": ["corosync-qnetd"],
@@ -40,7 +35,7 @@ const PROGRAMS = {
 };
 
 /** The stages of CI (test-run.mjs), and over how many hosted jobs vitest spreads the files of each. */
-export const CI_STAGES = { checks: 1, unit: 2, sockets: 1, simulations: 2, interop: 4, fuzz: 1 };
+export const CI_STAGES = { checks: 1, unit: 2, simulations: 2, interop: 4, fuzz: 1 };
 /** The tests of these folders have a hosted job of their own. */
 const STORE = ["packages/replica/", "packages/adapters/", "packages/embedded/"];
 
@@ -94,7 +89,6 @@ export function listSuites(root, firstSeed = "1") {
     name,
     about,
     command: ["node", ...GC_OPTIONS, `packages/simulator/dist/cli/${name}.js`, ...seed, `--seeds=${count}`],
-    simulates: true,
   });
   /** @param {Suite} suite @param {string[]} args */
   const variant = (suite, ...args) => ({ ...withArguments(suite, args), name: `${suite.name} ${args[0]}` });
@@ -118,7 +112,6 @@ export function listSuites(root, firstSeed = "1") {
       parameter: "NAME",
       about: "a long test with many more cases",
       command: ["env", ...cases.split(" "), "vitest", ...unit, ...args],
-      simulates: true,
     })),
     ...NODES.map((version) => ({
       name: `node ${version}`,

@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
-import { durations, onPackagedNode, root, run, vitestOnNode } from "./commands.mjs";
+import { durations, onPackagedNode, root, run } from "./commands.mjs";
 import { interopLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
 import { countRun, summary } from "./totals.mjs";
 
@@ -21,15 +21,6 @@ const INTEROP = "tools/test-run/vitest.interop.ts";
 const LONG = "**/*.long.test.ts";
 const SHORT = "**/!(*.long).test.ts";
 const SIMULATIONS = "packages/simulator/test/*.long.test.ts";
-/** The libuv of this release refuses libqb's socket names. These tests depend on sockets, threads and processes. */
-const OTHER_NODE = "22.12.0";
-const ON_OTHER_NODE = [
-  "packages/ipc/",
-  "packages/native/",
-  "packages/support/src/system/",
-  "transport-compliance",
-  "apps/corosync/test/daemon.long",
-];
 /** The log of CI lists every file with its duration. */
 const REPORTER = mustRunAll ? "default" : "./tools/test-run/progress-reporter.ts";
 const WHEN_IDLE = { background: true, idle: true };
@@ -38,7 +29,6 @@ const WHEN_IDLE = { background: true, idle: true };
 const STAGES = {
   checks: allChecks,
   unit,
-  sockets,
   simulations,
   interop: () => interop("interop tests", "*"),
   fuzz,
@@ -72,15 +62,10 @@ process.exitCode = runs.some((totals) => totals.failures.length > 0) ? 1 : 0;
  */
 async function everything() {
   await unit();
-  await sockets();
   const checking = allChecks(WHEN_IDLE);
   await interop("early interop tests", "early-*");
   const rest = interop("late interop tests", "!early-*").then(() => fuzz(WHEN_IDLE));
   await Promise.all([checking, rest, simulations(WHEN_IDLE)]);
-}
-
-function sockets() {
-  return vitest(`tests on Node ${OTHER_NODE}`, [UNIT, ...ON_OTHER_NODE], {}, vitestOnNode(OTHER_NODE));
 }
 
 /** @param {RunOptions} options */

@@ -7,7 +7,7 @@ const PROMPT = "> ";
 export class Prompt {
   readonly #cluster: Controls;
   readonly #lines = createInterface({ input: process.stdin, output: process.stdout, prompt: PROMPT });
-  /** Commands and events can outlast the prompt, and readline throws on Node 24 if it is used after closing. */
+  /** Commands and events can outlast the prompt, and readline throws if it is used after closing. */
   #state: "open" | "closed" = "open";
 
   constructor(cluster: Controls) {

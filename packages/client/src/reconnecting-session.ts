@@ -7,7 +7,6 @@ import {
   type SessionHandler,
   whenAborted,
 } from "@corosync/service";
-import { deferred } from "@corosync/support";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
 
 /** What a session needs from the cluster's connections. */
@@ -57,7 +56,7 @@ export class ReconnectingSession implements Session {
   /** Null while a connection is being opened, and after the end. */
   #connection: ClientConnection | null = null;
   /** Resolves when the session has ended. */
-  readonly #ended = deferred();
+  readonly #ended = Promise.withResolvers<void>();
   #isEnded = false;
 
   constructor(service: string, handler: SessionHandler, environment: SessionEnvironment) {
@@ -72,7 +71,7 @@ export class ReconnectingSession implements Session {
 
   /** Opens the first connection. @throws CsError or the signal's reason; the session has then ended */
   async start(signal: AbortSignal | undefined): Promise<void> {
-    // On Node 20, `AbortSignal.any` would leave an entry in the caller's signal for as long as that exists.
+    // `AbortSignal.any` would leave an entry in the caller's signal after this call.
     const either = new AbortController();
     const closing = this.#abort.signal;
     whenAborted(closing, () => either.abort(closing.reason));

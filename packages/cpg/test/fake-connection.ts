@@ -3,7 +3,6 @@ import { protocol } from "@corosync/cpg/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { CS_OK } from "@corosync/ipc/internal";
 import { requestHeader, responseHeader } from "@corosync/service";
-import { deferred } from "@corosync/support";
 
 const LOCAL_NODE_ID = 1;
 const REMOTE_NODE_ID = 2;
@@ -32,7 +31,7 @@ export class FakeConnection implements ClientConnection {
   readonly closed: Promise<Error | null>;
   /** The group name and pid of the join, for use in events. */
   joinedAs: { name: Uint8Array; pid: number } | null = null;
-  readonly #whenClosed = deferred<Error | null>();
+  readonly #whenClosed = Promise.withResolvers<Error | null>();
   #drains: (() => void)[] = [];
   readonly #spans: ByteSpan[] = [];
 

@@ -10,7 +10,7 @@ import {
   type SyncCallbacks,
 } from "@corosync/service";
 import { memoryStorage } from "@corosync/service/internal";
-import { abortable, deferred, invariantViolated, LogLimiter, whenAborted } from "@corosync/support";
+import { abortable, invariantViolated, LogLimiter, whenAborted } from "@corosync/support";
 import type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import type { AccessPolicy } from "./access-policy.ts";
 import { ClientFlow } from "./client-flow.ts";
@@ -158,7 +158,7 @@ class RunningExecutive implements Executive {
   #admitting = false;
   /** The latest regular configuration. */
   #ring: ConfigurationChange | null = null;
-  readonly #whenReady = deferred();
+  readonly #whenReady = Promise.withResolvers<void>();
   #closed: Promise<void> | null = null;
 
   constructor(options: ExecutiveOptions) {

@@ -3,7 +3,6 @@ import { unreadableFormat, writeStamp } from "@corosync/codec/internal";
 import type { Icmap } from "@corosync/icmap";
 import { messageId, requestHeader, type ServiceEngine } from "@corosync/service";
 import { functionOf, STAMP_AT, serviceOf } from "@corosync/service/internal";
-import { type Deferred, deferred } from "@corosync/support";
 import type { ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import { ServiceKeys } from "./map-keys.ts";
 import type { RareLog } from "./rare-log.ts";
@@ -27,7 +26,7 @@ export class MessageRouter {
   #sent = 0;
   #returned = 0;
   /** Set while somebody waits for the two counts to be equal. */
-  #whenReturned: Deferred<void> | null = null;
+  #whenReturned: PromiseWithResolvers<void> | null = null;
 
   constructor(
     readonly totem: ProcessGroups,
@@ -128,7 +127,7 @@ export class MessageRouter {
   /** Resolves when everything multicast so far has come back, so that all members have it or will. */
   returned(): Promise<void> {
     if (this.#returned >= this.#sent) return Promise.resolve();
-    this.#whenReturned ??= deferred();
+    this.#whenReturned ??= Promise.withResolvers<void>();
     return this.#whenReturned.promise;
   }
 

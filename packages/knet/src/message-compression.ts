@@ -32,7 +32,7 @@ export interface Codec {
  * Returns the codec for a compression format, or null if none is available. The function is called once for each
  * format, when that format is first needed.
  */
-export type FindCodec = (name: Exclude<CompressionName, "none" | "zlib">) => Codec | null;
+export type FindCodec = (name: Exclude<CompressionName, "none" | "zlib" | "zstd">) => Codec | null;
 
 /** The settings for compressing outgoing messages. `model` names the compression format, or is "none". */
 export interface CompressionSettings {
@@ -62,7 +62,7 @@ export class CompressionError extends Error {
 }
 
 /**
- * @param find looks for the formats that Node lacks; Node has zlib, and zstd since 22.15
+ * @param find looks for the formats that Node lacks; Node has zlib and zstd
  * @throws CompressionError when the configured format is not available
  */
 export function createCompression(
@@ -73,7 +73,8 @@ export function createCompression(
   const codecOf = (name: CompressionName): Codec | null => {
     const known = found.get(name);
     if (known !== undefined) return known;
-    const codec = nodeCodec(name) ?? (name === "none" || name === "zlib" ? null : find(name));
+    const codec =
+      name === "none" ? null : name === "zlib" || name === "zstd" ? NODE_CODECS[name] : find(name);
     found.set(name, codec);
     return codec;
   };
@@ -97,27 +98,16 @@ export function createCompression(
   };
 }
 
-interface Zstd {
-  zstdCompressSync(bytes: Uint8Array, options: { params: Record<number, number> }): Uint8Array;
-  zstdDecompressSync(bytes: Uint8Array, options: { maxOutputLength: number }): Uint8Array;
-}
+const { Z_DEFAULT_COMPRESSION, ZSTD_CLEVEL_DEFAULT, ZSTD_c_compressionLevel } = zlib.constants;
 
-const ZSTD_LEVEL_PARAMETER = 100;
-const USUAL_ZSTD_LEVEL = 3;
-
-function nodeCodec(name: CompressionName): Codec | null {
-  if (name === "zlib") {
-    const usual = zlib.constants.Z_DEFAULT_COMPRESSION;
-    return {
-      compress: (message, level) => zlib.deflateSync(message, { level: level || usual }),
-      decompress: (payload, maxOutputLength) => zlib.inflateSync(payload, { maxOutputLength }),
-    };
-  }
-  if (name !== "zstd" || !("zstdCompressSync" in zlib)) return null;
-  const { zstdCompressSync, zstdDecompressSync } = zlib as unknown as Zstd;
-  return {
+const NODE_CODECS: Readonly<Record<"zlib" | "zstd", Codec>> = {
+  zlib: {
+    compress: (message, level) => zlib.deflateSync(message, { level: level || Z_DEFAULT_COMPRESSION }),
+    decompress: (payload, maxOutputLength) => zlib.inflateSync(payload, { maxOutputLength }),
+  },
+  zstd: {
     compress: (message, level) =>
-      zstdCompressSync(message, { params: { [ZSTD_LEVEL_PARAMETER]: level || USUAL_ZSTD_LEVEL } }),
-    decompress: (payload, maxOutputLength) => zstdDecompressSync(payload, { maxOutputLength }),
-  };
-}
+      zlib.zstdCompressSync(message, { params: { [ZSTD_c_compressionLevel]: level || ZSTD_CLEVEL_DEFAULT } }),
+    decompress: (payload, maxOutputLength) => zlib.zstdDecompressSync(payload, { maxOutputLength }),
+  },
+};

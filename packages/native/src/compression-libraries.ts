@@ -1,7 +1,7 @@
 import koffi from "koffi";
 
 /** The compression formats that are implemented by system libraries. Most systems have all of these libraries. */
-export type CompressionLibrary = "lz4" | "lz4hc" | "lzo2" | "lzma" | "bzip2" | "zstd";
+export type CompressionLibrary = "lz4" | "lz4hc" | "lzo2" | "lzma" | "bzip2";
 
 /**
  * Compresses and decompresses messages in one format. Each method reuses its output buffer, so a result is valid only
@@ -66,7 +66,6 @@ const LIBRARIES: Readonly<Record<CompressionLibrary, () => Calls>> = {
   lzo2,
   lzma,
   bzip2,
-  zstd,
 };
 
 function lz4(compressor: string, defaultLevel: number): Calls {
@@ -157,20 +156,5 @@ function bzip2(): Calls {
       const length = Uint32Array.of(out.length);
       return decompress(out, length, payload, payload.length, 0, 0) === 0 ? length[0]! : 0;
     },
-  };
-}
-
-const DEFAULT_ZSTD_LEVEL = 3;
-
-function zstd(): Calls {
-  const library = koffi.load("libzstd.so.1");
-  const compress = library.func("ZSTD_compress", SIZE, [BYTES, SIZE, BYTES, SIZE, "int"]);
-  const decompress = library.func("ZSTD_decompress", SIZE, [BYTES, SIZE, BYTES, SIZE]);
-  // An error is returned as a number near 2^64, which exceeds the size of any buffer.
-  return {
-    bound: library.func("ZSTD_compressBound", SIZE, [SIZE]),
-    compress: (message, out, level) =>
-      Number(compress(out, out.length, message, message.length, level || DEFAULT_ZSTD_LEVEL)),
-    decompress: (payload, out) => Number(decompress(out, out.length, payload, payload.length)),
   };
 }

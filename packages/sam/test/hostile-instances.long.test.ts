@@ -21,7 +21,7 @@ const ROOM_MIB = 60;
 /** Supervises a hostile program from a separate process, so that the supervisor's memory can be measured. */
 function supervisorOf(source: string, options: string): Program {
   const program = writeProgram(source);
-  // Only memory that is kept should count. Node 24 lets over 60 MiB of discarded chunks pile up before it collects them.
+  // Only memory that is kept should count. Node lets over 60 MiB of discarded chunks pile up before it collects them.
   return new Program(
     `setInterval(() => gc({ type: "minor" }), 5).unref();
     const supervisor = await supervise(process.execPath, [${JSON.stringify(program)}],

@@ -20,7 +20,6 @@ export {
   STRING_OR_BYTES,
   STRINGS,
 } from "./check-options.ts";
-export { type Deferred, deferred } from "./deferred.ts";
 export { brandError } from "./error-brand.ts";
 export { type CommandLine, type FoundOption, getopt, type OptionSyntax } from "./getopt.ts";
 export { InvariantError, invariantViolated } from "./invariant.ts";

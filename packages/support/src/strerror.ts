@@ -82,7 +82,7 @@ function errorCode(error: Error): string {
   const code = codeOf(error);
   // Errors from Node's os module have the system's code one level deeper.
   if (code === "ERR_SYSTEM_ERROR" && "info" in error) return codeOf(error.info);
-  // Node 23.0 has its own code for reading a directory.
+  // Node has its own code for some calls on a directory.
   if (code === "ERR_FS_EISDIR") return "EISDIR";
   // Node refuses a path with a NUL before the system sees it.
   return code === "ERR_INVALID_ARG_VALUE" ? "EINVAL" : code;

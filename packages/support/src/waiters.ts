@@ -1,5 +1,4 @@
 import { whenAborted } from "./abortable.ts";
-import { type Deferred, deferred } from "./deferred.ts";
 
 /**
  * A set of callers that are waiting for the same event. Each caller gets its own promise, because a shared promise
@@ -7,7 +6,7 @@ import { type Deferred, deferred } from "./deferred.ts";
  */
 export class Waiters<T = void> {
   /** Maps each wait to the function that stops watching its signal. */
-  readonly #waits = new Map<Deferred<T>, () => void>();
+  readonly #waits = new Map<PromiseWithResolvers<T>, () => void>();
 
   /**
    * Returns a promise that settles at the next call of `resolve` or `reject`. If `signal` aborts first, the promise
@@ -15,7 +14,7 @@ export class Waiters<T = void> {
    */
   wait(signal?: AbortSignal): Promise<T> {
     if (signal?.aborted) return Promise.reject(signal.reason);
-    const wait = deferred<T>();
+    const wait = Promise.withResolvers<T>();
     const forget = whenAborted(signal, () => {
       this.#waits.delete(wait);
       wait.reject(signal?.reason);
@@ -32,7 +31,7 @@ export class Waiters<T = void> {
     this.#settle((wait) => wait.reject(error));
   }
 
-  #settle(settle: (wait: Deferred<T>) => void): void {
+  #settle(settle: (wait: PromiseWithResolvers<T>) => void): void {
     for (const [wait, forget] of this.#waits) {
       forget();
       settle(wait);

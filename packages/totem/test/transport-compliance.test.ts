@@ -4,6 +4,7 @@ import { createMemoryNetwork, knet, type OpenTransport, udp, udpu } from "../src
 import { transportCases } from "../src/transport-compliance.ts";
 import { envelope, freePort, loopbackNetwork, MULTICAST_GROUP, openDatagramSocket } from "./socket-ring.ts";
 
+// @boundaries-ignore the example's transport must pass the same cases
 const { tcp } = await import(new URL("../../../examples/ring/tcp-transport.mjs", import.meta.url).href);
 
 const TRANSPORTS: Readonly<Record<string, (port: number) => OpenTransport>> = {

@@ -6,13 +6,13 @@ import type { Architecture } from "./architectures.ts";
 import { type ClosurePackage, packageClosure, readManifest } from "./package-closure.ts";
 
 /** The release of Node that the .deb and the .rpm carry. docs/contributors/releasing.md says how to change it. */
-export const NODE_VERSION = "24.24.0";
+export const NODE_VERSION = "26.15.1";
 /** The release of OpenSSL that is linked into it. */
 export const OPENSSL_VERSION = "3.5.10";
 /** The SHA-256 of its executable for Linux, by processor. */
 export const NODE_DIGESTS: Readonly<Record<Architecture, string>> = {
-  x64: "33a44002e9325102d5c6b62ded489d780fa5de598991538bc3c83187718ce48f",
-  arm64: "b8f5804352b9aa4f85b08680b5f0f9d98b3fa1f8962ba6666b81bc9d4e1bc04d",
+  x64: "6ed25b3b5f44fc7cc4802bd4e71535b0a55a0b693f4d60c7f134b0ee06042a33",
+  arm64: "62ef2e996f2243b00e542354359321a1fad6325906847ae49f6df1db3c2b5f5b",
 };
 /** The libraries that every Linux host has, each with its Debian package. */
 const SYSTEM_LIBRARIES: ReadonlyArray<readonly [name: RegExp, debianPackage: string]> = [

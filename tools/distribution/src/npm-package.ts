@@ -120,7 +120,7 @@ function manifestText(
       description: "Corosync, the cluster engine, in TypeScript: the daemon and the administrator's tools",
       license: "BSD-3-Clause",
       type: "module",
-      engines: { node: "^20.19 || >=22" },
+      engines: { node: ">=26" },
       bin: Object.fromEntries(programs),
       man,
       dependencies: Object.fromEntries(SERVICE_PACKAGES.map((name) => [name, version])),

@@ -63,7 +63,7 @@ function write(path: string, text: string): void {
 function compile(): string[] {
   const options = {
     module: "nodenext",
-    target: "es2022",
+    target: "es2025",
     lib: ["esnext"],
     types: ["node"],
     skipLibCheck: true,

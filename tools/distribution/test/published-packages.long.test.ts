@@ -59,7 +59,7 @@ function installedIn(project: string): string[] {
 /** Compiles a user's program to `program.js`, against the installed types. */
 async function compile(project: string, source: string): Promise<void> {
   writeFileSync(join(project, "program.ts"), source);
-  const options = ["--module", "nodenext", "--target", "es2022", "--strict", "--types", "node"];
+  const options = ["--module", "nodenext", "--target", "es2025", "--strict", "--types", "node"];
   const types = ["--typeRoots", join(root, "node_modules/@types")];
   await run(project, join(root, "node_modules/.bin/tsc"), ...options, ...types, "program.ts");
 }

@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { deferred } from "@corosync/support";
 import type { replaceFile } from "@corosync/support/system";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { HistoryFile } from "./history-file.ts";
@@ -59,7 +58,7 @@ it("writes at most twice a second, and the last change when it is closed", async
 
 it("logs a stalled write, begins no other, and catches up afterwards", async () => {
   const { replace, changeOften, warnings } = await open();
-  const stalled = deferred<void>();
+  const stalled = Promise.withResolvers<void>();
   replace.mockReturnValueOnce(stalled.promise);
   await changeOften(15_000);
   expect(replace).toHaveBeenCalledOnce();

@@ -30,10 +30,10 @@ export function systemdReady(
 /** @param address a path, or an abstract name that begins with `@`; see sd_notify(3) */
 function socketNotifier(address: string, pid: number, fail: (reason: string) => void): () => void {
   const report = (error: unknown) => fail(`${address}: ${strerror(error)}`);
-  const open = loadUnixSockets("datagram");
+  const connect = loadUnixSockets();
   return () => {
     try {
-      const socket = open("connect", address.replace(/^@/, "\0"));
+      const socket = connect(address.replace(/^@/, "\0"));
       // If the queue of a busy systemd is full, this waits in the thread pool.
       write(socket, `READY=1\nMAINPID=${pid}`, (error) => {
         closeSync(socket);

@@ -6,7 +6,6 @@ import { join } from "node:path";
 import { loadConfig } from "@corosync/config";
 import { NodeReload } from "@corosync/config/internal";
 import { nodeMap } from "@corosync/executive/internal";
-import { deferred } from "@corosync/support";
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";
 import { fileComparison } from "./file-state.ts";
 
@@ -69,7 +68,7 @@ it("reports a file that a reload accepts, but a start does not", async () => {
 
 it("compares the file while the name service does not answer, and plans again once it does", async () => {
   const compare = await comparison("node {", "node {\nnodeid: 2\nring0_addr: beta.example\n}\nnode {");
-  const answer = deferred<never>();
+  const answer = Promise.withResolvers<never>();
   const lookup = vi.spyOn(dns, "lookup").mockReturnValue(answer.promise);
   syncBuiltinESMExports();
   onTestFinished(() => {

@@ -51,7 +51,7 @@ describe("the connection of a join", () => {
   it("uses an ephemeral key exchange", async () => {
     const { token } = await listen();
     const pskCallback = () => ({ psk: token.secret, identity: "test" });
-    // OpenSSL 3.5 prefers a post-quantum group, which `getEphemeralKeyInfo` of Node 20 does not report.
+    // OpenSSL 3.5 prefers a post-quantum group, which `getEphemeralKeyInfo` may not report.
     const socket = connectTls({ host: address, port: token.port, pskCallback, ecdhCurve: "X25519" });
     await once(socket, "secureConnect");
     expect(socket.getProtocol()).toBe("TLSv1.3");

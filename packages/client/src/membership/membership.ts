@@ -3,7 +3,7 @@ import type { Quorum } from "@corosync/quorum";
 import type { QuorumEvent } from "@corosync/quorum/internal";
 import { abortable, type Events, type Subscription, type SubscriptionEvent } from "@corosync/service";
 import { EventStream } from "@corosync/service/internal";
-import { checkOptions, type Deferred, deferred, expecting, SIGNAL } from "@corosync/support";
+import { checkOptions, expecting, SIGNAL } from "@corosync/support";
 import type { Votequorum } from "@corosync/votequorum";
 import type { VotequorumEvent } from "@corosync/votequorum/internal";
 import { isAbsent } from "../reconnecting-session.ts";
@@ -49,10 +49,10 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
   readonly #subscriptions: readonly AsyncDisposable[];
   /** Aborted to stop reading events from the groups. */
   readonly #abort: AbortController;
-  readonly #whenClosed = deferred<Error | null>();
+  readonly #whenClosed = Promise.withResolvers<Error | null>();
   #isClosed = false;
   /** Set while too many events are queued. The connections are not read meanwhile, so they pause in turn. */
-  #paused: Deferred<void> | null = null;
+  #paused: PromiseWithResolvers<void> | null = null;
 
   private constructor(
     inputs: readonly MergeInput[],
@@ -64,7 +64,7 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
     this.closed = this.#whenClosed.promise;
     this.#stream.flow = {
       pause: () => {
-        this.#paused = deferred();
+        this.#paused = Promise.withResolvers<void>();
       },
       resume: () => {
         this.#paused?.resolve();

@@ -1,6 +1,5 @@
 /** The questions that a health check asks of the node: about its quorum, its ring and its quarantines. */
 import { abortable } from "@corosync/service";
-import { deferred } from "@corosync/support";
 import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
 import type { Cpg } from "../cpg.ts";
 import type { OptionalServices } from "./optional-services.ts";
@@ -38,7 +37,7 @@ export async function ringReason(
 ): Promise<string | null> {
   const { cpg, optional } = services;
   const pid = FIRST_PID + Math.floor(Math.random() * PID_COUNT);
-  const delivery = deferred();
+  const delivery = Promise.withResolvers<void>();
   const probe = async () => {
     const joining = cpg.join(`health:${pid}`, {
       pid,

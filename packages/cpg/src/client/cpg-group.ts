@@ -20,15 +20,7 @@ import {
   type EventType,
   encodeBareRequest,
 } from "@corosync/service/internal";
-import {
-  BOOLEAN,
-  checkOptions,
-  deferred,
-  expecting,
-  NUMBER,
-  type OptionSchemas,
-  SIGNAL,
-} from "@corosync/support";
+import { BOOLEAN, checkOptions, expecting, NUMBER, type OptionSchemas, SIGNAL } from "@corosync/support";
 import { MAX_MESSAGE_BYTES, REQUEST_ID } from "../protocol/message-ids.ts";
 import { leaveRequest } from "../protocol/requests.ts";
 import type { CpgEvent } from "./cpg-event.ts";
@@ -97,7 +89,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   #failure: CsError | null = null;
   /** Resolves when the connection has closed. The finalize request is sent only once. */
   #finalizing: Promise<void> | undefined;
-  readonly #whenClosed = deferred<Error | null>();
+  readonly #whenClosed = Promise.withResolvers<Error | null>();
 
   private constructor(name: Uint8Array, options: JoinOptions) {
     this.name = name;
@@ -298,7 +290,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   async #resume(connection: ClientConnection, signal: AbortSignal): Promise<void> {
     this.#connection = connection;
     this.#nodeId = await readLocalNodeId(connection, signal);
-    const joined = deferred();
+    const joined = Promise.withResolvers<void>();
     const observer = this.#observer(connection, joined.resolve);
     const reader = new EventReader({ nodeId: this.#nodeId, pid: this.pid }, observer, {
       maxAssemblyBytes: this.#options.maxAssemblyBytes ?? DEFAULT_MAX_ASSEMBLY_BYTES,

@@ -1,6 +1,5 @@
 import type { NodeStatus, StatisticsMap } from "@corosync/cmap/internal";
 import { sharedSettings } from "@corosync/config/internal";
-import { deferred } from "@corosync/support";
 import type { TotemConfig } from "@corosync/totem";
 import type { HistoryRecorder } from "./history-recorder.ts";
 import { ownStatus, type StatusSources } from "./own-status.ts";
@@ -47,7 +46,7 @@ export function reportMaker(
       done(encode(measured));
       return;
     }
-    const timeout = deferred<null>();
+    const timeout = Promise.withResolvers<null>();
     const cancelTimeout = loop.setTimer(FILES_TIMEOUT_MS, () => timeout.resolve(null));
     const described = platform.describeFiles(reloader, node.crypto?.fingerprint ?? KEYLESS_FINGERPRINT);
     void Promise.race([described, timeout.promise]).then((files) => {

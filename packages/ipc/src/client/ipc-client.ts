@@ -1,5 +1,4 @@
 import type { ByteSpan } from "@corosync/codec";
-import { deferred } from "@corosync/support";
 import type { ByteChannel, ByteSink, TaskScheduler } from "../protocol/byte-channel.ts";
 import { type ClientConnection, FlowControl } from "../protocol/connection.ts";
 import { CsError } from "../protocol/cs-error.ts";
@@ -99,9 +98,9 @@ export class IpcClient implements ClientConnection, ByteSink {
   #channelPaused = false;
   /** Why the connection has failed; null while it works, and after an orderly close. */
   #error: Error | null = null;
-  readonly #whenClosed = deferred<Error | null>();
+  readonly #whenClosed = Promise.withResolvers<Error | null>();
   /** Resolves when the channel is gone. After a failure, that is later than `closed`. */
-  readonly #whenGone = deferred();
+  readonly #whenGone = Promise.withResolvers<void>();
   /** Runs while a response is stuck behind events that the program does not read. */
   readonly #stallTimer: Timer;
   /** Runs after `close`, until the server has read the remaining data and disconnected. */

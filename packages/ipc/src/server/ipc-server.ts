@@ -1,4 +1,4 @@
-import { type Deferred, deferred, InvariantError, LogLimiter } from "@corosync/support";
+import { InvariantError, LogLimiter } from "@corosync/support";
 import type { ByteChannel, TaskScheduler } from "../protocol/byte-channel.ts";
 import {
   type ConnectionHandler,
@@ -67,7 +67,7 @@ export class IpcServer implements TransportServer {
   #currentTurn: AcceptedConnection[] = [];
   readonly #runTurns = (): void => this.#turns();
   /** Null until `close` is called. It resolves when the last peer has gone. */
-  #allGone: Deferred<void> | null = null;
+  #allGone: PromiseWithResolvers<void> | null = null;
 
   constructor(options: IpcServerOptions) {
     this.handler = options.handler;
@@ -211,7 +211,7 @@ export class IpcServer implements TransportServer {
   /** Disconnects everyone; resolves when all channels are gone. */
   close(): Promise<void> {
     if (this.#allGone !== null) return this.#allGone.promise;
-    this.#allGone = deferred();
+    this.#allGone = Promise.withResolvers<void>();
     for (const handshake of this.#handshakes) handshake.abort();
     for (const connection of this.#connections) connection.shutDown();
     this.#resolveIfAllGone();

@@ -21,7 +21,7 @@ export function damageOf(error: unknown): DamageError | null {
 
 /** The checksum of a row: its numbers as text, and its blobs. SQLite itself does not notice most damage to values. */
 export function checksumOf(numbers: string, ...blobs: Uint8Array[]): number {
-  // Node 20 returns 0 for an empty buffer, whatever the initial value is.
+  // Some runtimes return 0 for an empty buffer, whatever the initial value is.
   return blobs.reduce(
     (checksum, blob) => (blob.length === 0 ? checksum : crc32(blob, checksum)),
     crc32(numbers),

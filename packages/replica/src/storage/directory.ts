@@ -298,7 +298,7 @@ export class StoreDirectory implements Directory {
 }
 
 function saysNoRoom(error: unknown): boolean {
-  // Node 20 has no name for an exceeded quota.
+  // Node has no name for an exceeded quota.
   return (
     NO_ROOM.includes(codeOf(error)) || (error as NodeJS.ErrnoException).errno === -constants.errno.EDQUOT
   );

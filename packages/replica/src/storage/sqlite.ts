@@ -1,4 +1,4 @@
-/** The binding to SQLite. No other file knows that it is libsql; `node:sqlite` can replace it once Node 20 is dropped. */
+/** The binding to SQLite. No other file knows that it is libsql; docs/dependencies.md says why it is not `node:sqlite`. */
 import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";
 import type Libsql from "libsql";

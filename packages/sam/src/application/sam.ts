@@ -1,6 +1,6 @@
 import { constants } from "node:os";
 import { CsError } from "@corosync/client";
-import { BYTES, checkArgument, checkOptions, deferred, FUNCTION, FUNCTION_OR_NULL } from "@corosync/support";
+import { BYTES, checkArgument, checkOptions, FUNCTION, FUNCTION_OR_NULL } from "@corosync/support";
 import { daemonCluster } from "../cluster/daemon-cluster.ts";
 import { QuorumWatch } from "../cluster/quorum-watch.ts";
 import { encodeCommand, isValidSignal, MAX_STORED_BYTES } from "../protocol/commands.ts";
@@ -331,7 +331,7 @@ export class Sam {
     action: (channel: SupervisorChannel) => Promise<void>,
   ): Promise<void> {
     const before = this.#queueTail;
-    const done = deferred();
+    const done = Promise.withResolvers<void>();
     this.#queueTail = done.promise;
     await before;
     try {

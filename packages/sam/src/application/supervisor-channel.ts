@@ -1,7 +1,6 @@
 import { fstatSync } from "node:fs";
 import { Socket } from "node:net";
 import { CsError } from "@corosync/client";
-import { type Deferred, deferred } from "@corosync/support";
 import type { FrameReader } from "../protocol/frame-reader.ts";
 import { NO_ERROR, replyReader } from "../protocol/replies.ts";
 
@@ -33,7 +32,7 @@ export class SupervisorChannel {
   readonly #reader: FrameReader;
   #waiters: Waiter[] = [];
   /** Settles `initialState`. It is null once the first frame has arrived. */
-  #initialWaiter: Deferred<InitialState> | null;
+  #initialWaiter: PromiseWithResolvers<InitialState> | null;
   #lost = false;
 
   /** @throws Error if the descriptor is not a socket */
@@ -43,7 +42,7 @@ export class SupervisorChannel {
       throw new Error(`file descriptor ${fd} is not a socket to a supervisor`);
     this.#socket = new Socket({ fd, readable: true, writable: true });
     this.#receiver = receiver;
-    this.#initialWaiter = deferred();
+    this.#initialWaiter = Promise.withResolvers();
     this.initialState = this.#initialWaiter.promise;
     this.#reader = replyReader({
       reply: (error) => this.#reply(error),

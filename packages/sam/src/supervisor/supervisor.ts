@@ -1,5 +1,4 @@
 import { constants } from "node:os";
-import { deferred } from "@corosync/support";
 import type { ProcessKeys } from "../cluster/process-keys.ts";
 import type { QuorumWatch } from "../cluster/quorum-watch.ts";
 import { commandReader } from "../protocol/commands.ts";
@@ -88,7 +87,7 @@ export class Supervisor {
   /** @internal */
   constructor(start: SupervisorStart) {
     this.#start = start;
-    const { promise, resolve } = deferred<SupervisionOutcome>();
+    const { promise, resolve } = Promise.withResolvers<SupervisionOutcome>();
     this.outcome = promise;
     this.#supervision = new Supervision(
       { ...start, plain: start.health !== "commands" },
@@ -194,7 +193,7 @@ export class Supervisor {
     });
     const channelUse = typeof health === "function" ? "none" : health;
     const variables = this.#variables(instanceId);
-    const childrenEnded = deferred<void>();
+    const childrenEnded = Promise.withResolvers<void>();
     const instance = new InstanceProcess(command, args, variables, channelUse, killAfterMs, {
       bytes: (chunk) => this.#outputReceived(chunk, commands),
       channelClosed: () => this.#supervision.channelClosed(),

@@ -1,6 +1,5 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { ClientConnection, CsError } from "@corosync/ipc";
-import { deferred } from "@corosync/support";
 import { EventStream, type EventStreamOptions, type Events } from "./event-stream.ts";
 import type { TypedEvent } from "./listeners.ts";
 import type {
@@ -67,7 +66,7 @@ class OpenSubscription<E extends TypedEvent>
   readonly #options: SubscriptionOptions<E>;
   #connection: ClientConnection | null = null;
   #session: Session | null = null;
-  readonly #whenClosed = deferred<Error | null>();
+  readonly #whenClosed = Promise.withResolvers<Error | null>();
 
   constructor(options: SubscriptionOptions<E>) {
     super(options);

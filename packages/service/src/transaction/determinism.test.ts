@@ -1,11 +1,10 @@
-import {
+import nodeCrypto, {
   generateKeyPairSync,
   getRandomValues,
   randomBytes,
   randomFillSync,
   randomInt,
   randomUUID,
-  randomUUIDv7,
 } from "node:crypto";
 import { setInterval as importedSetInterval } from "node:timers";
 import { describe, expect, it } from "vitest";
@@ -22,7 +21,6 @@ describe.each<[string, () => unknown]>([
   ["the global crypto.randomUUID", () => crypto.randomUUID()],
   ["the global crypto.getRandomValues", () => crypto.getRandomValues(new Uint32Array(4))],
   ["randomUUID", () => randomUUID()],
-  ["randomUUIDv7", () => randomUUIDv7()],
   ["getRandomValues", () => getRandomValues(new Uint8Array(16))],
   ["randomBytes", () => randomBytes(1000)],
   ["randomFillSync", () => randomFillSync(Buffer.alloc(32), 8, 16)],
@@ -60,7 +58,6 @@ it("random values have the form that Node documents", () => {
     const dice = new Set(Array.from({ length: 200 }, () => randomInt(1, 7)));
     expect([...dice].sort()).toEqual([1, 2, 3, 4, 5, 6]);
     expect(randomUUID()).toMatch(/^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/);
-    expect(randomUUIDv7()).toMatch(/^0000000f-4240-7[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/);
     expect(randomFillSync(Buffer.alloc(8), 2, 4).toString("hex")).toMatch(/^0000(?!0{8}).{8}0000$/);
     expect([...randomFillSync(new Uint32Array(4), 1, 2)].map(Boolean)).toEqual([false, true, true, false]);
     expect([...randomFillSync(new Uint32Array(3), 1)].map(Boolean)).toEqual([false, true, true]);
@@ -74,6 +71,18 @@ it("random values have the form that Node documents", () => {
       expect(() => randomInt(min, max)).toThrow(RangeError);
   });
 });
+
+// Node 26.0 lacks this function.
+it.runIf("randomUUIDv7" in nodeCrypto)(
+  "randomUUIDv7 has the agreed time, and depends only on the seed",
+  () => {
+    const twice = () => [nodeCrypto.randomUUIDv7(), nodeCrypto.randomUUIDv7()];
+    const [first, second] = agreed(twice);
+    expect(first).toMatch(/^0000000f-4240-7[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/);
+    expect(second).not.toBe(first);
+    expect(agreed(twice)).toEqual([first, second]);
+  },
+);
 
 it("randomInt does not favour small results in a large range", () => {
   const third = 2 ** 46;

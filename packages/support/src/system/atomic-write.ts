@@ -3,7 +3,7 @@
  * rename it, and sync the directory. The temporary file is always created anew, so that neither a link nor the
  * permissions of an existing one are followed.
  */
-import { closeSync, fsyncSync, lstatSync, openSync, renameSync, unlinkSync, writeFileSync } from "node:fs";
+import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 
@@ -65,8 +65,7 @@ export function replaceFileSync(
   mode: number,
   { temporary = `${path}.new`, beforeRename = (): void => undefined } = {},
 ): void {
-  // The `rmSync` of Node 23.0, 24.0 and 25.0 leaves a dangling link in place.
-  if (lstatSync(temporary, { throwIfNoEntry: false }) !== undefined) unlinkSync(temporary);
+  rmSync(temporary, { force: true });
   writeFileSync(temporary, content, { mode, flag: "wx" });
   syncPathSync(temporary);
   beforeRename();

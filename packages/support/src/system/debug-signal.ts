@@ -10,8 +10,7 @@ export function disableDebugSignal(): void {
   process.on("SIGUSR1", () => undefined);
   const isWanted = DEBUG_OPTION.test(`${process.execArgv.join(" ")} ${process.env["NODE_OPTIONS"]}`);
   if (isWanted || !process.features.inspector) return;
-  // Node 22.0 to 22.2 lack `getBuiltinModule`.
-  const close = () => process.getBuiltinModule?.("node:inspector").close();
+  const close = () => process.getBuiltinModule("node:inspector").close();
   // The signal may have arrived while the program was loading. Node has acted on it after a whole turn of the event loop.
   close();
   setImmediate(() => setImmediate(close));

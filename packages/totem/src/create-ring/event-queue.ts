@@ -1,4 +1,4 @@
-import { abortable, type Deferred, deferred } from "@corosync/support";
+import { abortable } from "@corosync/support";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { RingError } from "./ring-error.ts";
 
@@ -65,7 +65,7 @@ export class EventQueue {
   /** The call of `next` that waits for an event. */
   #waiting: { readonly signal: AbortSignal | undefined } | null = null;
   /** Wakes that call. */
-  #arrival: Deferred<void> | null = null;
+  #arrival: PromiseWithResolvers<void> | null = null;
 
   constructor(readonly maxBytes: number) {}
 
@@ -136,7 +136,7 @@ export class EventQueue {
 
   /** Resolves at the next event or the end of the queue. It replaces the promise of an aborted wait, which is then freed. */
   #nextArrival(): Promise<void> {
-    this.#arrival = deferred();
+    this.#arrival = Promise.withResolvers<void>();
     return this.#arrival.promise;
   }
 

@@ -3,7 +3,6 @@ import {
   CHECKED_LATER,
   checkArgument,
   checkOptions,
-  deferred,
   FUNCTION,
   NUMBER,
   OBJECT,
@@ -70,7 +69,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   #memberCount = 0;
   /** Resolved at each membership event, and when the ring ends. */
   readonly #changes = new Waiters();
-  readonly #whenClosed = deferred<RingError | null>();
+  readonly #whenClosed = Promise.withResolvers<RingError | null>();
 
   /** The packet length by which the default window is scaled. */
   readonly #windowPacketBytes: number;

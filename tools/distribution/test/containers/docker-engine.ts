@@ -11,7 +11,7 @@ import { root } from "../build-distribution.ts";
 
 /** The images that the Dockerfiles start from. */
 const DAEMON_IMAGE = `node:${NODE_VERSION}-slim`;
-const CHAT_IMAGE = "node:22-slim";
+const CHAT_IMAGE = "node:26-slim";
 
 /** @returns the output @throws with the output */
 async function run([file, ...args]: readonly string[], options = {}): Promise<string> {

@@ -25,7 +25,7 @@ import { INSTANCE, Instance } from "./start-instance.ts";
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, "../../../..");
 const DOCUMENT = readFileSync(join(ROOT, "docs/programmers/embedded-deployment.md"), "utf8");
-const PROGRAMS = ["bun@1.5.0", "deno@2.9.6", "esbuild@0.28.2", "pm2@7.0.4"];
+const PROGRAMS = ["bun@1.5.0", "deno@2.9.10", "esbuild@0.28.2", "pm2@7.1.5"];
 const NPM_OPTIONS = ["--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
 const READY = { live: true, ready: true, reasons: [], services: [] };
 

@@ -63,7 +63,7 @@ class OpenedRingBuffer {
   /** The descriptors of the two files. */
   readonly #header: number;
   readonly #data: number;
-  /** Holds one header word. It is not a DataView, which the file calls of Node 24 refuse in optimized code. */
+  /** Holds one header word. It is not a DataView, which Node's file calls may refuse in optimized code. */
   readonly #word = Buffer.alloc(WORD_BYTES);
 
   constructor(header: number, data: number) {

@@ -15,7 +15,7 @@ export class FileRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
   readonly #data: number;
   /** The header file, for the fields that both sides change and that need atomic operations. */
   readonly #words: SharedWords;
-  /** Holds one header word. It is not a DataView, which the file calls of Node 24 refuse in optimized code. */
+  /** Holds one header word. It is not a DataView, which Node's file calls may refuse in optimized code. */
   readonly #headerBytes = Buffer.alloc(WORD_BYTES);
   #lastReadWord = 0;
   /** The read position that was last published to the client. */

@@ -12,7 +12,7 @@ import { openRingBuffers } from "../libqb/client-files.ts";
 import { clientLoop } from "../node-loop.ts";
 import { describeAddress } from "./address.ts";
 import { canProveIdentity, shmIdentityProof } from "./identity.ts";
-import { AbstractNameError, connectSocket } from "./open-socket.ts";
+import { connectSocket } from "./open-socket.ts";
 import { SocketChannel } from "./socket-channel.ts";
 import { onCloseWhilePaused } from "./socket-descriptor.ts";
 
@@ -78,8 +78,6 @@ function connectError(
   address: string,
   startAdvice = "Start the server, or check the service name and the socket directory.",
 ): CsError {
-  if (error instanceof AbstractNameError)
-    return new CsError("CS_ERR_NOT_SUPPORTED", operation, { cause: error, advice: error.message });
   const { code = "", errno } = error;
   // Node's own error contains the padded socket name, which is mostly NUL bytes.
   const cause = Object.assign(new Error(`connect ${code} ${address}`), { code, errno, syscall: "connect" });
