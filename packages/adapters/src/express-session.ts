@@ -1,5 +1,5 @@
 import type { Cluster } from "@corosync/client";
-import type { ReplicatedMap } from "@corosync/replica";
+import { NotAppliedError, type ReplicatedMap } from "@corosync/replica";
 import { BOOLEAN, checkOptions, type OptionSchemas } from "@corosync/support";
 import session, { type SessionData } from "express-session";
 import * as v from "valibot";
@@ -65,6 +65,28 @@ export class SessionStore extends session.Store implements Store {
       await this.#map.request((map, limit) => map.set(id, text, { ...limit, ttlMs }));
     };
     report(save(), callback);
+  }
+
+  /**
+   * Saves a session only if the stored session exists and has the given generation, as `@fastify/session` requires.
+   * Otherwise the callback gets an error with the code `ENOENT`.
+   */
+  compareAndSet(id: string, generation: string, data: SessionData, callback?: Callback<void>): void {
+    const save = this.#map.request(async (map, limit) => {
+      const [text, ttlMs] = [JSON.stringify(data), this.#ttlOf(data)];
+      for (const endMs = performance.now() + limit.waitMs!; performance.now() < endMs;) {
+        const stored = await map.read(id, limit);
+        if (stored === undefined || generationOf(id, stored) !== generation)
+          throw Object.assign(new Error("The session has been destroyed or regenerated."), {
+            code: "ENOENT",
+          });
+        if (await map.compareAndSet(id, stored, text, { ...limit, ttlMs })) return;
+        // Another write has intervened. A save that keeps the generation counts as made just before that write.
+        if (generationOf(id, text) === generation) return;
+      }
+      throw new NotAppliedError("compareAndSet", "Other requests kept saving the session for all of waitMs.");
+    });
+    report(save, callback);
   }
 
   /**
@@ -148,6 +170,11 @@ function sessionOf(map: ReplicatedMap<string>, id: string, text: string | undefi
   if (Math.abs(expiresMs - Date.parse(data.cookie.expires)) > COOKIE_RESOLUTION_MS)
     data.cookie.expires = new Date(expiresMs).toISOString();
   return data;
+}
+
+/** `@fastify/session` changes a session's generation when it regenerates the session under the same id. */
+function generationOf(id: string, text: string): string {
+  return JSON.parse(text).__fastifySessionMetadata?.generation ?? id;
 }
 
 /** Calls back outside the promise, so that an exception of the callback is an ordinary uncaught one. */

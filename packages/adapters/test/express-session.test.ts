@@ -48,6 +48,28 @@ describe("sessionStore", () => {
     }
   });
 
+  it("saves for Fastify only while the session has the expected generation", { tags: "slow" }, async ({
+    expect,
+  }) => {
+    await using cluster = await openTestCluster(1);
+    const store = promised(await sessionStore(cluster.nodes[0]!));
+    const regenerated = { ...sessionOf("new"), __fastifySessionMetadata: { generation: "second" } };
+    const refused = { code: "ENOENT" };
+    await store.set("a", sessionOf("ada"));
+    await store.compareAndSet("a", "a", sessionOf("bob"));
+    expect(await store.get("a")).toMatchObject({ user: "bob" });
+
+    // All three read the same stored session, and the first save changes it.
+    const saves = [sessionOf("one"), sessionOf("two"), regenerated];
+    await Promise.all(saves.map((data) => store.compareAndSet("a", "a", data)));
+    await expect(store.compareAndSet("a", "a", sessionOf("late"))).rejects.toMatchObject(refused);
+    expect(await store.get("a")).toMatchObject({ user: "new" });
+
+    await store.destroy("a");
+    await expect(store.compareAndSet("a", "second", regenerated)).rejects.toMatchObject(refused);
+    expect(await store.get("a")).toBeNull();
+  });
+
   it("leaves it to express-session to report a cookie whose date is not valid", { tags: "slow" }, async ({
     expect,
   }) => {

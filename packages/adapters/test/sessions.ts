@@ -23,6 +23,8 @@ export function promised(store: SessionStore) {
   return {
     get: (id: string) => call<SessionData | null>((done) => store.get(id, done)),
     set: (id: string, data: SessionData) => call<void>((done) => store.set(id, data, done)),
+    compareAndSet: (id: string, generation: string, data: SessionData) =>
+      call<void>((done) => store.compareAndSet(id, generation, data, done)),
     touch: (id: string, data: SessionData) => call<void>((done) => store.touch(id, data, done)),
     destroy: (id: string) => call<void>((done) => store.destroy(id, done)),
     all: () => call<Record<string, SessionData>>((done) => store.all(done)),
