@@ -101,6 +101,16 @@ it("Date has the agreed time, and makes ordinary dates", () => {
   ]);
 });
 
+it("Intl formats the agreed time by default, and the real time outside the function", () => {
+  const years = new Intl.DateTimeFormat("en", { year: "numeric", timeZone: "UTC" });
+  const format = (date?: number) => [years.format(date), years.formatToParts(date)[0]!.value];
+  expect(agreed(() => [format(), format(1e12)])).toEqual([
+    ["1970", "1970"],
+    ["2001", "2001"],
+  ]);
+  expect(format()).not.toContain("1970");
+});
+
 it.each<[string, () => unknown]>([
   ["setTimeout", () => setTimeout(() => undefined)],
   ["setInterval", () => importedSetInterval(() => undefined).unref()],

@@ -162,11 +162,28 @@ function install(replacement: Replacement): boolean {
   return true;
 }
 
-/** The wrappers in Node's modules stay in place, because updating a module's named exports is slow. */
+/** Without an argument, `format` and `formatToParts` read the clock. `format` is a getter of a bound function. */
+function wrapDateFormats(): void {
+  const { prototype } = Intl.DateTimeFormat;
+  const withAgreedTime = (original: BuiltIn): BuiltIn =>
+    function (this: unknown, date = agreed?.nowMs) {
+      return original.call(this, date);
+    };
+  const { get } = Object.getOwnPropertyDescriptor(prototype, "format")!;
+  Object.defineProperty(prototype, "format", {
+    get() {
+      return withAgreedTime(get!.call(this));
+    },
+  });
+  install(replacing(prototype, "formatToParts", withAgreedTime));
+}
+
+/** The wrappers in `Intl` and in Node's modules stay in place, because installing them is slow. */
 function prepareGlobals(): readonly Replacement[] {
   if (globals !== null) return globals;
   for (const replacement of moduleReplacements()) install(replacement);
   syncBuiltinESMExports();
+  wrapDateFormats();
   globals = globalReplacements();
   return globals;
 }

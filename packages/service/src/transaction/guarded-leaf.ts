@@ -5,6 +5,7 @@
  * report each leaf that a function reads, and the log keeps the leaf's original contents. Reading a `Buffer` therefore
  * costs one copy of its bytes in each command or query.
  */
+import { markAsUntransferable } from "node:worker_threads";
 import { Mark } from "./marks.ts";
 import { WriteLog } from "./write-log.ts";
 
@@ -13,6 +14,9 @@ export const leaves = { exist: false };
 
 export function guardLeaf(leaf: object): object {
   leaves.exist = true;
+  // Nothing could undo `transfer()`, which detaches the memory.
+  const memory = ArrayBuffer.isView(leaf) ? leaf.buffer : leaf;
+  if (memory instanceof ArrayBuffer) markAsUntransferable(memory);
   return new Mark(leaf, null);
 }
 

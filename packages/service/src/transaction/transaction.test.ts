@@ -106,6 +106,15 @@ describe.each<[string, (state: State) => unknown]>([
   });
 });
 
+it("the memory of binary data cannot be detached", () => {
+  const holder = guarded({ memory: new ArrayBuffer(2), numbers: Uint16Array.of(1) });
+  expect(() => run(holder, ({ memory }) => memory.transfer(8))).toThrow("not detachable");
+  expect(() => readOnly(holder.state, () => holder.state.numbers.buffer.transfer())).toThrow(
+    "not detachable",
+  );
+  expect([holder.state.memory.byteLength, ...holder.state.numbers]).toEqual([2, 1]);
+});
+
 it("a query may read binary data, a URL and a RegExp", () => {
   const { state } = guarded(sample());
   const read = ({ bytes, memory, url, pattern }: State) => inspect([bytes, memory, url, pattern]);
