@@ -31,7 +31,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     container:
-      # The oldest supported line of Node, since CI has the one that the packages carry.
+      # The newest release of this line, since CI has the one that the packages carry.
       image: node:26-bookworm
       options: --privileged --init --shm-size 2g
     steps:
