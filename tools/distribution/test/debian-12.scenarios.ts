@@ -12,6 +12,8 @@ const PACKAGES = [
   "systemd-sysv",
   "dbus",
   "iproute2",
+  // Our package depends on it, and the hosts have no mirror from which apt could fetch it.
+  "libatomic1",
   "corosync",
   "pacemaker",
   "pacemaker-cli-utils",
