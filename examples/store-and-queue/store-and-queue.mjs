@@ -6,7 +6,8 @@ import { replicatedMap } from "@corosync/replica";
 import { showPage } from "./page.mjs";
 
 const cluster = await connect();
-const map = await replicatedMap(cluster, "store and queue");
+// The data of this demonstration is lost when all programs end. To keep it, give each program a directory.
+const map = await replicatedMap(cluster, "store and queue", { storage: false });
 
 const answers = {
   "GET store": (path, _, limit) => map.read(path, limit),

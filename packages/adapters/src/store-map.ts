@@ -12,7 +12,7 @@ import {
   replicatedMap,
   type WaitOptions,
 } from "@corosync/replica";
-import { MAP_OPTIONS } from "@corosync/replica/internal";
+import { checkStorage, MAP_OPTIONS, openSettingsOf } from "@corosync/replica/internal";
 import { type OptionSchemas, STRING } from "@corosync/support";
 import { WAIT_MS, WAIT_MS_SCHEMA } from "./wait-ms.ts";
 
@@ -115,17 +115,19 @@ class SharedMember {
   }
 
   async #run(previous: SharedMember | undefined): Promise<void> {
-    await previous?.close();
+    // The first store opens its map at once, because its `storage` also applies to the stores that follow.
+    if (previous !== undefined) await previous.close();
     const { signal } = this.#closing;
-    for (;;) {
-      const map = await replicatedMap(this.cluster, this.name, { ...this.options, signal });
+    for (let options = this.options; ; options = { ...options, storage: false }) {
+      const opening = replicatedMap(this.cluster, this.name, { ...options, signal });
+      const isInMemory = openSettingsOf(this.cluster)?.storage === false;
+      const map = await opening;
       if (this.isClosed) return await map.close();
       this.#opened(map);
       const error = await map.replicated.ended;
       if (this.isClosed) return;
       // This copy has writes that the others gave up when they recovered. A copy on disk is left to the administrator.
       const isObsolete = error.code === "CS_ERR_EXIST" || error.code === "CS_ERR_NOT_EXIST";
-      const isInMemory = (this.options.storage ?? this.cluster.stateDirectory ?? false) === false;
       if (!isObsolete || this.options.recover !== true || !isInMemory) throw error;
       this.#warn(
         "is discarding its local copy of the data, because the other instances have recovered without that copy",
@@ -167,9 +169,10 @@ export class StoreMap<Value> implements Store {
   /**
    * @param kind keeps the maps of different frameworks apart
    * @param options have been checked
-   * @throws TypeError if the map is open with other options
+   * @throws TypeError if `storage` is missing, or if the map is open with other options
    */
   constructor(cluster: Cluster, kind: string, options: StoreOptions) {
+    checkStorage(cluster, options, openSettingsOf(cluster));
     // JSON drops what is undefined, and the fixed order makes the text comparable.
     const mapOptions = JSON.stringify(options, Object.keys(PASSED_ON));
     const name = `${kind}:${options.name ?? "default"}`;

@@ -209,8 +209,10 @@ describe("programs", () => {
     const kill = await start();
     await using one = await connect({ socketDirectory, reconnect: { maxMs: 100 } });
     await using two = await connect({ socketDirectory, reconnect: { maxMs: 100 } });
+    await expect(sessionStore(one)).rejects.toThrow("storage: is missing");
+    await expect(keyvStore(one, { storage: undefined as never })).rejects.toThrow("storage: is undefined");
     const open = async (cluster: typeof one) => ({
-      sessions: promised(await sessionStore(cluster, { store: "programs" })),
+      sessions: promised(await sessionStore(cluster, { store: "programs", storage: false })),
       cache: await keyvStore(cluster, { store: "programs" }),
       limiter: await rateLimiter(cluster, { ...LIMIT, store: "programs" }),
       io: new Server({ adapter: await socketIoAdapter(cluster) }),

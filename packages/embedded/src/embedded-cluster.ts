@@ -8,7 +8,7 @@ import {
   registerMetrics,
 } from "@corosync/client";
 import { type ClientConnection, CsError } from "@corosync/ipc";
-import { STORE_HOST, type StoreHost, storeOf } from "@corosync/replica/internal";
+import { IS_TEMPORARY, STORE_HOST, type StoreHost, storeOf } from "@corosync/replica/internal";
 import { checkOptions, SIGNAL } from "@corosync/support";
 import { parsePeers } from "./peer-list.ts";
 import { PeersClient } from "./peers-client.ts";
@@ -54,6 +54,8 @@ interface NodeParts {
   /** Ends the node, when the cluster is closed or cannot be reached. Resolves with the error if a state was not saved. */
   end(): Promise<Error | null>;
   readonly stateDirectory?: string | undefined;
+  /** True for a node for development or for tests, whose maps need no `storage`. */
+  readonly isTemporary?: boolean;
   readonly openPeers?: () => Promise<ClientConnection>;
   readonly storeHost?: StoreHost;
 }
@@ -123,6 +125,7 @@ export async function connectNode(options: ConnectOptions, node: NodeParts): Pro
     registerMetrics: (registry) => registerMetrics(client, registry, gauges),
     close,
     [Symbol.asyncDispose]: close,
+    ...(node.isTemporary && { [IS_TEMPORARY]: true }),
     ...(node.storeHost && { [STORE_HOST]: node.storeHost }),
   };
   const { openPeers, storeHost } = node;

@@ -286,10 +286,8 @@ async function openAlone(common: AloneOptions): Promise<EmbeddedCluster> {
   const engines = [lockService.createEngine(new Map())];
   if (!("stateDirectory" in common)) {
     const ringIds = () => ({ load: () => INITIAL_RING_SEQUENCE, store: () => undefined });
-    return await openInThisThread(options, {
-      engines,
-      platform: { ringIds, serviceStorage: memoryStorage() },
-    });
+    const platform = { ringIds, serviceStorage: memoryStorage() };
+    return await openInThisThread(options, { engines, platform }, { isTemporary: true });
   }
   const path = checkDirectory(common.stateDirectory);
   const unlock = await lockDirectory(path).catch((error) => Promise.reject(refusal(path, error)));
@@ -302,7 +300,7 @@ async function openAlone(common: AloneOptions): Promise<EmbeddedCluster> {
 async function openInThisThread(
   options: OpenClusterOptions,
   overrides?: NodeOverrides,
-  stateDirectory?: { readonly path: string; readonly unlock: () => Promise<void> },
+  state: { readonly path?: string; readonly unlock?: () => Promise<void>; readonly isTemporary?: true } = {},
 ): Promise<EmbeddedCluster> {
   // Imported on demand, so that a program whose node has its own thread does not load the engine in both threads.
   const { startNode } = await import("./start-node.ts");
@@ -318,10 +316,10 @@ async function openInThisThread(
   const end = async () => {
     unwatch?.();
     stopWarning();
-    return await leave().finally(stateDirectory?.unlock);
+    return await leave().finally(state.unlock);
   };
   return await connectNode(
     { open, ...(signal === undefined ? {} : { signal }) },
-    { end, stateDirectory: stateDirectory?.path },
+    { end, stateDirectory: state.path, isTemporary: state.isTemporary === true },
   );
 }

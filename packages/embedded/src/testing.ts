@@ -207,7 +207,7 @@ class MemoryCluster implements TestCluster {
       state.hasStopped = true;
       return await leave();
     };
-    const cluster = await connectNode({ open }, { end, stateDirectory });
+    const cluster = await connectNode({ open }, { end, stateDirectory, isTemporary: parent === undefined });
     const client = Object.assign(cluster, { nodeId });
     host.incarnation = Object.assign(state, { node, client });
     this.nodes[nodeId - 1] = client;

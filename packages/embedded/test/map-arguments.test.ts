@@ -18,6 +18,7 @@ it.each<[message: string, call: () => unknown]>([
   ["name must be a string", () => replicatedMap(cluster, wrong(undefined))],
   ['"ttlMs" is not an option', () => replicatedMap(cluster, "other", wrong({ ttlMs: 1 }))],
   ["evict must be true or false", () => replicatedMap(cluster, "other", wrong({ evict: "false" }))],
+  ["storage: is undefined", () => replicatedMap(cluster, "other", wrong({ storage: undefined }))],
   ["key must be a string", () => map.get(wrong(1))],
   ["key must be a string", () => map.has(wrong(undefined))],
   ["key must be a string", () => map.set(wrong({ id: 1 }), 1)],

@@ -22,7 +22,7 @@ afterEach(() => {
 });
 
 const mapOn = <Value>(nodeId: number, options?: MapOptions) =>
-  replicatedMap<Value>(nodes[nodeId - 1]!.cluster, "map", options);
+  replicatedMap<Value>(nodes[nodeId - 1]!.cluster, "map", { storage: false, ...options });
 const twoMaps = <Value>(options?: MapOptions) =>
   Promise.all([mapOn<Value>(1, options), mapOn<Value>(2, options)]);
 
@@ -41,7 +41,11 @@ describe("a store", () => {
 
   it("lets two programs with the same pid join on one node", async () => {
     await using second = await connect({ socketDirectory: nodes[0]!.socketDirectory });
-    const [one, other] = await Promise.all([mapOn(1), replicatedMap(second, "map"), mapOn(2)]);
+    const [one, other] = await Promise.all([
+      mapOn(1),
+      replicatedMap(second, "map", { storage: false }),
+      mapOn(2),
+    ]);
     await one.increment("sum", 1);
     expect(await other.increment("sum", 1)).toBe(2);
     await nodes[0]!.cluster.cpg.join("plain", { pid: 1 });
@@ -53,7 +57,9 @@ describe("a store", () => {
     const clusters = await Promise.all(
       nodes.map(({ socketDirectory }) => connect({ socketDirectory, reconnect })),
     );
-    const owners = await Promise.all(clusters.map((cluster) => replicatedMap(cluster, "map")));
+    const owners = await Promise.all(
+      clusters.map((cluster) => replicatedMap(cluster, "map", { storage: false })),
+    );
     await owners[0]!.increment("sum", 100);
     await Promise.all(nodes.map((node) => node.die()));
     nodes = await Promise.all([1, 2, 3].map((nodeId) => ring.start(nodeId)));

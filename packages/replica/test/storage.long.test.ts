@@ -51,7 +51,9 @@ it("restores all writes after a full shutdown, as soon as a majority is up", asy
   const maps = await Promise.all([open(1), open(2), open(3)]);
   await Promise.all(maps.map((map, i) => map.set(`key ${i}`, i)));
   await using other = await connect({ socketDirectory: nodes[2]!.socketDirectory });
-  await expect(replicatedMap(other, "orders")).rejects.toThrow("The store is kept with a storage directory");
+  await expect(replicatedMap(other, "orders", { storage: false })).rejects.toThrow(
+    "The store is kept with a storage directory",
+  );
   await Promise.all(maps.map((map) => map.close()));
   const alone = open(1);
   const reasons = async () => (await nodes[0]!.cluster.health()).reasons.join();

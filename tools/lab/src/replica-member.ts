@@ -14,7 +14,7 @@ const WRITERS = 16;
 const [name = "", storage] = process.argv.slice(2);
 const cluster = await connect({ reconnect: { initialMs: 50, maxMs: 300 } });
 // Each item is a counter, so one that is applied twice shows.
-const list = await replicatedMap<number>(cluster, "list", storage === undefined ? {} : { storage });
+const list = await replicatedMap<number>(cluster, "list", { storage: storage ?? false });
 // This makes the store large enough to travel over TCP.
 if (storage === undefined)
   await (await replicatedMap(cluster, "padding")).compareAndSet("key", undefined, " ".repeat(2_000_000));

@@ -583,13 +583,14 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
  * - CS_ERR_BUSY: the directory is in use.
  * - CS_ERR_FAILED_OPERATION: the directory is damaged.
  * @throws ClosedError as listed above; NotAppliedError if `waitMs` elapses; StoreFullError if the map is new and the
- *   store is full; TypeError if an option is invalid; the signal's reason if the signal aborts
+ *   store is full; TypeError if an option is invalid, or if `storage` is needed and missing; the signal's reason if the
+ *   signal aborts
  * @example
  * ```ts
  * import { openCluster } from "@corosync/embedded";
  * import { replicatedMap } from "@corosync/replica";
  *
- * const cluster = await openCluster(); // with a daemon, use connect() from @corosync/client
+ * const cluster = await openCluster(); // with a daemon, use connect(), and give the map the option storage
  * const orders = await replicatedMap<{ paid: boolean }>(cluster, "orders");
  * await orders.set("42", { paid: true }); // resolves when a majority of the nodes has the write
  * console.log(await orders.read("42")); // { paid: true }

@@ -23,6 +23,7 @@ import {
 } from "../store/store-messages.ts";
 import { type StoreOptions, type StoreSettings, storeSettings } from "../store/store-settings.ts";
 import { type Call, CallQueue, type Refusal } from "./call-queue.ts";
+import { checkStorage } from "./check-storage.ts";
 import {
   ClosedError,
   LockLostError,
@@ -67,6 +68,12 @@ const clients = new WeakMap<Cluster, StoreClient>();
 /** The store that this program has open on a cluster, or had open last. */
 export function storeOf(cluster: Cluster): StoreClient | undefined {
   return clients.get(cluster);
+}
+
+/** Returns the settings of the cluster's store, if the store is open. */
+export function openSettingsOf(cluster: Cluster): StoreSettings | undefined {
+  const known = clients.get(cluster);
+  return known?.error === null ? known.settings : hostOf(cluster)?.settings;
 }
 
 /** A program's connection to a store, which all its maps share. */
@@ -125,13 +132,18 @@ export class StoreClient {
       });
   }
 
-  /** Returns the client of the cluster's store. @throws TypeError for options that it was not opened with */
+  /**
+   * Returns the client of the cluster's store.
+   * @throws TypeError if `storage` is missing, or for options that the store was not opened with
+   */
   static of(cluster: Cluster, options: StoreOptions): StoreClient {
     const known = clients.get(cluster);
+    const open = openSettingsOf(cluster);
+    checkStorage(cluster, options, open);
     const settings = storeSettings(
       { ...options, ...(options.storage && { storage: resolve(options.storage) }) },
       cluster.stateDirectory && storeDirectory(cluster.stateDirectory),
-      known?.error === null ? known.settings : hostOf(cluster)?.settings,
+      open,
     );
     const client = known?.error === null ? known : new StoreClient(cluster, settings, known);
     clients.set(cluster, client);

@@ -21,8 +21,10 @@ export interface StoreOptions {
    * With `false`, the copy is kept in a temporary file, and the store is lost when its last member ends. `false` has no
    * effect if this program has already opened the store with a directory.
    *
-   * Defaults to a directory under the `stateDirectory` of `openCluster` if the cluster has one, and otherwise to
-   * `false`.
+   * Defaults to a directory under the `stateDirectory` of `openCluster` if the cluster has one. Otherwise the program's
+   * first map must give this option, unless the program is a learner. Only a cluster for development or for tests, from
+   * `openCluster()` or `openTestCluster`, defaults to `false`. An explicit `undefined`, such as an environment variable
+   * that is not set, never selects a temporary file.
    */
   readonly storage?: string | false;
   /**
@@ -68,7 +70,10 @@ const integerFrom = (least: number, most: number) =>
 
 export const STORE_OPTIONS: OptionSchemas<StoreOptions> = {
   store: STRING,
-  storage: v.message(v.union([v.pipe(v.string(), v.nonEmpty()), v.literal(false)]), "a path or false"),
+  storage: v.message(
+    v.union([v.pipe(v.string(), v.nonEmpty()), v.literal(false)]),
+    "the path of a directory, or false for temporary data",
+  ),
   nodes: v.message(v.pipe(v.array(integerFrom(1, 2 ** 32 - 1)), v.nonEmpty()), "a list of node ids"),
   learner: BOOLEAN,
   recover: BOOLEAN,
