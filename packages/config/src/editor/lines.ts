@@ -5,11 +5,16 @@ export function lineAt(text: string, line: number): string {
   return text.split("\n")[line - 1] ?? "";
 }
 
-/** Replaces `count` lines. The new lines get the line end of the file's first line; the others keep theirs. */
+/**
+ * Replaces `count` lines. The new lines get the line end of the file's first line; the others keep theirs. A file whose
+ * last line has no line end, as Notepad saves it, still has none afterwards.
+ */
 export function spliced(text: string, line: number, count: number, added: readonly string[] = []): string {
-  const ended = added.map((one) => (lineAt(text, 1).endsWith("\r") ? `${one}\r` : one));
-  const lines = text.split("\n");
-  return lines.toSpliced(line - 1, count, ...ended).join("\n");
+  const lineEnd = /\r?\n/.exec(text)?.[0] ?? "\n";
+  const isEnded = text === "" || text.endsWith("\n");
+  const lines = (isEnded ? text : text + lineEnd).match(/[^\n]*\n/g) ?? [];
+  const result = lines.toSpliced(line - 1, count, ...added.map((one) => one + lineEnd)).join("");
+  return !isEnded && result.endsWith(lineEnd) ? result.slice(0, -lineEnd.length) : result;
 }
 
 export function indentOf(line: string): string {

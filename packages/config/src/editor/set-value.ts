@@ -116,7 +116,7 @@ function withValue(text: string, key: string, value: string): string {
 /** Adds lines at the end of the section whose keys have this prefix, and adds that section if it is missing. */
 function inserted(text: string, prefix: string, lines: readonly string[]): string {
   if (prefix === "") {
-    const lastNonEmptyLine = text.split("\n").findLastIndex((line) => line !== "") + 1;
+    const lastNonEmptyLine = text.split(/\r?\n/).findLastIndex((line) => line !== "") + 1;
     return spliced(text, lastNonEmptyLine + 1, 0, lines);
   }
   const section = parseText(text).sections.findLast((one) => one.prefix === prefix);
