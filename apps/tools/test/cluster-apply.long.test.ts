@@ -114,6 +114,24 @@ describe("corosync-cluster with a daemon", () => {
     },
   );
 
+  it("edits no file in Latin-1, restores its bytes in a rollback, and takes a converted copy", async () => {
+    const { folder, path, cluster, context, read } = await start();
+    const text = `# café\n${read()}site {\nname: Zürich\n}\n`;
+    writeFileSync(path, text, "latin1");
+    await cluster.cfg.reload();
+    await expect(rotateKey(FLAGS, context)).rejects.toThrow(`line 1 of ${path} is not encoded in UTF-8`);
+    const unusable = text.replace("to_syslog", "to_logfile: yes\nlogfile: /proc/log\n$&");
+    await expect(changeConfiguration(cluster, { edit: () => unusable })).rejects.toThrow("rolled back");
+    expect(readFileSync(path, "latin1")).toBe(text);
+    expect(Buffer.from((await cluster.cmap.get("site.name")).bytes).toString("latin1")).toContain("Zürich");
+
+    // U+FFFD is an ordinary character in a file that is UTF-8.
+    writeFileSync(join(folder, "new.conf"), text);
+    await apply(join(folder, "new.conf"), FLAGS, context);
+    await changeConfiguration(cluster, { edit: (old) => `# \uFFFD\n${old}` });
+    expect(withConfigVersion(read(), 0n)).toBe(`# \uFFFD\n${text}`);
+  });
+
   it("creates no log file in a dry run", async () => {
     const { folder, cluster } = await start();
     const edit = (text: string) => text.replace("to_syslog", `to_logfile: yes\nlogfile: ${folder}/log\n$&`);

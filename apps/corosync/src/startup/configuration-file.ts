@@ -14,8 +14,8 @@ import { FileStore } from "./file-store.ts";
 export class ConfigurationFile {
   /** Null on a node that does not run the rollout service. */
   #store: FileStore | null = null;
-  /** The text that the reload under way has read from the disk. */
-  #read: string | null = null;
+  /** The content that the reload under way has read from the disk. */
+  #read: Uint8Array | null = null;
   readonly #options: LoadConfigOptions;
 
   /** @param path absolute, because the daemon changes into its state directory */
@@ -35,16 +35,14 @@ export class ConfigurationFile {
   /** Reads the configuration for a reload. @throws ConfigError */
   read(): ConfigurationReading | Promise<ConfigurationReading> {
     const loaded = this.#store?.loaded ?? null;
-    const content = loaded === null ? readConfigurationFiles(this.path).main.content : Buffer.from(loaded);
-    this.#read = loaded === null ? Buffer.from(content).toString() : null;
+    const content = loaded ?? readConfigurationFiles(this.path).main.content;
+    this.#read = loaded === null ? content : null;
     return readConfiguration(this.path, { ...this.#options, content });
   }
 
   /** Reads the keys that a reload would, but resolves no names. @throws ConfigError */
   readKeys(): ConfigMap {
-    const loaded = this.#store?.loaded ?? null;
-    const content = loaded === null ? undefined : Buffer.from(loaded);
-    return parseWithoutLookups(readConfigurationFiles(this.path, content).main);
+    return parseWithoutLookups(readConfigurationFiles(this.path, this.#store?.loaded ?? undefined).main);
   }
 
   /** Returns the key that a reload must use in place of the key file, or null. The caller wipes it. */

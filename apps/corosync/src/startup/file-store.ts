@@ -1,3 +1,4 @@
+import { isUtf8 } from "node:buffer";
 import { createHash } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { chmod, link, readFile, rename, rm } from "node:fs/promises";
@@ -40,6 +41,8 @@ const PREVIOUS = ".previous";
 const SAVED = ".saved.";
 const RECORD = ".committed";
 
+const REPLACEMENT_CHARACTER = "\uFFFD";
+
 const IDENTITY_KEYS = ["nodeid", "name", "ring0_addr"];
 
 /**
@@ -50,6 +53,8 @@ export class FileStore implements ConfigurationStore {
   readonly #host: StoreHost;
   readonly #key: KeyFile;
   #running: StampedFile;
+  /** The bytes of the running file. If they are not UTF-8, its text has U+FFFD in place of some of them. */
+  #content: Buffer;
   #staged: StagedFile | null = null;
   #loaded: string | null = null;
   /** Why the reload under way could not open a log file. */
@@ -66,15 +71,19 @@ export class FileStore implements ConfigurationStore {
     this.#options = options;
     this.#host = host;
     this.#key = new KeyFile(host);
-    this.#running = this.#stamped(readOrEmpty(this.path), host.running());
-    const replaces = readOrEmpty(this.path + REPLACES).trim();
-    const staged = replaces === "" ? "" : readOrEmpty(realpathSync(this.path) + STAGED);
+    this.#content = readOrEmpty(this.path);
+    this.#running = this.#stamped(this.#content, host.running());
+    const replaces = readOrEmpty(this.path + REPLACES)
+      .toString()
+      .trim();
+    const staged = replaces === "" ? "" : readOrEmpty(realpathSync(this.path) + STAGED).toString();
     if (staged !== "") this.#staged = { digest: this.digest(staged), replaces };
   }
 
-  /** The text that reloads must use instead of the file, while it is being tried, restored or installed. */
-  get loaded(): string | null {
-    return this.#loaded;
+  /** The content that reloads must use instead of the file, while it is being tried, restored or installed. */
+  get loaded(): Uint8Array | null {
+    if (this.#loaded === null) return null;
+    return this.#loaded === this.#running.text ? this.#content : Buffer.from(this.#loaded);
   }
 
   /** Returns the key that a reload must use in place of the key file, or null. The caller wipes it. */
@@ -83,9 +92,10 @@ export class FileStore implements ConfigurationStore {
     return key && { key: key.withBytes((bytes) => new Authkey(bytes)), warning: null };
   }
 
-  /** Called after a successful reload of the text that was on the disk. */
-  reloaded(text: string, configuration: Configuration): void {
-    this.#running = this.#stamped(text, configuration);
+  /** Called after a successful reload of the content that was on the disk. */
+  reloaded(content: Uint8Array, configuration: Configuration): void {
+    this.#content = Buffer.from(content);
+    this.#running = this.#stamped(this.#content, configuration);
   }
 
   /** Fails the trial of a text. Its check creates no log file, and the daemon would not start without that. */
@@ -144,6 +154,7 @@ export class FileStore implements ConfigurationStore {
     const replaces = this.#staged?.replaces;
     this.#staged = null;
     this.#running = file;
+    this.#content = Buffer.from(file.text);
     this.#loaded = file.text;
     this.#write(done, async () => {
       const path = await targetOf(this.path);
@@ -178,9 +189,10 @@ export class FileStore implements ConfigurationStore {
     });
   }
 
-  #stamped(text: string, { configVersion }: Configuration): StampedFile {
+  #stamped(content: Buffer, { configVersion }: Configuration): StampedFile {
+    const text = content.toString();
     const digest = this.digest(text);
-    const sequence = recordedSequence(readOrEmpty(this.path + RECORD), digest);
+    const sequence = recordedSequence(readOrEmpty(this.path + RECORD).toString(), digest);
     return { text, stamp: { version: String(configVersion), digest, sequence } };
   }
 
@@ -222,7 +234,7 @@ export class FileStore implements ConfigurationStore {
     const host = this.#host;
     const connectedLinks = host.workingLinks();
     const check: FileCheck = {
-      error: await this.#writeFault(hasKey),
+      error: this.#encodingFault(text) ?? (await this.#writeFault(hasKey)),
       warnings: [],
       restartKeys: [],
       version: "0",
@@ -256,6 +268,16 @@ export class FileStore implements ConfigurationStore {
       restartKeys: preview.fixed,
       nodeIds: preview.configuration.members.map(({ nodeId }) => nodeId),
     };
+  }
+
+  /**
+   * Refuses a text that was made by editing a running file that is not UTF-8, because the text has lost some of that
+   * file's bytes. Returns null for any other text, such as a converted copy of the file.
+   */
+  #encodingFault(text: string): string | null {
+    if (!text.includes(REPLACEMENT_CHARACTER) || isUtf8(this.#content)) return null;
+    const line = this.#running.text.split("\n").findIndex((one) => one.includes(REPLACEMENT_CHARACTER)) + 1;
+    return `line ${line} of ${this.path} is not encoded in UTF-8, and this change would damage that line. Convert a copy of the file to UTF-8, install the copy with "corosync-cluster apply", and try again`;
   }
 
   /** Returns why the file or the key could not be replaced, or null. */
@@ -307,11 +329,11 @@ function findingText({ line, text, suggestion }: Finding): string {
 }
 
 /** A file that cannot be read has no digest in common with any that was committed. */
-function readOrEmpty(path: string): string {
+function readOrEmpty(path: string): Buffer {
   try {
-    return Buffer.from(readConfigurationFiles(path).main.content).toString();
+    return Buffer.from(readConfigurationFiles(path).main.content);
   } catch {
-    return "";
+    return Buffer.alloc(0);
   }
 }
 
