@@ -76,3 +76,29 @@ it("on knet, our node gives up its quorum next to a C node whose tokens it never
     expect.stringContaining("This node is giving up its quorum"),
   );
 });
+
+it.each([
+  [500, 6000],
+  [500, 3300],
+  [3400, 2500],
+  [3400, 6000],
+])(
+  "a node that is paused %i ms after it has lost quorum, for %i ms, does not ignore the node that it needs",
+  async (afterMs, pauseMs) => {
+    const resumedMs = 2000 + afterMs + pauseMs;
+    const { log, rings } = await runScenario({
+      profile: { links: 0 },
+      faults: [
+        { kind: "leave", node: 3, atMs: FAULT_MS, forMs: 25_000 },
+        { kind: "leave", node: 2, atMs: FAULT_MS + 2000, forMs: afterMs + 1000 },
+        { kind: "pause", node: 1, atMs: FAULT_MS + resumedMs - pauseMs, forMs: pauseMs },
+      ],
+      seconds: 25,
+      senders: [],
+    });
+    expect(log.filter(({ text }) => text.includes("staying in a ring of its own"))).toEqual([]);
+    const merged = rings.find(({ atMs, nodeId }) => nodeId === 2 && atMs >= resumedMs);
+    expect(merged).toMatchObject({ members: "1 2" });
+    expect(merged!.atMs - resumedMs).toBeLessThan(2000);
+  },
+);

@@ -471,6 +471,41 @@ describe("a request for a ring of this node's own (spec totem 6.8)", () => {
   });
 });
 
+describe("the time for recovering from a pause (spec totem 6.8)", () => {
+  function paused(ms: number): ProbedRing {
+    const node = new ProbedRing().deliver(2000);
+    node.nowMs = node.nextWakeMs + ms;
+    return node;
+  }
+
+  it("is 0 while the timers run in time, even if the ring has stalled", () => {
+    expect(new ProbedRing().pass(TOKEN_MS + 100).ring.pauseRecoveryMs).toBe(0);
+  });
+
+  it.each([
+    [500, 500],
+    [100 * TOKEN_MS, TOKEN_MS],
+  ])(
+    "after a pause of %i ms is %i ms, before and after the ring's timers have run",
+    (pauseMs, expectedMs) => {
+      const node = paused(pauseMs);
+      expect(node.ring.pauseRecoveryMs).toBe(expectedMs);
+      node.wakeNext();
+      expect(node.pass(100).ring.pauseRecoveryMs).toBe(expectedMs - 100);
+      expect(node.pass(expectedMs).ring.pauseRecoveryMs).toBe(0);
+    },
+  );
+
+  it("is not shortened by a brief pause that follows", () => {
+    const node = paused(2 * TOKEN_MS);
+    const recoveredMs = node.nowMs + TOKEN_MS;
+    node.wakeNext();
+    node.nowMs = node.nextWakeMs + 200;
+    node.wakeNext();
+    expect(node.ring.pauseRecoveryMs).toBeCloseTo(recoveredMs - node.nowMs);
+  });
+});
+
 describe("the actions of the policy (spec totem 6.8)", () => {
   it("send an answer only to the node that has asked", () => {
     expect(new ProbedRing().probe(3).sent.map(({ to }) => to)).toEqual([3]);

@@ -15,9 +15,11 @@ const LONG_MS = 100_000;
 function member(size: number, keys: QuorumKeys = {}, behaviour?: typeof C_VOTEQUORUM_BEHAVIOUR) {
   const reasons: unknown[] = [];
   const onOwnRingNeeded = vi.fn();
+  const pauseRecoveryMs = vi.fn(() => 0);
   const cluster = new VoteCluster(size, keys, () => ({
     onQuorumExpired: (reason) => reasons.push(reason),
     onOwnRingNeeded,
+    pauseRecoveryMs,
     ...(behaviour && { behaviour }),
   }));
   const all = Array.from({ length: size }, (_, i) => i + 1);
@@ -30,7 +32,7 @@ function member(size: number, keys: QuorumKeys = {}, behaviour?: typeof C_VOTEQU
     node.pass(ms);
     return node.quorum.quorate;
   };
-  return { cluster, node, reasons, onOwnRingNeeded, propose, isQuorateAfter };
+  return { cluster, node, reasons, onOwnRingNeeded, pauseRecoveryMs, propose, isQuorateAfter };
 }
 
 describe("a node whose candidates lack the votes (spec services-quorum-cmap-cfg 3.14)", () => {
@@ -126,6 +128,30 @@ describe("a ring of the node's own (spec services-quorum-cmap-cfg 3.14)", () => 
     propose(1);
     node.pass(LONG_MS);
     expect(onOwnRingNeeded).toHaveBeenCalledOnce();
+  });
+
+  it("is postponed once after a pause, however often the node is paused, and the end of quorum is not", () => {
+    const { node, onOwnRingNeeded, pauseRecoveryMs, propose, isQuorateAfter } = member(5);
+    pauseRecoveryMs.mockReturnValue(1000);
+    propose(1, 2);
+    expect(isQuorateAfter(TOKEN_MS)).toBe(false);
+    propose(1);
+    node.pass(999);
+    expect(onOwnRingNeeded).not.toHaveBeenCalled();
+    node.pass(1);
+    expect(onOwnRingNeeded).toHaveBeenCalledOnce();
+  });
+
+  it("is not requested if a quorate ring forms after the pause, whose quorum can expire again", () => {
+    const { cluster, node, onOwnRingNeeded, pauseRecoveryMs, propose, isQuorateAfter } = member(5);
+    pauseRecoveryMs.mockReturnValueOnce(1000);
+    propose(1, 2);
+    node.pass(TOKEN_MS);
+    cluster.form([1, 2, 3]);
+    propose(1);
+    expect(isQuorateAfter(TOKEN_MS - 1)).toBe(true);
+    expect(onOwnRingNeeded).not.toHaveBeenCalled();
+    expect(isQuorateAfter(1)).toBe(false);
   });
 
   it("is not requested if the option isQuorate decides, although the quorum expires", () => {

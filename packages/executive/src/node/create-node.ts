@@ -146,6 +146,7 @@ class RunningNode implements ClusterNode {
       onQuorumExpired: (reason) => this.history.quorumExpired(reason),
       // The request may come while the ring is entering GATHER, so the ring gets it in a later turn.
       onOwnRingNeeded: () => platform.loop.schedule(() => this.ring.totem.requestOwnRing()),
+      pauseRecoveryMs: () => this.ring.totem.pauseRecoveryMs,
       ...(behaviour && { behaviour: behaviour.votequorum }),
     });
   }

@@ -40,6 +40,19 @@ export function pauseSinceTokenMs(core: RingCore): number | null {
   return unrecordedPauseMs(core) ?? (pause.endMs > rotation.lastReceivedMs ? pause.ms : null);
 }
 
+/** Records that the timers have run `delayMs` late, so that the ring is given time to recover before it is judged. */
+export function allowRecovery(core: RingCore, delayMs: number): void {
+  const { pause, config, nowMs } = core;
+  pause.recoveredMs = Math.max(pause.recoveredMs, nowMs + Math.min(delayMs, config.tokenTimeoutMs));
+}
+
+/** Implements `Ring.pauseRecoveryMs`. The caller's timer may be the first to run after a pause, before those of the ring. */
+export function pauseRecoveryMs({ pause, deadlines, config, environment }: RingCore): number {
+  const nowMs = environment.now();
+  const overdueMs = Math.min(nowMs - deadlines.nextMs, config.tokenTimeoutMs);
+  return Math.max(0, overdueMs, pause.recoveredMs - nowMs);
+}
+
 /** The time since the last check, if it is so long that the process must have been paused. */
 function unrecordedPauseMs({ pause, config, nowMs }: RingCore): number | null {
   const sinceCheckMs = nowMs - pause.checkedMs;

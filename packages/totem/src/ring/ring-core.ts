@@ -136,9 +136,10 @@ export class RingCore {
   readonly detector: FailureDetector;
   /**
    * The state of pause detection (spec totem 13.3). `checkedMs` is the last time at which this process was known to be
-   * running. `ms` and `endMs` are the duration and the end time of the latest pause.
+   * running. `ms` and `endMs` are the duration and the end time of the latest pause. Until `recoveredMs`, a stall may be
+   * the effect of a pause, even of one that was too short to be recorded.
    */
-  readonly pause = { checkedMs: 0, ms: 0, endMs: 0 };
+  readonly pause = { checkedMs: 0, ms: 0, endMs: 0, recoveredMs: 0 };
   readonly health = new LocalHealth();
   /**
    * Limits the rate at which retransmit requests are logged, because a request can stay in the token for thousands of

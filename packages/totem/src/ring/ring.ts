@@ -30,7 +30,7 @@ import {
 } from "./gather.ts";
 import { receiveProbe, suspect } from "./liveness.ts";
 import { enterOperational } from "./operational.ts";
-import { watchForPause } from "./pause.ts";
+import { allowRecovery, pauseRecoveryMs, watchForPause } from "./pause.ts";
 import type { Separation } from "./policy/membership-policy.ts";
 import { applyActions, receiveStabilityProbe, snapshot } from "./policy-calls.ts";
 import { expectProgress } from "./progress.ts";
@@ -147,6 +147,14 @@ export class Ring {
    */
   get isOverloaded(): boolean {
     return this.core.health.isOverloaded(this.core.environment.now());
+  }
+
+  /**
+   * How long to wait before judging whether the ring works, in milliseconds, or 0 if this process has not just been
+   * paused. The ring is given as much time to recover as the pause has lasted, but at most the token timeout.
+   */
+  get pauseRecoveryMs(): number {
+    return pauseRecoveryMs(this.core);
   }
 
   /** The maximum length of a packet of the process-group layer (totempg), in bytes. */
@@ -467,6 +475,7 @@ export class Ring {
     const { core } = this;
     const delayMs = core.nowMs - core.deadlines.nextMs;
     const isLate = core.health.timersRan(delayMs, core.nowMs);
+    if (isLate) allowRecovery(core, delayMs);
     if (isLate && this.isOverloaded) this.#warnOfDelay(delayMs);
     core.deadlines.wake(core.nowMs, (timer) => timerExpired(core, timer));
   }

@@ -9,7 +9,8 @@
  * 1. The node gives up its quorum, unless a ring has already found that the quorum is lost.
  * 2. The node asks for a ring of its own. Pacemaker records the loss of quorum through the ring, so it stops no
  *    resource until some ring delivers messages. A quorum device also needs a new ring to report to its server.
- *    An engine with the option `isQuorate` omits this step.
+ *    An engine with the option `isQuorate` omits this step. If the process has just been paused, this step waits
+ *    until the ring has had time to recover, because a pause makes a sound ring look stalled.
  *
  * For example, nodes 4 and 5 of five are cut off, and exclude the other three after 11 s. The timer of node 4 fires
  * 5 s later, while node 4 is still trying to agree with node 5. Node 4 reports that it is inquorate, and forms a ring
@@ -45,6 +46,11 @@ export interface ExpiryListener {
    * The call can be made from within `ringProposed`. An engine with the option `isQuorate` never makes this call.
    */
   readonly onOwnRingNeeded?: () => void;
+  /**
+   * Returns how long the ring still needs to recover from a pause of this process, in milliseconds, or 0. The call of
+   * `onOwnRingNeeded` is postponed by this time, once. The end of quorum is not postponed.
+   */
+  readonly pauseRecoveryMs?: () => number;
 }
 
 /** Ends the quorum of a node that is cut off from the votes, and asks for a ring in which programs can act on that. */
@@ -121,16 +127,26 @@ export class QuorumExpiry {
     const deviceMs = this.device.registered ? options.deviceSyncTimeoutMs : 0;
     // The other side waits for the device for sync_timeout, and should get its answer before that time is over.
     const ms = this.#tokenTimeoutMs + (awaited === "installation" ? deviceMs / 2 : deviceMs);
-    const cancel = host.setTimer(ms, () => {
-      this.#timers.delete(awaited);
-      if (host.quorum.quorate) this.#giveUpQuorum({ kind: "quorumExpired", nodeIds, ms });
-      // With the option isQuorate, the count of votes cannot tell whether the candidates need this node. A request could
-      // wait in a working ring, and then take this node out of the next ring.
-      if (this.decision.isQuorate !== undefined) return;
-      this.#overdue.add(awaited);
-      this.#requestOwnRing();
-    });
+    const reason = { kind: "quorumExpired", nodeIds, ms } as const;
+    const cancel = host.setTimer(ms, () => this.#expire(awaited, reason, this.listener.pauseRecoveryMs?.()));
     this.#timers.set(awaited, cancel);
+  }
+
+  /** @param recoveryMs by how much to postpone the request for a ring of this node's own */
+  #expire(awaited: Awaited, reason: MembershipObservation, recoveryMs = 0): void {
+    const { host } = this.state;
+    this.#timers.delete(awaited);
+    if (host.quorum.quorate) this.#giveUpQuorum(reason);
+    // With the option isQuorate, the count of votes cannot tell whether the candidates need this node. A request could
+    // wait in a working ring, and then take this node out of the next ring.
+    if (this.decision.isQuorate !== undefined) return;
+    if (recoveryMs > 0) {
+      const cancel = host.setTimer(recoveryMs, () => this.#expire(awaited, reason));
+      this.#timers.set(awaited, cancel);
+      return;
+    }
+    this.#overdue.add(awaited);
+    this.#requestOwnRing();
   }
 
   #stop(awaited: Awaited): void {
