@@ -68,6 +68,20 @@ describe("the documents", () => {
     expect([...listed].sort()).toEqual([...foreign].sort());
   });
 
+  it("give every example of a corosync.conf a quorum provider, without which each side of a split is quorate", () => {
+    const examples = paths
+      .filter((path) => /\.(md|conf|example|ya?ml)$/.test(path) && !path.includes("/test/"))
+      .flatMap((path) =>
+        read(path)
+          .split("```")
+          .map((text) => ({ path, text })),
+      )
+      .filter(({ text }) => /^\s*nodelist \{$/m.test(text));
+    expect(examples.length).toBeGreaterThanOrEqual(4);
+    const lacking = examples.filter(({ text }) => !/^\s*provider: corosync_votequorum$/m.test(text));
+    expect(lacking.map(({ path }) => path)).toEqual([]);
+  });
+
   it.each(documents)("%s links to files and headings that exist", (document) => {
     const targets = [...read(document).matchAll(/\]\((?!https?:)([^)\s]+)\)/g)].map(
       (match) => match[1] ?? "",
