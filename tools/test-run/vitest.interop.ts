@@ -15,6 +15,7 @@ const TIMED = named(
   "failures",
   "lab",
   "load-test",
+  "ping-heuristic",
   "slow-link",
 );
 /** These keep a processor busy, but do not depend on how quickly a token comes round. */

@@ -22,6 +22,7 @@ const SINGLE_TESTS: readonly Requirement[] = [
   { program: "pacemakerd", debianPackage: "pacemaker" },
   { program: "crm_mon", debianPackage: "pacemaker-cli-utils" },
   { program: "nft", debianPackage: "nftables" },
+  { program: "ping", debianPackage: "iputils-ping" },
   { program: "wirefilter", debianPackage: "vde-wirefilter" },
   { program: "strace", debianPackage: "strace" },
   { program: "chromium", debianPackage: "chromium" },
