@@ -1,6 +1,6 @@
 import { type Cluster, type CpgGroup, connect } from "@corosync/client";
 import { connectStream, serviceAddress } from "@corosync/ipc";
-import { waitFor } from "@corosync/lab-process";
+import { LabProcess, waitFor } from "@corosync/lab-process";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DaemonProcess, READY, type Sandbox, twoNodes } from "./daemon-process.ts";
 import { residentMegabytes } from "./resident-memory.ts";
@@ -170,5 +170,34 @@ describe("a client that claims to read and does not", () => {
     expect(await gone).toBe("procDown");
     await daemons[0]!.logged("the client is not reading");
     await bystander.close();
+  });
+});
+
+describe("a program that ends right after its last multicast", () => {
+  const KILL = 'process.kill(process.pid, "SIGKILL")';
+  it.each([
+    [1, 10, "await group.multicast(message)", "process.exit()"],
+    [5000, 500, "await group.multicast(message)", "throw new Error()"],
+    [2000, 100, "group.tryMulticast(message)", "process.exit()"],
+    [100, 10, "await group.multicast(message)", KILL],
+    [3, 900_000, "await group.multicast(message)", KILL],
+    [2, 400_000, "await group.multicastBatch([message])", KILL],
+  ])("loses none of %d messages of %d bytes: %s; %s", async (count, lengthBytes, call, ending) => {
+    await using group = await cluster.cpg.join("short-lived");
+    const source = `
+      import { joinGroup } from "@corosync/cpg";
+      const group = await joinGroup("short-lived", { socketDirectory: "${nodes[0].path}" });
+      const message = new Uint8Array(${lengthBytes});
+      for (let sent = 0; sent < ${count}; sent++) ${call};
+      ${ending};`;
+    await using _sender = new LabProcess([process.execPath, "--input-type=module", "--eval", source], {
+      cwd: import.meta.dirname,
+    });
+    let received = 0;
+    for await (const event of group) {
+      if (event.type === "message") received++;
+      if (event.type === "membership" && event.left.length > 0) break;
+    }
+    expect(received).toBe(count);
   });
 });

@@ -10,6 +10,7 @@ export type { TaskScheduler } from "./protocol/byte-channel.ts";
 export type {
   ClientConnection,
   ConnectionHandler,
+  Outbox,
   PeerCredentials,
   RequestOutcome,
   ServerConnection,

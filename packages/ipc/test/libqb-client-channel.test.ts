@@ -106,3 +106,19 @@ it("delivers the remaining events of a closed daemon, even while paused", () => 
   socket.sink.ended(null);
   expect(numbers).toEqual([0, 1, 2]);
 });
+
+it("counts a request as sent at exit only when the daemon has taken it, because C drops it otherwise", () => {
+  const { requests, client } = clientOfStalledDaemon();
+  const outbox = client.outbox!;
+  const message = request(POST, 32);
+  for (let sent = 0; sent < 20; sent++) client.send(message.length).write(0, message);
+  outbox.flushAtExit();
+  const taken: number[] = [];
+  while (outbox.advance() > 0) {
+    expect(outbox.advance()).toBeGreaterThan(0);
+    taken.push(requests.messageCount);
+    requests.messageCount = 0;
+  }
+  expect(taken).toEqual([12, 8]);
+  client.gone();
+});

@@ -147,11 +147,15 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   /**
-   * Sends a message to every member of the group, including this process. Resolves when the message is on its way to
-   * the local daemon, without waiting for delivery. Do not modify `bytes` until the promise resolves.
+   * Sends a message to every member of the group, including this process. Resolves when the message has left this
+   * process for the local daemon, without waiting for delivery. The daemon then sends the message even if this process
+   * is killed. Do not modify `bytes` until the promise resolves.
    *
-   * The message is lost only if the daemon or this process dies before the daemon has read the message, or if `close`
-   * times out while waiting for the daemon to read it.
+   * In a burst of more than 100 calls, at over 1000 calls a second, a call resolves before its message is written, so
+   * that many messages share one write. `process.exit()` and an uncaught exception wait for those messages, but a
+   * signal that kills the process loses them.
+   *
+   * An embedded node ends with its process. Await the cluster's `close` before such a program exits.
    *
    * A message longer than 1 MiB minus 1024 bytes is sent in fragments. If the group's membership changes between two
    * fragments, the message is sent again from the beginning.
@@ -161,8 +165,8 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    * - CS_ERR_LIBRARY: the connection was lost before the daemon had read the message.
    * - CS_ERR_TRY_AGAIN: the client is disconnected from the daemon.
    * - CS_ERR_INTERRUPT: membership changes interrupted 16 attempts to send a fragmented message.
-   * @throws the signal's reason if `options.signal` aborts before the whole message is sent. No member receives the
-   *   message in that case.
+   * @throws the signal's reason if `options.signal` aborts in time to stop the message. No member receives the message
+   *   in that case. After a later abort, the call resolves at once, as in a burst.
    * @throws TypeError if `bytes` is not a Uint8Array
    */
   multicast(bytes: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<void> {
@@ -180,7 +184,8 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   /**
-   * Sends a message to the group if that is possible without waiting.
+   * Sends a message to the group if that is possible without waiting. The message leaves this process later, as in a
+   * burst of `multicast` calls.
    *
    * @returns true if the message was sent, or false if the caller would have had to wait
    * @throws CsError CS_ERR_TOO_BIG if the message is so long that it needs fragments. A CsError is also thrown if the

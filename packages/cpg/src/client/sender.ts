@@ -8,6 +8,7 @@ import {
   REQUEST_ID,
 } from "../protocol/message-ids.ts";
 import { mcastRequest } from "../protocol/requests.ts";
+import { Departure } from "./departure.ts";
 import { FragmentSender } from "./fragment-sender.ts";
 import { readLocalNodeId } from "./queries.ts";
 
@@ -37,11 +38,14 @@ type State =
 /**
  * Sends the multicasts of one connection, in the order of the calls. A message is written to the connection at once if
  * possible. Its call is queued if the connection is congested, the message needs fragments, or other calls are queued.
+ * `Departure` decides when the call resolves.
  */
 export class Sender {
   readonly #connection: ClientConnection;
   readonly #maxPendingBytes: number;
   readonly #fragments: FragmentSender;
+  /** Undefined if the executive is in this process. */
+  readonly #departure: Departure | undefined;
   readonly #slice = new TimeSlice();
   #state: State = { name: "open" };
   /** Resolves when the last queued call has finished. */
@@ -55,6 +59,7 @@ export class Sender {
     this.#connection = connection;
     this.#maxPendingBytes = options.maxPendingBytes;
     this.#fragments = new FragmentSender(connection);
+    this.#departure = connection.outbox && new Departure(connection.outbox);
   }
 
   /** Whether the connection must stay open, either for queued calls or for the confirmation that follows them. */
@@ -77,8 +82,8 @@ export class Sender {
   }
 
   /**
-   * Drains the queue, and then waits until the executive has read the messages. A call resolves as soon as its message
-   * is written to the connection, so the caller cannot learn of a later loss. A process warning reports it instead.
+   * Drains the queue, and then waits until the executive has read the messages. A call resolves before the executive
+   * has read its message, so the caller cannot learn of a later loss. A process warning reports it instead.
    * @returns undefined if no call was queued, in which case the connection can be closed at once
    */
   drainAndConfirm(refusal: CsError): Promise<void> | undefined {
@@ -96,6 +101,12 @@ export class Sender {
 
   /** Sends only if no waiting is needed. @throws CsError when the message is too long or the group is closed */
   trySend(bytes: Uint8Array): boolean {
+    const isWritten = this.#tryWrite(bytes);
+    if (isWritten) this.#departure?.withoutWaiting();
+    return isWritten;
+  }
+
+  #tryWrite(bytes: Uint8Array): boolean {
     requireBytes(bytes);
     this.#throwUnlessOpen();
     if (bytes.length > MAX_ATOMIC_MESSAGE_BYTES) throw new CsError("CS_ERR_TOO_BIG", "cpg multicast");
@@ -104,14 +115,14 @@ export class Sender {
     return true;
   }
 
-  /** This is not async, so that a message which is written at once costs no promise. */
+  /** This is not async, so that a message of a burst costs no promise. */
   send(bytes: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
     try {
       signal?.throwIfAborted();
       requireBytes(bytes);
       if (bytes.length <= MAX_ATOMIC_MESSAGE_BYTES) {
-        const isSent = this.trySend(bytes);
-        if (isSent) return this.#slice.turnIfDue() ?? DONE;
+        const isWritten = this.#tryWrite(bytes);
+        if (isWritten) return this.#afterWrite(signal);
       }
       requirePossibleLength(bytes);
       return this.#enqueue(signal, () => this.#sendOne(bytes, signal));
@@ -134,8 +145,16 @@ export class Sender {
     await this.#slice.turnIfDue();
   }
 
+  /** Returns what a call waits for once its message is written. */
+  #afterWrite(signal: AbortSignal | undefined): Promise<void> {
+    const departure = this.#departure?.wait(signal);
+    const turn = this.#slice.turnIfDue();
+    if (!departure) return turn ?? DONE;
+    return turn === null ? departure : departure.then(() => turn);
+  }
+
   get #congested(): boolean {
-    return this.#connection.pendingBytes >= this.#maxPendingBytes;
+    return this.#connection.pendingBytes >= this.#maxPendingBytes || Boolean(this.#departure?.overdue);
   }
 
   #throwUnlessOpen(): void {
@@ -162,10 +181,11 @@ export class Sender {
     await abortable(beginning, signal);
     // Once sending has begun, only `work` knows whether an abort came in time to stop the message.
     await turn;
+    await this.#departure?.wait(signal);
   }
 
   async #sendOne(bytes: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
-    if (this.#congested) await abortable(this.#connection.drained(), signal);
+    if (this.#congested) await abortable(this.#departure?.overdue ?? this.#connection.drained(), signal);
     this.#throwIfFailed();
     if (bytes.length <= MAX_ATOMIC_MESSAGE_BYTES) this.#write(bytes);
     else await this.#fragments.send(bytes, signal);

@@ -8,6 +8,7 @@ import { checkMessage, REQUEST_HEADER_BYTES, RESPONSE_HEADER_BYTES } from "../pr
 import { ChunkPool, OutputBuffer } from "../protocol/output-buffer.ts";
 import { CoalescedTask, Timer } from "../protocol/scheduling.ts";
 import type { HandshakeResult } from "./client-handshake.ts";
+import { ClientOutbox } from "./outbox.ts";
 import { HeldEvents, ResponseQueue } from "./queues.ts";
 
 /** The buffer limits and timeouts of a client's connection to a server. */
@@ -41,7 +42,7 @@ export interface ClientLimits {
    * How long the connection may stall before it is aborted, in milliseconds. Defaults to 30000. A connection is stalled
    * in either of these cases:
    *
-   * - The server is reading none of the data that `close` is still sending.
+   * - The server is reading none of the data that `close`, or a process that is exiting, is still sending.
    * - The program is waiting for a response, but is not reading the events that precede the response.
    */
   readonly stallTimeoutMs: number;
@@ -78,6 +79,7 @@ type State = "open" | "closing" | "closed";
 export class IpcClient implements ClientConnection, ByteSink {
   readonly maxMessageBytes: number;
   readonly closed: Promise<Error | null>;
+  readonly outbox: ClientOutbox | undefined;
   onEvent: ((event: ByteSpan) => void) | null = null;
   #flowControl: number = FlowControl.open;
   readonly #channel: ByteChannel;
@@ -129,6 +131,9 @@ export class IpcClient implements ClientConnection, ByteSink {
     const soon = loop.soon?.bind(loop);
     this.#nextTurn = new CoalescedTask((run) => loop.schedule(run), work);
     this.#afterSend = soon === undefined ? this.#nextTurn : new CoalescedTask(soon, work);
+    this.outbox =
+      channel.flushNow &&
+      new ClientOutbox(this.#output, channel, () => this.#afterSend.request(), this.#limits.stallTimeoutMs);
     this.closed = this.#whenClosed.promise;
     if (handshake.reader.bufferedBytes > 0) this.#wake();
   }
@@ -245,6 +250,7 @@ export class IpcClient implements ClientConnection, ByteSink {
 
   written(): void {
     this.#output.written();
+    this.outbox?.written();
     this.#writes++;
     if (this.#state === "closing" && this.#error === null && this.pendingBytes === 0) this.#linger();
     if (this.#state !== "open") return;
@@ -268,6 +274,7 @@ export class IpcClient implements ClientConnection, ByteSink {
     if (this.#state === "open") this.#lost(new Error("the connection broke"));
     this.#state = "closed";
     this.#output.drop();
+    this.outbox?.fail(this.#error ?? new CsError("CS_ERR_LIBRARY", "the connection was closed"));
     this.#whenClosed.resolve(this.#error);
     this.#whenGone.resolve();
   }
@@ -286,6 +293,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   #work(): void {
     if (this.#state !== "open") return;
     this.#output.flush();
+    this.outbox?.batchEnded();
     this.#handleInput();
   }
 
@@ -302,6 +310,11 @@ export class IpcClient implements ClientConnection, ByteSink {
     return this.#paused && !this.#serverGone;
   }
 
+  /** The client keeps reading meanwhile, because the server may not read requests until its events have been read. */
+  get #isWaitingToSend(): boolean {
+    return this.#drains.length > 0 || this.outbox?.isBlocked === true;
+  }
+
   /** Handles the next held event or received frame. Returns false if none can be handled now. */
   #handleNext(): boolean {
     if (!this.#isHoldingEvents) {
@@ -311,8 +324,7 @@ export class IpcClient implements ClientConnection, ByteSink {
         return true;
       }
     }
-    // Keep reading during `drained`: the server may not read requests until this client has read its events.
-    const wanted = !this.#isHoldingEvents || this.#responses.length > 0 || this.#drains.length > 0;
+    const wanted = !this.#isHoldingEvents || this.#responses.length > 0 || this.#isWaitingToSend;
     if (wanted && this.#reader.peek()) {
       const isConsumed = this.#consumeFrame();
       if (!isConsumed) this.#setChannelPaused(true);
@@ -390,6 +402,7 @@ export class IpcClient implements ClientConnection, ByteSink {
         : new CsError("CS_ERR_LIBRARY", "connection lost", { cause, advice: `Caused by ${cause}` });
     this.#whenClosed.resolve(this.#error);
     this.#rejectAll(this.#error);
+    this.outbox?.fail(this.#error);
     this.#channel.destroy();
   }
 

@@ -28,6 +28,18 @@ export interface ByteChannel {
   write(bytes: Uint8Array): void;
   /** Sends responses at once, ahead of data queued by `write`. Without this method, they go through `write` too. */
   writeResponses?(bytes: Uint8Array): void;
+  /** Whether a socket is holding written bytes that it cannot send until the peer reads. */
+  readonly isFull?: boolean;
+  /**
+   * Sends as much as possible without the event loop, for a process that is exiting. Only channels between processes
+   * have this method.
+   * @param unsent the bytes of the writes that have not been reported as written
+   * @returns how many of those bytes have still not been sent
+   * @throws if the peer is gone
+   */
+  flushNow?(unsent: readonly Uint8Array[]): number;
+  /** Throws if the peer of a socket is gone, without needing the event loop. */
+  checkPeer?(): void;
   /** The server's flow-control word, if the channel can read it directly. Otherwise it arrives in frames. */
   readonly flowControl?: number;
   /** Announces that a response is expected, for channels that have to poll for it. */

@@ -107,6 +107,20 @@ export interface TransportServer {
   close(): Promise<void>;
 }
 
+/** Makes sure that requests without a response are not lost when the client's process ends. */
+export interface Outbox {
+  /**
+   * Resolves when all requests that were sent so far have left this process. The server then handles those requests
+   * even if this process is killed. Rejects if the connection ends first.
+   */
+  flushed(): Promise<void>;
+  /**
+   * Makes `process.exit()` and an uncaught exception wait until the requests that were sent so far have left this
+   * process. If the server reads nothing for `stallTimeoutMs`, the process prints a warning and exits.
+   */
+  flushAtExit(): void;
+}
+
 /** The client's end of a connection to a service. */
 export interface ClientConnection {
   /** Length of the longest message in either direction, in bytes. */
@@ -127,6 +141,8 @@ export interface ClientConnection {
    * before its next call on this connection. The request is sent at the end of the current turn of the event loop.
    */
   send(length: number): ByteSpan;
+  /** Tracks the requests of `send`. Absent if the server is in this process, and therefore ends with it. */
+  readonly outbox?: Outbox | undefined;
   /** The number of bytes of requests that have been queued, but that the server has not taken yet. */
   readonly pendingBytes: number;
   /** Resolves when `pendingBytes` is at most the limit `lowWaterBytes`. Rejects if the connection closes first. */

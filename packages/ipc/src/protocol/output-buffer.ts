@@ -76,6 +76,8 @@ export interface Backlog {
 export class OutputBuffer {
   #queuedBytes = 0;
   #unsentBytes = 0;
+  #writtenBytes = 0;
+  #droppedBytes = 0;
   /** The chunk to which frames are appended. It follows those in `#full`. */
   #filling: Chunk | null = null;
   /** Chunks that wait to be handed to the channel. */
@@ -107,6 +109,21 @@ export class OutputBuffer {
     return this.#queuedBytes + this.#unsentBytes;
   }
 
+  /** The total number of bytes that have left the channel. */
+  get writtenBytes(): number {
+    return this.#writtenBytes;
+  }
+
+  /** The total number of bytes that have been reserved. */
+  get endBytes(): number {
+    return this.#writtenBytes + this.#droppedBytes + this.pendingBytes;
+  }
+
+  /** The writes that the channel has not reported as written. */
+  get unsent(): Uint8Array[] {
+    return this.#unsent.map(({ bytes, used }) => bytes.subarray(0, used));
+  }
+
   /** Appends a frame with a zeroed body of `lengthBytes`, to be filled before the next call. */
   reserve(type: FrameType, lengthBytes: number): ByteSpan {
     const frameBytes = FRAME_HEADER_BYTES + lengthBytes;
@@ -134,6 +151,7 @@ export class OutputBuffer {
     const chunk = this.#unsent.shift();
     if (chunk === undefined) return;
     this.#unsentBytes -= chunk.used;
+    this.#writtenBytes += chunk.used;
     this.#backlog.bytes -= chunk.used;
     this.#pool.release(chunk);
   }
@@ -141,6 +159,7 @@ export class OutputBuffer {
   /** Discards all data. Chunks are not returned to the pool, because the channel may still read them. */
   drop(): void {
     this.#backlog.bytes -= this.pendingBytes;
+    this.#droppedBytes += this.pendingBytes;
     this.#full.length = 0;
     this.#unsent.length = 0;
     this.#filling = null;

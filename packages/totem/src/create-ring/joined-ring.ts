@@ -171,8 +171,8 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    * queue. The queue holds 4 MiB. Once 3 MiB are in use, further calls wait until some of the queued messages have been
    * sent.
    *
-   * A queued message is delivered unless this node crashes or is closed first; `leave` waits for queued messages. Do
-   * not modify `bytes` before the promise has resolved.
+   * A queued message is delivered unless this node is closed first, or its process ends; `leave` waits for queued
+   * messages. Do not modify `bytes` before the promise has resolved.
    * @param bytes the message, at most 1 MiB long
    * @throws RingError if the message is too long, if this node has left the ring, or if 10,000 calls are already
    *   waiting

@@ -91,6 +91,13 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
     this.#pollSoon();
   }
 
+  flushNow(): number {
+    this.#send();
+    // The ring buffer does not show that the daemon is gone.
+    if (this.#chunks.length > 0) this.#socket.checkPeer?.();
+    return this.#chunks.reduce((bytes, chunk) => bytes + chunk.length, 0);
+  }
+
   expectResponse(): void {
     this.#pendingResponses++;
     this.#pollSoon();

@@ -1,6 +1,6 @@
 import { Socket } from "node:net";
 import { type ByteChannel, type ByteSink, NO_SINK } from "../../protocol/byte-channel.ts";
-import { socketDescriptor } from "./socket-descriptor.ts";
+import { readRemainder, socketDescriptor, unsentBytesOf, writeNow } from "./socket-descriptor.ts";
 
 /** A unix stream socket as a byte channel. The socket must allow half-open connections. */
 export class SocketChannel implements ByteChannel {
@@ -9,8 +9,11 @@ export class SocketChannel implements ByteChannel {
   #ended = false;
   #error: Error | null = null;
   readonly #written = (error?: Error | null): void => {
-    if (!error) this.sink.written();
+    if (error) readRemainder(this.#socket, (bytes) => this.sink.received(bytes));
+    else this.sink.written();
   };
+  /** The number of bytes that `flushNow` has written in Node's place. */
+  #flushedBytes = 0;
 
   constructor(socket: Socket) {
     this.#socket = socket;
@@ -54,6 +57,28 @@ export class SocketChannel implements ByteChannel {
 
   write(bytes: Uint8Array): void {
     if (!this.#socket.destroyed) this.#socket.write(bytes, this.#written);
+  }
+
+  get isFull(): boolean {
+    return this.#socket.writableLength > 0;
+  }
+
+  flushNow(unsent: readonly Uint8Array[]): number {
+    let remainingBytes = unsentBytesOf(this.#socket) - this.#flushedBytes;
+    let laterBytes = unsent.reduce((sum, bytes) => sum + bytes.length, 0);
+    for (const bytes of unsent) {
+      laterBytes -= bytes.length;
+      if (remainingBytes <= laterBytes) continue;
+      const writtenBytes = writeNow(this.#socket, bytes.subarray(laterBytes - remainingBytes));
+      this.#flushedBytes += writtenBytes;
+      remainingBytes -= writtenBytes;
+      if (remainingBytes > laterBytes) break;
+    }
+    return remainingBytes;
+  }
+
+  checkPeer(): void {
+    writeNow(this.#socket, new Uint8Array(0));
   }
 
   pause(): void {
