@@ -13,7 +13,7 @@ import {
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Cluster, connect } from "@corosync/client";
-import { addNode } from "@corosync/config";
+import { addNode, listNodes, setValue } from "@corosync/config";
 import { configVersion, withConfigVersion } from "@corosync/config/internal";
 import { authkeyFromBytes, createEnvelope } from "@corosync/crypto";
 import { fillSystemRandom } from "@corosync/crypto/internal";
@@ -41,7 +41,7 @@ async function start(crypto = "crypto_cipher: aes256\ncrypto_hash: sha256", env 
     totem: `version: 2\ntransport: udpu\n${crypto}\nkeyfile: ${folder}/authkey`,
     nodelist: `node {\nname: ${hostname()}\nnodeid: 1\nring0_addr: ${network}.1\n}`,
     quorum: "provider: corosync_votequorum",
-    system: `state_dir: ${folder}\nipc_socket_dir: ${folder}\nsched_rr: no`,
+    system: `state_dir: ${folder}\nipc_socket_dir: ${folder}\nsched_rr: no\naccept_remote_config: yes`,
     logging: "to_syslog: no\nto_stderr: no",
   };
   const text = Object.entries(sections).map(([name, keys]) => `${name} {\n${keys}\n}\n`);
@@ -319,6 +319,58 @@ describe("corosync-cluster with a daemon", () => {
     await expect(
       remove("absent", { ...FLAGS, yes: false, force: true }, { ...context, confirm }),
     ).rejects.toThrow("differs from the file");
+  });
+
+  it("keeps the highest id that apply has removed, and names the step for Pacemaker", async () => {
+    const { folder, network, path, context, output, read } = await start();
+    const alone = read();
+    const section = `node {\nname: absent\nnodeid: 7\nring0_addr: ${network}.2\n}`;
+    const forced = { ...FLAGS, force: true };
+    const file = join(folder, "new.conf");
+    writeFileSync(file, alone.replace("nodelist {", `$&\n${section}`));
+    await apply(file, forced, context);
+    // The file is edited in place.
+    writeFileSync(path, withConfigVersion(alone, 1n));
+    await apply(path, forced, context);
+    expect(output.join()).not.toContain("differs from");
+    expect(output.at(-1)).toContain('run "crm_node --force --remove absent"');
+    // A template does not have the record.
+    writeFileSync(file, alone);
+    await apply(file, FLAGS, context);
+    expect(output.at(-1)).toContain("Nothing to change.");
+    expect(listNodes(addNode(read(), { name: "next", addresses: [`${network}.3`] }))[1]?.nodeId).toBe(8);
+  });
+
+  it("replaces no file of a node whose own corosync.conf does not allow that, loaded or on the disk", async () => {
+    const { folder, path, cluster, context, read } = await start();
+    const KEY = "system.accept_remote_config";
+    const forced = { ...FLAGS, force: true };
+    const file = join(folder, "new.conf");
+    const allowing = withConfigVersion(read(), 5n);
+    const files = () => [read(), readFileSync(join(folder, "authkey")), readdirSync(join(folder, "real"))];
+    const expectRefusals = async () => {
+      const before = files();
+      const refusal = `${KEY} is not enabled on ${hostname()}`;
+      writeFileSync(file, allowing);
+      await expect(apply(file, forced, context)).rejects.toThrow(refusal);
+      await expect(remove("absent", forced, context)).rejects.toThrow(refusal);
+      await expect(rotateKey(forced, context)).rejects.toThrow(refusal);
+      expect(files()).toEqual(before);
+    };
+    writeFileSync(path, setValue(read(), KEY, "no"));
+    await expectRefusals();
+    await cluster.cfg.reload();
+    await expect(cluster.cmap.set(KEY, "str", "yes")).rejects.toMatchObject({ code: "CS_ERR_ACCESS" });
+    writeFileSync(path, allowing);
+    await expectRefusals();
+    await cluster.cfg.reload();
+
+    writeFileSync(file, setValue(allowing, KEY, null));
+    await expect(apply(file, FLAGS, context)).rejects.toThrow(
+      /Without system.accept_remote_config.*--force/s,
+    );
+    await apply(file, forced, context);
+    await expectRefusals();
   });
 
   it("says why it changes nothing on a ring that is not authenticated", async () => {

@@ -1,11 +1,13 @@
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { execSync } from "node:child_process";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { NewNode } from "@corosync/config";
+import { listNodes, type NewNode, removeNode, setValue } from "@corosync/config";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { runCluster } from "../src/cluster/corosync-cluster.ts";
 import { withHostLock } from "../src/cluster/host.ts";
 import { initCluster } from "../src/cluster/init.ts";
 import { Invitation, type InvitationOptions } from "../src/cluster/invitation.ts";
+import { invitationText } from "../src/cluster/invite.ts";
 import { joinCluster } from "../src/cluster/join.ts";
 import { connectToInviter, JoinConnection } from "../src/cluster/join-connection.ts";
 import { memberNames } from "../src/cluster/local-daemon.ts";
@@ -314,6 +316,137 @@ describe("join", () => {
   });
 });
 
+describe("Pacemaker's configuration", () => {
+  const cibOf = (...names: string[]) =>
+    `<cib><nodes>${names.map((name) => `<node uname="${name}"/>`).join("")}</nodes><node_state /></cib>`;
+  function writeCib({ pacemaker }: FakeHost, files: Record<string, string>): void {
+    mkdirSync(pacemaker.cibDirectory, { recursive: true });
+    for (const [name, text] of Object.entries(files))
+      writeFileSync(`${pacemaker.cibDirectory}/${name}`, text);
+  }
+  const filesIn = (directory: string) =>
+    Object.fromEntries(
+      readdirSync(directory).map((name) => [name, readFileSync(`${directory}/${name}`, "utf8")]),
+    );
+  /** Returns a function that runs the commands in the message of a refusal. */
+  async function adviceOf(setup: Promise<unknown>) {
+    const message = await setup.then(String, String);
+    expect(message).toMatch(/Nothing was changed, because .*Pacemaker/);
+    return () => execSync(message.match(/^ {4}.*/gm)!.join("\n"), { stdio: "ignore" });
+  }
+
+  it.each([
+    { "cib.xml": cibOf("beta"), "cib.xml.sig": "1", "cib-1.raw": "2", "cib-1.raw.sig": "3", "cib.last": "2" },
+    { "cib-7.raw": cibOf("beta") },
+  ])(
+    "keeps a host from joining, even by force, until the printed commands have moved it: %#",
+    async (files) => {
+      const { alpha, beta, token, lines } = await invitedHosts();
+      const before = alpha.text;
+      writeCib(beta, files);
+      const follow = await adviceOf(join(beta, token, {}, true));
+      expect([alpha.text, lines, readdirSync(beta.configDirectory)]).toEqual([before, [], ["cib"]]);
+      follow();
+      // Neither the same commands nor the next ones overwrite the first copy.
+      writeCib(beta, { "cib.xml": "new" });
+      expect(follow).toThrow();
+      (await adviceOf(join(beta, token)))();
+      const { cibDirectory } = beta.pacemaker;
+      const directories = [cibDirectory, `${cibDirectory}.saved.1`, `${cibDirectory}.saved.2`];
+      expect(directories.map(filesIn)).toEqual([{}, files, { "cib.xml": "new" }]);
+      await join(beta, token);
+    },
+  );
+
+  it("keeps a host from joining while Pacemaker is running, before it has written a file", async () => {
+    const { beta, token } = await invitedHosts();
+    beta.runsPacemaker = true;
+    await expect(join(beta, token, {}, true)).rejects.toThrow(/Pacemaker is running.*to stop Pacemaker/s);
+  });
+
+  it("does not disturb a second init or join on a member", async () => {
+    const { alpha, beta, token } = await invitedHosts();
+    await join(beta, token);
+    for (const host of [alpha, beta]) {
+      writeCib(host, { "cib.xml": cibOf("alpha", "beta") });
+      host.runsPacemaker = true;
+    }
+    expect([await init(alpha), await join(beta, token)]).toMatchObject([
+      { changed: false },
+      { changed: false },
+    ]);
+  });
+
+  it("keeps a host that was removed while it was down from joining again, and from founding a cluster", async () => {
+    const { alpha, beta, token } = await invitedHosts();
+    await join(beta, token);
+    writeCib(beta, { "cib.xml": cibOf("alpha", "beta") });
+    await beta.stop();
+    await alpha.change({ edit: (text) => removeNode(text, "beta"), force: true });
+    await adviceOf(join(beta, (await invite(alpha)).token));
+    (await adviceOf(init(beta, "other", true)))();
+    expect(await init(beta, "other", true)).toMatchObject({ changed: true });
+  });
+
+  it("stays for init if it knows no other node", async () => {
+    const [alpha] = fakeHosts();
+    writeCib(alpha, { "cib.xml": cibOf("node1"), "cib-1.raw": cibOf("node1", "node2") });
+    alpha.runsPacemaker = true;
+    expect(await init(alpha)).toMatchObject({ changed: true });
+  });
+});
+
+describe("the id of a joining host", () => {
+  const ids = ({ text }: FakeHost) => listNodes(text).map(({ nodeId }) => nodeId);
+  async function withoutBeta() {
+    const hosts = await invitedHosts();
+    await join(hosts.beta, hosts.token);
+    await hosts.beta.stop();
+    await hosts.alpha.change({ edit: (text) => removeNode(text, "beta"), force: true });
+    await hosts.alpha.restart();
+    return { ...hosts, ...(await invite(hosts.alpha)) };
+  }
+
+  it("is not that of a removed node", async () => {
+    const { gamma, token } = await withoutBeta();
+    await join(gamma, token);
+    expect(ids(gamma)).toEqual([1, 3]);
+  });
+
+  it("is the one that the administrator asks for, unless that is in use or the node has another", async () => {
+    const { alpha, gamma, token } = await withoutBeta();
+    await expect(join(gamma, token, { nodeId: 1 })).rejects.toThrow("already belongs to node alpha");
+    await join(gamma, token, { nodeId: 2 });
+    expect(ids(gamma)).toEqual([1, 2]);
+    await expect(join(gamma, token, { nodeId: 5 })).rejects.toThrow("lists it with the id 2");
+    await gamma.stop();
+    const next = await invite(alpha);
+    await expect(join(gamma, next.token, { nodeId: 5 })).rejects.toThrow("lists it with the id 2");
+    expect(next.lines.join()).not.toContain("Sending the cluster's key");
+  });
+});
+
+describe("system.accept_remote_config", () => {
+  const KEY = "system.accept_remote_config";
+
+  it("is written by init and join", async () => {
+    const { alpha, beta, token } = await invitedHosts();
+    await join(beta, token);
+    expect([alpha, beta].map(({ text }) => summarize(text).settings.string(KEY))).toEqual(["yes", "yes"]);
+  });
+
+  it("is needed for an invitation, and in the file that a joining host receives", async () => {
+    const { alpha, beta, token } = await invitedHosts();
+    await installExample(beta);
+    const { loaded } = beta;
+    await alpha.change({ edit: (text) => setValue(text, KEY, null) });
+    await expect(invite(alpha)).rejects.toThrow(`${KEY} is not enabled on alpha`);
+    await expect(join(beta, token)).rejects.toThrow(`${KEY} is not enabled on alpha`);
+    expect([listed(alpha), beta.text]).toEqual([["alpha"], EXAMPLE]);
+    expect(beta.loaded).toBe(loaded);
+  });
+});
+
 describe("a command that is killed before any one of its steps", () => {
   /**
    * Lets a process take so many steps. Each further one throws, so that it cannot clean up either. Steps are changes to
@@ -434,6 +567,17 @@ describe("the command line", () => {
       null,
       null,
     ]);
+  });
+
+  it("prints the token apart from the command for the next host", () => {
+    const text = invitationText({
+      token: "TOKEN",
+      expires: "2030-01-01",
+      address: "",
+      port: 5405,
+      linkCount: 1,
+    });
+    expect(text.match(/(?<=^ {4}).*/gm)).toEqual(["corosync-cluster join --link ADDRESS", "TOKEN"]);
   });
 
   it("reports a wrong subcommand as JSON, without repeating what may be a token", async () => {

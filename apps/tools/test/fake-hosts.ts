@@ -17,6 +17,12 @@ export class FakeHost implements Host, LocalDaemon {
   readonly configDirectory = mkdtempSync(join(tmpdir(), "cluster-host-"));
   readonly files = new NodeFiles(this.configDirectory);
   readonly daemon = this;
+  readonly pacemaker = {
+    cibDirectory: join(this.configDirectory, "cib"),
+    stopCommand: "true",
+    isRunning: () => this.runsPacemaker,
+  };
+  runsPacemaker = false;
   loaded: { text: string; key: string } | null = null;
   isEnabled = false;
   failsToStart = false;

@@ -10,6 +10,7 @@ export type { RingStatusEntry } from "./protocol/ring-status.ts";
 export {
   type ConfigurationStore,
   hasInlineKey,
+  NOT_ACCEPTED,
   type StagedFile,
   type StampedFile,
 } from "./rollout/environment.ts";

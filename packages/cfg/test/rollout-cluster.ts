@@ -33,6 +33,7 @@ export class RolloutNode extends TestNode {
   readonly engine: RolloutServiceEngine;
   readonly datagrams: { readonly to: number; readonly bytes: Uint8Array }[] = [];
   protection: "none" | "authenticated" | "encrypted" = "encrypted";
+  acceptsFiles = true;
   isKeyChanging = false;
   hasStopped = false;
 
@@ -54,6 +55,7 @@ export class RolloutNode extends TestNode {
     });
     const environment = {
       store: this.store,
+      acceptsFiles: () => this.acceptsFiles,
       protection: () => this.protection,
       isKeyChanging: () => this.isKeyChanging,
       peers,

@@ -2,7 +2,8 @@ import { csErrorCode } from "@corosync/ipc/internal";
 import { requestHeader } from "@corosync/service";
 import { TestClient, TestNode } from "@corosync/service/testing";
 import * as fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { NOT_ACCEPTED } from "../src/rollout/environment.ts";
 import { decodeJson, encodeJson, REQUEST_ID, RING_MESSAGE } from "../src/rollout/messages.ts";
 import { describeRolloutReasons } from "../src/rollout/reasons.ts";
 import { MemoryDisk } from "../src/testing/index.ts";
@@ -70,6 +71,22 @@ describe("a change of corosync.conf", () => {
     expect(cluster.files).toEqual([OLD, OLD, OLD]);
     expect([...cluster.disks.values()].map(({ staged }) => staged)).toEqual([null, null, null]);
   });
+
+  it.each([{}, { isDryRun: true }, { keys: {} }])(
+    "is neither checked nor staged by a node that accepts no files: %j",
+    (options) => {
+      const cluster = new RolloutCluster();
+      const node = Object.assign(cluster.node(3), { acceptsFiles: false });
+      const calls = [vi.spyOn(node.store, "check"), vi.spyOn(node.store, "stage")];
+      const outcome = cluster.node(1).propose(NEW, options);
+      cluster.run(LONG_MS);
+      expect(outcome()).toMatchObject({ result: "refused", votes: [{}, {}, { error: NOT_ACCEPTED }] });
+      expect([calls.map(({ mock }) => mock.calls.length), cluster.files]).toEqual([
+        [0, 0],
+        [OLD, OLD, OLD],
+      ]);
+    },
+  );
 
   it("names the nodes that refuse it in the order of their ids, whichever votes first", () => {
     const cluster = new RolloutCluster();
@@ -343,6 +360,40 @@ describe("a node that was away", () => {
     }
     cluster.run(LONG_MS);
     expect(cluster.disks.get(3)!.history).toEqual([OLD]);
+  });
+
+  it("does not wait for the file if it accepts none, and logs the setting once", () => {
+    const cluster = changedWithout3();
+    const node = Object.assign(cluster.restart(3), { acceptsFiles: false });
+    const exit = vi.fn();
+    node.engine.deferExit(exit);
+    cluster.split([1, 2, 3]);
+    expect(exit).toHaveBeenCalledOnce();
+    cluster.run(2000);
+    expect(cluster.files).toEqual([NEW, NEW, OLD]);
+    expect(node.log.filter((line) => line.includes(NOT_ACCEPTED))).toEqual([
+      expect.stringContaining("from node 1"),
+      expect.stringContaining("from node 2"),
+    ]);
+    expect([...cluster.nodes.values()].flatMap((one) => one.log).join()).not.toContain("Conflict");
+  });
+
+  it("writes no record beside its file if it accepts no files", () => {
+    const cluster = changedWithout3();
+    cluster.disks.set(3, new MemoryDisk(NEW));
+    cluster.restart(3).acceptsFiles = false;
+    cluster.split([1, 2, 3]);
+    cluster.run(2000);
+    expect(cluster.disks.get(3)!.record?.sequence).toBe(0);
+  });
+
+  it("gets the file that has made the others accept no more", () => {
+    const cluster = changedWithout3();
+    for (const id of [1, 2]) cluster.node(id).acceptsFiles = false;
+    cluster.restart(3);
+    cluster.split([1, 2, 3]);
+    cluster.run(2000);
+    expect(cluster.files).toEqual([NEW, NEW, NEW]);
   });
 
   it("takes no file while its ring is not authenticated", () => {

@@ -45,6 +45,7 @@ export function fileOf(settings: Settings, links: readonly number[] = [0]): stri
       .filter(({ path }) => path[1] === "node" && path[2] === at)
       .map(line)
       .join("");
+  const outsideNodes = written.filter(({ path }) => path[0] === "nodelist" && path[1] !== "node").map(line);
   const others = written
     .filter(({ path }) => path[0] !== "nodelist")
     .map((one) => {
@@ -54,5 +55,5 @@ export function fileOf(settings: Settings, links: readonly number[] = [0]): stri
       const body = line(one) + (naming ? `${naming}: ${one.path[2]}\n` : "");
       return one.path.slice(0, naming ? 2 : -1).reduceRight((inner, name) => `${name} {\n${inner}}\n`, body);
     });
-  return `${others.join("")}nodelist {\nnode {\n${node("0")}}\nnode {\n${node("1")}}\n}\n`;
+  return `${others.join("")}nodelist {\nnode {\n${node("0")}}\nnode {\n${node("1")}}\n${outsideNodes.join("")}}\n`;
 }

@@ -48,12 +48,14 @@ const pacemakerShows = (text: string) =>
 const resourceStart = () => sh(alpha, "find /run -name Dummy-dummy.state -printf %T@");
 const daemonOf = (machine: MachineCopy) =>
   sh(machine, "readlink /proc/$(systemctl show -P MainPID corosync)/exe");
-/** Runs the line that `init`, `join` or `invite` has printed, and returns what that prints. */
-const joinBy = (printed: string, machine: MachineCopy) =>
-  sh(
-    machine,
-    /corosync-cluster join .*/.exec(printed)![0].replace("ADDRESS", `192.0.2.${machines.indexOf(machine)}`),
+/** Runs the line that `init`, `join` or `invite` has printed, gives it the token, and returns what it prints. */
+function joinBy(printed: string, machine: MachineCopy): string {
+  const [command, token] = printed.match(/(?<=^ {4}).*/gm)!;
+  return machine.run(
+    ["sh", "-ec", command!.replace("ADDRESS", `192.0.2.${machines.indexOf(machine)}`)],
+    token,
   );
+}
 
 beforeAll(async () => {
   const built = await buildDistribution(true, { compress: true });

@@ -9,6 +9,7 @@ import type { LabIdentity } from "./lab-identity.ts";
 const MOUNTS: readonly (readonly [string, string])[] = [
   ["/etc/corosync", "etc"],
   ["/var/lib/corosync", "lib"],
+  ["/var/lib/pacemaker", "pacemaker"],
   ["/var/log/corosync", "log"],
   ["/run", "run"],
 ];

@@ -31,14 +31,15 @@ function links(number: number): string[] {
   return ["--link", lab.host(number).address, "--link", lab.identity.linkAddress(number, 1)];
 }
 
-const token = () => /corosync-cluster join (\S+) --link ADDRESS0 --link ADDRESS1\n/.exec(printed)![1]!;
+const token = () =>
+  /corosync-cluster join --link ADDRESS0 --link ADDRESS1\n\n.*\n\n +(\S+)\n/.exec(printed)![1]!;
 const openPorts = (host: Host) => host.run(["ss", "--listening", "--tcp", "--no-header"]);
 
 describe("corosync-cluster", () => {
   it("makes three empty hosts a quorate, encrypted cluster in three commands", async () => {
     const began = performance.now();
     printed = await cluster(1, ["init", "shop", ...links(1)]);
-    printed = await cluster(2, ["join", token(), ...links(2)]);
+    printed = await cluster(2, ["join", ...links(2)], token());
     expect(printed).toContain("Members: alpha, beta. The cluster is quorate.");
     printed = await cluster(3, ["join", "-", ...links(3)], `${token()}\n`);
     console.log(`Three hosts were set up in ${((performance.now() - began) / 1000).toFixed(1)} s.`);
@@ -71,6 +72,18 @@ describe("corosync-cluster", () => {
     expect(await join.exited).toEqual({ code: 1, signal: null });
   });
 
+  it("refuses a host on which Pacemaker is running, and ignores the Pacemaker of another host", async () => {
+    // A process has the name of the link through which it was started.
+    const standIn = "ln -s /bin/sh /run/pacemakerd; exec /run/pacemakerd -c 'echo running; read line'";
+    const [own, other] = [4, 1].map((number) => lab.host(number).spawn(["sh", "-c", standIn]));
+    for (const pacemaker of [own!, other!]) await pacemaker.waitForLog(/running/);
+    const join = () => cluster(4, ["join", "--force", ...links(4)], token().replace("-5405-", "-5406-"));
+    await expect(join()).rejects.toThrow("Pacemaker is running on this host");
+    await own!.kill();
+    await expect(join()).rejects.toThrow("TCP port 5406");
+    await other!.kill();
+  });
+
   it("adds a fourth host, which has systemd and the package's example file", async () => {
     const host = lab.host(4);
     const example = resolve(import.meta.dirname, "../../distribution/files/deployment/corosync.conf.example");
@@ -100,7 +113,7 @@ describe("corosync-cluster", () => {
   it("removes nodes, and sets two_node when two are left", async () => {
     await cluster(1, ["remove", "gamma", "--yes"]);
     expect(await expectCluster(lab, [1, 2, 4])).not.toMatch(/gamma|two_node/);
-    await cluster(1, ["remove", "delta", "--yes"]);
-    expect(await expectCluster(lab, [1, 2])).toContain("two_node: 1");
+    expect(await cluster(1, ["remove", "delta", "--yes"])).toContain("crm_node --force --remove delta");
+    expect(await expectCluster(lab, [1, 2])).toMatch(/highest_nodeid: 4\n.*two_node: 1/s);
   });
 });

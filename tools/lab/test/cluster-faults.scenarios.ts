@@ -16,7 +16,7 @@ afterEach(() => lab.teardown());
 
 const own = (number: number) => ["--link", lab.host(number).address, "--no-invite"];
 const joinWith = (token: string, number: number) =>
-  runCluster(lab.host(number), ["join", token, ...own(number)]);
+  runCluster(lab.host(number), ["join", ...own(number)], token);
 
 async function invite(number: number): Promise<string> {
   return JSON.parse(await runCluster(lab.host(number), ["invite", "--json"])).invitation.token;

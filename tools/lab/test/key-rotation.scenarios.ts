@@ -22,6 +22,7 @@ describe.each(["knet", "udpu"] as const)(
       transport,
       crypto: { cipher: "aes256", hash: "sha256" },
       votequorum: true,
+      system: { accept_remote_config: "yes" },
       totem: { config_version: 1, trust_port_unreachable: "yes" },
     };
     const cluster = sharedCluster(["ts", "ts", "ts"], config);

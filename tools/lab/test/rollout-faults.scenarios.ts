@@ -15,6 +15,7 @@ const CONFIG: ConfigOptions = {
   crypto: { cipher: "aes256", hash: "sha256" },
   votequorum: true,
   links: 2,
+  system: { accept_remote_config: "yes" },
   totem: { config_version: 1 },
 };
 

@@ -12,6 +12,7 @@ const CONFIG: ConfigOptions = {
   transport: "knet",
   crypto: { cipher: "aes256", hash: "sha256" },
   votequorum: true,
+  system: { accept_remote_config: "yes" },
   totem: { config_version: 1, trust_port_unreachable: "yes" },
   hosts: [1, 2, 3],
 };

@@ -26,7 +26,12 @@ function tool(host: Host, name: string, ...args: string[]): Promise<string> {
 describe("no false warning is logged, and the doctor finds the cluster healthy, after", {
   timeout: 180_000,
 }, () => {
-  let config: ConfigOptions = { transport: "knet", crypto: CRYPTO, votequorum: true };
+  let config: ConfigOptions = {
+    transport: "knet",
+    crypto: CRYPTO,
+    votequorum: true,
+    system: { accept_remote_config: "yes" },
+  };
   const cluster = sharedCluster(["ts", "ts", "ts", "ts"], config);
   const hosts = () => cluster().lab.hosts;
   const run = async (name: string, ...args: string[]) =>

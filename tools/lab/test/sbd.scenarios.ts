@@ -62,39 +62,45 @@ it.concurrent.each([0.45, 0.5])(
 );
 
 it("sbd resets no host of a pair that adds a quorum device as advised", { timeout: LIMIT_MS }, () =>
-  withCluster(["ts", "ts", "ts"], { ...CONFIG, hosts: [1, 2] }, async ({ lab }) => {
-    const hosts = await Promise.all(
-      [1, 2].map((number) => PacemakerHost.bootWithSbd(lab.host(number), `${lab.name}${number}`)),
-    );
-    const first = hosts[0]!;
-    const arbiter = lab.host(3);
-    const apply = (settings: Record<string, string | number>) => {
-      let text = etc(lab.host(1), "corosync.conf");
-      const device = { model: "net", votes: 1, "net.host": arbiter.address, "net.tls": "off", ...settings };
-      for (const [key, value] of Object.entries(device)) text = setValue(text, `quorum.device.${key}`, value);
-      lab.host(1).writeEtc("next.conf", text);
-      return first.run([
-        ...toolCommand("ts", "corosync-cluster"),
-        "apply",
-        "--yes",
-        "/etc/corosync/next.conf",
-      ]);
-    };
-    arbiter.spawn(
-      "corosync-qnetd -f -s off -S lock_file=/run/qnetd.pid,local_socket_file=/run/qnetd".split(" "),
-    );
-    await first.showsResourceOn(lab.name);
-    await outlast(hosts, 3);
+  withCluster(
+    ["ts", "ts", "ts"],
+    { ...CONFIG, system: { accept_remote_config: "yes" }, hosts: [1, 2] },
+    async ({ lab }) => {
+      const hosts = await Promise.all(
+        [1, 2].map((number) => PacemakerHost.bootWithSbd(lab.host(number), `${lab.name}${number}`)),
+      );
+      const first = hosts[0]!;
+      const arbiter = lab.host(3);
+      const apply = (settings: Record<string, string | number>) => {
+        let text = etc(lab.host(1), "corosync.conf");
+        const device = { model: "net", votes: 1, "net.host": arbiter.address, "net.tls": "off", ...settings };
+        for (const [key, value] of Object.entries(device))
+          text = setValue(text, `quorum.device.${key}`, value);
+        lab.host(1).writeEtc("next.conf", text);
+        return first.run([
+          ...toolCommand("ts", "corosync-cluster"),
+          "apply",
+          "--yes",
+          "/etc/corosync/next.conf",
+        ]);
+      };
+      arbiter.spawn(
+        "corosync-qnetd -f -s off -S lock_file=/run/qnetd.pid,local_socket_file=/run/qnetd".split(" "),
+      );
+      await first.showsResourceOn(lab.name);
+      await outlast(hosts, 3);
 
-    // The command reads the file of sbd's package, whose watchdog timeout is that of these hosts.
-    await expect(apply({})).rejects.toThrow(/set sync_timeout to 4000 and timeout to 3000.*--force/s);
-    await apply({ sync_timeout: 4000, timeout: 3000 });
-    for (const host of hosts) await host.run(["sh", "-c", "mkdir /run/corosync-qdevice && corosync-qdevice"]);
-    await outlast(hosts, FEEDS);
-    expect(hosts.map(isReset)).toEqual([false, false]);
+      // The command reads the file of sbd's package, whose watchdog timeout is that of these hosts.
+      await expect(apply({})).rejects.toThrow(/set sync_timeout to 4000 and timeout to 3000.*--force/s);
+      await apply({ sync_timeout: 4000, timeout: 3000 });
+      for (const host of hosts)
+        await host.run(["sh", "-c", "mkdir /run/corosync-qdevice && corosync-qdevice"]);
+      await outlast(hosts, FEEDS);
+      expect(hosts.map(isReset)).toEqual([false, false]);
 
-    await lab.host(2).setCarrier("off");
-    await outlast(hosts, 2 * FEEDS);
-    expect(hosts.map(isReset)).toEqual([false, true]);
-  }),
+      await lab.host(2).setCarrier("off");
+      await outlast(hosts, 2 * FEEDS);
+      expect(hosts.map(isReset)).toEqual([false, true]);
+    },
+  ),
 );

@@ -8,6 +8,7 @@ import {
   type EncryptedKeys,
   type FileCheck,
   hasInlineKey,
+  NOT_ACCEPTED,
   type StagedFile,
   type StampedFile,
 } from "@corosync/cfg/internal";
@@ -21,7 +22,9 @@ import {
   type ReadonlyConfigMap,
 } from "@corosync/config";
 import {
+  acceptsRemoteConfig,
   type ConfigurationReading,
+  parseConfiguration,
   readConfiguration,
   readConfigurationFiles,
 } from "@corosync/config/internal";
@@ -200,6 +203,13 @@ export class FileStore implements ConfigurationStore {
     return this.digest(await readFile(this.path, "utf8").catch(() => ""));
   }
 
+  /** Lines with errors are skipped, so that a damaged file can still be replaced. */
+  async #isAllowedOnDisk(): Promise<boolean> {
+    const main = { path: this.path, content: await readFile(this.path).catch(() => new Uint8Array()) };
+    const accounts = { userId: () => 0, groupId: () => 0 };
+    return acceptsRemoteConfig(parseConfiguration({ main, uidgid: [] }, accounts, ignore));
+  }
+
   async #removeStaged(): Promise<void> {
     await rm(this.path + REPLACES, { force: true });
     await this.#key.discard();
@@ -244,6 +254,8 @@ export class FileStore implements ConfigurationStore {
       ...(connectedLinks !== null && { connectedLinks }),
       ...(this.#key.publicKey !== undefined && { publicKey: this.#key.publicKey }),
     };
+    // The administrator may have taken the permission out of the file without a reload.
+    if (!(await this.#isAllowedOnDisk())) return { ...check, error: NOT_ACCEPTED };
     // A mistyped name must not reach all nodes, although a daemon would start with it.
     const options = { ...this.#options, allowUnresolved: false, content: Buffer.from(text) };
     let reading: ConfigurationReading;

@@ -1,8 +1,10 @@
+import { isIP } from "node:net";
 import type { Cluster } from "@corosync/client";
 import { configVersion, deviceRestartAdvice, isDeviceStartKey } from "@corosync/config/internal";
 import { type ChangeOptions, changeConfiguration } from "./change-configuration.ts";
 import { ChangeError } from "./change-error.ts";
-import type { ChangePlan } from "./change-plan.ts";
+import type { ChangePlan, NodePlan } from "./change-plan.ts";
+import { isValidName } from "./new-node.ts";
 import { planText } from "./plan-text.ts";
 
 /** The options that `apply`, `remove` and `rotate-key` share. */
@@ -72,17 +74,23 @@ function remainingSteps({ changes, nodes }: ChangePlan): readonly string[] {
   const waiting = changes.filter(({ needsRestart }) => needsRestart).map(({ key }) => key);
   const deviceKeys = waiting.filter(isDeviceStartKey);
   const keys = waiting.filter((key) => !isDeviceStartKey(key));
-  const removed = nodes
-    .filter(({ state }) => state === "stops" || state === "removed")
-    .map(({ name }) => name);
+  const removed = nodes.filter(({ state }) => state === "stops" || state === "removed");
   return [
     ...(keys.length > 0 ? [`Restart the daemons for ${keys.join(", ")} to take effect.`] : []),
     ...(deviceKeys.length > 0 ? [deviceRestartAdvice(deviceKeys)] : []),
     ...removed.map(
-      (name) => `On ${name}, run "systemctl disable --now corosync". That host still has the cluster's key.`,
+      ({ name }) =>
+        `On ${name}, run "systemctl disable --now corosync". That host still has the cluster's key.`,
     ),
+    ...removed.map(pacemakerRemovalStep),
     ...(removed.length > 0
       ? ['To change the key, run "corosync-cluster rotate-key" on a remaining node.']
       : []),
   ];
+}
+
+/** Returns the step that makes Pacemaker forget a removed node. crm_node also takes the id of a node without a name. */
+function pacemakerRemovalStep({ name, nodeId }: NodePlan): string {
+  const node = isValidName(name) && isIP(name) === 0 ? name : nodeId;
+  return `If the cluster runs Pacemaker, run "crm_node --force --remove ${node}" on a remaining node.`;
 }

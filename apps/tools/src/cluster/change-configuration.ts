@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import {
   describeRolloutReasons,
   type EncryptedKeys,
+  NOT_ACCEPTED,
   type NodeVote,
   type Proposal,
   type RolloutClient,
@@ -10,7 +11,15 @@ import {
   rollout,
 } from "@corosync/cfg/internal";
 import { type Cluster, CsError } from "@corosync/client";
-import { configVersion, disklessWatchdogS, isSbdInUse, withConfigVersion } from "@corosync/config/internal";
+import type { ConfigMap } from "@corosync/config";
+import {
+  acceptsRemoteConfig,
+  configVersion,
+  disklessWatchdogS,
+  isSbdInUse,
+  keepHighestNodeId,
+  withConfigVersion,
+} from "@corosync/config/internal";
 import { generateAuthkey } from "@corosync/crypto";
 import { DEFAULT_AUTHKEY_BYTES, encryptAuthkey, fillSystemRandom } from "@corosync/crypto/internal";
 import { readVoteSituation } from "../exporter/vote-situation.ts";
@@ -24,6 +33,7 @@ import {
   planChange,
 } from "./change-plan.ts";
 import { changesLinks } from "./link-plan.ts";
+import { notAcceptedText } from "./remote-config.ts";
 import { parseText } from "./setting-changes.ts";
 
 /** How long the ring must hold with the new file. A change of the nodelist does not touch the members' links. */
@@ -42,7 +52,7 @@ const VERSION_JUMP_MAX = 2n ** 63n - 1n;
 export interface ChangeOptions extends PlanOptions {
   /**
    * Returns the new text of corosync.conf for the text that the cluster runs with. It is called again if another change
-   * comes first. `config_version` is raised unless it has done so.
+   * comes first. `config_version` is raised unless it has done so, and `nodelist.highest_nodeid` is kept.
    */
   readonly edit: (text: string) => string;
   /** Makes the change in spite of the hazards of its plan. */
@@ -119,7 +129,7 @@ class Change {
     const edited = options.edit(state.text);
     const least = BigInt(state.highestVersion) + 1n;
     const given = parseText(edited).u64("totem.config_version") ?? 0n;
-    const text = given < least ? withConfigVersion(edited, least) : edited;
+    const text = keepHighestNodeId(state.text, given < least ? withConfigVersion(edited, least) : edited);
     const next = parseText(text);
     const version = next.u64("totem.config_version") ?? 0n;
     if (version > least && version > VERSION_JUMP_MAX)
@@ -154,6 +164,7 @@ class Change {
       isProxmox,
       sbdWatchdogS: (await isSbdInUse()) ? await disklessWatchdogS() : null,
     });
+    checkAccepted(state, next, votes, plan);
     const copyTo = await this.#whileAnswering((signal) => this.#copyTo(plan, signal));
     const result = { changed: plan.changed, text: plan.text, copyTo, plan };
     if (!plan.changed) return result;
@@ -294,6 +305,23 @@ function newKeyFor(votes: readonly NodeVote[]): EncryptedKeys {
   const key = generateAuthkey(DEFAULT_AUTHKEY_BYTES, fillSystemRandom);
   const recipients = votes.flatMap(({ publicKey }) => publicKey ?? []);
   return Object.fromEntries(recipients.map((recipient) => [recipient, encryptAuthkey(key, recipient)]));
+}
+
+/** @throws ChangeError `refused`, even for a change that is forced or changes nothing, if a member accepts no files */
+function checkAccepted(
+  state: RolloutState,
+  next: ConfigMap,
+  votes: readonly NodeVote[],
+  plan: ChangePlan,
+): void {
+  // A daemon that does not know the setting votes for any file. Such a daemon may be given a file that adds the setting.
+  const isMissing = !acceptsRemoteConfig(parseText(state.text)) && !acceptsRemoteConfig(next);
+  const names = votes
+    .filter(
+      ({ error, running }) => error === NOT_ACCEPTED || (isMissing && running.digest === state.stamp.digest),
+    )
+    .map(({ nodeId }) => nameIn(plan)(nodeId));
+  if (names.length > 0) throw new ChangeError("refused", `Nothing was changed. ${notAcceptedText(names)}`);
 }
 
 function refusal({ reasons, votes }: RolloutOutcome, plan?: ChangePlan): ChangeError {

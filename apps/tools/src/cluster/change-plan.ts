@@ -4,6 +4,7 @@ import { type NodeVote, type RolloutState, supersedes } from "@corosync/cfg/inte
 import type { ConfigMap } from "@corosync/config";
 import { listNodes } from "@corosync/config";
 import {
+  acceptsRemoteConfig,
   clusterIdentitiesOf,
   configVersion,
   deviceRestartKeys,
@@ -17,6 +18,7 @@ import type { VoteSituation } from "@corosync/votequorum";
 import { PROXMOX_FILE } from "../proxmox.ts";
 import { planLinks } from "./link-plan.ts";
 import { planQuorum, type QuorumPlan } from "./quorum-plan.ts";
+import { ACCEPT_REMOTE_CONFIG } from "./remote-config.ts";
 import { isNode, parseText, type SettingChange, settingChanges, textDifference } from "./setting-changes.ts";
 
 /** What a change means for one node of the present nodelist. */
@@ -70,7 +72,7 @@ export interface PlanOptions {
 /** What a plan is made from. */
 export interface PlanInput extends PlanOptions {
   readonly state: RolloutState;
-  /** The result of the edit, and the same with the `config_version` that was proposed. */
+  /** The result of the edit, and the same with the `config_version` and `highest_nodeid` that were proposed. */
   readonly edited: string;
   readonly text: string;
   readonly next: ConfigMap;
@@ -126,7 +128,7 @@ export function planChange(input: PlanInput): ChangePlan {
     return { name: nameOf(nodeId), nodeId, state: present ? "by-hand" : absent, error: null, warnings: [] };
   });
 
-  const isSameText = withConfigVersion(edited, 0n) === withConfigVersion(state.text, 0n);
+  const isSameText = withConfigVersion(text, 0n) === withConfigVersion(state.text, 0n);
   const replacesFile =
     input.isWholeFile &&
     votes.some(({ running, diskDigest }) =>
@@ -250,6 +252,10 @@ function lostProtections(old: ConfigMap, next: ConfigMap): readonly string[] {
   if (cryptoOf(old).hash !== "none" && cryptoOf(next).hash === "none")
     hazards.push(
       "Without totem.crypto_hash, anyone on the network could pose as a node, and this command could not undo the change.",
+    );
+  if (acceptsRemoteConfig(old) && !acceptsRemoteConfig(next))
+    hazards.push(
+      `Without system.accept_remote_config, the nodes would accept no further change from corosync-cluster, and this command could not undo the change. Keep "${ACCEPT_REMOTE_CONFIG}" in the system section.`,
     );
   return hazards;
 }

@@ -7,6 +7,7 @@ import { localAddresses } from "@corosync/host-network";
 import { DEFAULT_PATHS } from "@corosync/support/defaults";
 import { ToolFailure } from "../tool-failure.ts";
 import { type LocalDaemon, localDaemon } from "./local-daemon.ts";
+import { localPacemaker, type Pacemaker } from "./pacemaker.ts";
 
 /** Holds the lock file and the sockets of open invitations. Only root can enter it. */
 const RUN_DIRECTORY = "/run/corosync-cluster";
@@ -20,6 +21,7 @@ export interface Host {
   /** The directory of corosync.conf and authkey. */
   readonly configDirectory: string;
   readonly daemon: LocalDaemon;
+  readonly pacemaker: Pacemaker;
 }
 
 export function thisHost(): Host {
@@ -28,6 +30,7 @@ export function thisHost(): Host {
     addresses: localAddresses().map(({ address }) => address),
     configDirectory: dirname(DEFAULT_PATHS.configFile),
     daemon: localDaemon(),
+    pacemaker: localPacemaker(),
   };
 }
 

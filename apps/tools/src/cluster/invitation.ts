@@ -1,6 +1,7 @@
 import { isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { addNode, type NewNode, removeNode } from "@corosync/config";
+import { acceptsRemoteConfig } from "@corosync/config/internal";
 import { MAX_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { PskListener } from "@corosync/ipc/tls";
 import { LINK_DEFAULTS } from "@corosync/support/defaults";
@@ -11,8 +12,9 @@ import type { Host } from "./host.ts";
 import { acceptJoin, type JoinConnection } from "./join-connection.ts";
 import { type JoinRequest, keyDigest, MESSAGE_TIMEOUT_MS, readRequest, refusal } from "./join-messages.ts";
 import { type DaemonStatus, memberNames, waitForStatus } from "./local-daemon.ts";
-import { isSameNode } from "./new-node.ts";
+import { checkNodeId, isSameNode } from "./new-node.ts";
 import { NodeFiles, summarize } from "./node-files.ts";
+import { notAcceptedText } from "./remote-config.ts";
 import { newSecret, type Token } from "./token.ts";
 
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -63,8 +65,11 @@ export class Invitation {
 
   /** Opens a port on this node's first address. @throws ToolFailure when this host cannot invite */
   static async open(host: Host, options: InvitationOptions): Promise<Invitation> {
-    const { addresses } = localNode(await host.daemon.status());
+    const { name, addresses } = localNode(await host.daemon.status());
     const key = clusterKey(host);
+    // The other nodes are asked when a host joins.
+    const own = new NodeFiles(host.configDirectory).readConfiguration();
+    if (own === null || !acceptsRemoteConfig(own.settings)) throw refused(notAcceptedText([name]));
     const address = addresses[0] ?? "";
     const secret = newSecret();
     const listener = await listenOnFreePort(address, options.ports, secret);
@@ -145,7 +150,7 @@ export class Invitation {
   /** Adds the node to the file of all members, unless it is listed and absent. Also returns these members. */
   #add(request: JoinRequest): Promise<ChangeResult & { readonly members: readonly string[] }> {
     const { daemon } = this.#host;
-    const { name, addresses } = request;
+    const { name, addresses, nodeId } = request;
     return retryWhileBusy(async () => {
       // Joins through different invitations take turns. Two absent nodes could cost a small cluster its quorum, and
       // the first would start with an outdated file.
@@ -161,8 +166,9 @@ export class Invitation {
         const { nodes } = summarize(text);
         if (nodes.length !== status?.nodes.length)
           throw new ChangeError("busy", "The cluster's nodelist is being changed. Try again.");
+        checkNodeId(nodes, request);
         const isAbsent = nodes.some((one) => isSameNode(one, request)) && !members.includes(name);
-        return isAbsent ? text : editNodelist(name, () => addNode(text, { name, addresses }));
+        return isAbsent ? text : editNodelist(name, () => addNode(text, { name, addresses, nodeId }));
       };
       // Only the dry run is forced, so that the refusal does not advise a --force that join does not pass on.
       const { changed, copyTo, plan } = await daemon.change({ edit, dryRun: true, force: true });

@@ -75,7 +75,11 @@ export function invitationText({ token, expires, port, linkCount }: OpenInvitati
       : Array.from({ length: linkCount }, (_, link) => ` --link ADDRESS${link}`).join("");
   return `To add a host, run this on it as root, with its own IP ${linkCount === 1 ? "address" : "addresses"}:
 
-    corosync-cluster join ${token}${links}
+    corosync-cluster join${links}
+
+Paste this token when the command asks for it:
+
+    ${token}
 
 The token is a secret. It admits one host, through TCP port ${port}, until ${new Date(expires).toTimeString().slice(0, 8)}.
 `;

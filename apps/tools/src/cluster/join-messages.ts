@@ -41,6 +41,7 @@ const REQUEST = v.object({
   type: v.literal("request"),
   name: v.pipe(v.string(), v.check(isValidName)),
   addresses: v.array(ADDRESS),
+  nodeId: v.optional(v.pipe(v.number(), v.integer())),
   hostName: v.string(),
   keyDigest: v.nullable(v.string()),
 });
@@ -49,8 +50,8 @@ const FILES = v.object({ type: v.literal("files"), configuration: v.string(), ke
 /** Returns null if the message is not a valid request. */
 export function readRequest(message: Message | null): JoinRequest | null {
   if (!v.is(REQUEST, message)) return null;
-  const { name, addresses, hostName, keyDigest } = message;
-  return { name, addresses, hostName, keyDigest };
+  const { name, addresses, nodeId, hostName, keyDigest } = message;
+  return { name, addresses, nodeId, hostName, keyDigest };
 }
 
 /** Returns null if the message does not hold valid files. */

@@ -1,51 +1,62 @@
 import { createReadStream } from "node:fs";
-import type { Readable } from "node:stream";
 import type { NewNode } from "@corosync/config";
+import { acceptsRemoteConfig } from "@corosync/config/internal";
+import { integer } from "../tool-command.ts";
 import { ToolFailure } from "../tool-failure.ts";
 import { type Host, thisHost, withHostLock } from "./host.ts";
 import { connectToInviter } from "./join-connection.ts";
 import { type JoinRequest, keyDigest, MESSAGE_TIMEOUT_MS, readFiles, readRefusal } from "./join-messages.ts";
 import { type DaemonStatus, memberNames, waitForStatus } from "./local-daemon.ts";
-import { isSameNode, nodeFromOptions, withNodeOptions } from "./new-node.ts";
-import { NodeFiles } from "./node-files.ts";
+import { checkNodeId, isSameNode, nodeFromOptions, withNodeOptions } from "./new-node.ts";
+import { type ConfigurationSummary, NodeFiles, summarize } from "./node-files.ts";
+import { checkPacemakerForJoin } from "./pacemaker.ts";
+import { readToken } from "./read-token.ts";
+import { notAcceptedText } from "./remote-config.ts";
 import { checkReplaceable, finishSetup, reportSetup, type SetupResult, undoSetup } from "./setup.ts";
 import { type Subcommand, usageFailure } from "./subcommand.ts";
 import { parseToken, type Token } from "./token.ts";
 
-const MAX_TOKEN_CHARACTERS = 1024;
+const MAX_NODE_ID = 0xffff_ffff;
 const MEMBER_TIMEOUT_MS = 15_000;
 const NEW_TOKEN = 'Run "corosync-cluster invite" on a node for a new token.';
 
 export const join: Subcommand = (command, streams) =>
   withNodeOptions(command)
     .description("add this host to the cluster that made the token, and start the daemon")
-    .argument("[token]", 'the token, or "-" to read it from standard input')
+    // The operand may be the token itself. The help does not suggest that, because other users can read a command line.
+    .argument(
+      "[-]",
+      "read the token from standard input, which is the default; a terminal asks for the token",
+    )
     .option("--token-file <file>", "read the token from a file")
-    .action(async (given, values) => {
+    .option(
+      "--nodeid <id>",
+      "this node's id (default: an id that the cluster has never used)",
+      integer(1, MAX_NODE_ID),
+    )
+    .action(async (operand, values) => {
       const file = values.tokenFile;
-      if ((given === undefined) === (file === undefined))
-        throw usageFailure(
-          'join takes one token: as its operand, from standard input with "-", or with --token-file.',
-        );
+      if (operand !== undefined && file !== undefined)
+        throw usageFailure("join takes no operand together with --token-file.");
       const host = thisHost();
-      const node = nodeFromOptions(values, host);
-      const operand = file === undefined ? given! : await firstLine(createReadStream(file));
-      const token = parseToken(operand === "-" ? await firstLine(process.stdin) : operand);
+      const node = { ...nodeFromOptions(values, host), nodeId: values.nodeid };
+      const text =
+        operand === undefined || operand === "-"
+          ? await readToken(file === undefined ? process.stdin : createReadStream(file), process.stderr)
+          : operand;
+      if (text === "")
+        throw usageFailure(
+          "No invitation token was given. Run the command on a terminal, or pass the token on standard input or with --token-file.",
+        );
+      const token = parseToken(text);
       if (token === null)
-        throw usageFailure("The invitation token is not valid. Check that the whole token was copied.");
+        throw usageFailure(
+          "The invitation token is not valid. Check that the whole token was copied, without a line break.",
+        );
       streams.waitFor("the cluster");
       const result = await withHostLock(() => joinCluster(host, token, node, { force: values.force }));
       await reportSetup(result, values, streams);
     });
-
-async function firstLine(input: Readable): Promise<string> {
-  let text = "";
-  for await (const chunk of input.setEncoding("latin1")) {
-    text += chunk;
-    if (text.includes("\n") || text.length > MAX_TOKEN_CHARACTERS) break;
-  }
-  return text.split("\n", 1)[0]!;
-}
 
 interface JoinOptions {
   readonly force: boolean;
@@ -71,7 +82,12 @@ export async function joinCluster(
   const isRepeated =
     present?.nodes.some((one) => isSameNode(one, node)) === true &&
     present.nodes.some((one) => !isSameNode(one, node) && one.addresses.includes(token.address));
-  if (isRepeated && hasPeers(status)) return finishSetup(host, files, node, false);
+  if (isRepeated && hasPeers(status)) {
+    checkNodeId(present.nodes, node);
+    return finishSetup(host, files, node, false);
+  }
+  // A host that was removed while it was down has such a file too, so a repeated join is no exception.
+  if (!hasPeers(status)) checkPacemakerForJoin(host.pacemaker, isRepeated);
   checkReplaceable(files, present, status, force || isRepeated);
   const ownKey = force ? null : files.readKey();
 
@@ -85,10 +101,9 @@ export async function joinCluster(
   const { connection } = received;
   try {
     try {
-      files.install(received.configuration, received.key);
-      await daemon.restart();
-    } catch (error) {
-      const failure = await undoSetup(host, files, status !== null, error);
+      checkReceived(summarize(received.configuration), node);
+      await install(host, files, received, status !== null);
+    } catch (failure) {
       connection.send({ type: "started", ok: false });
       // The answer comes when the cluster has removed this node again.
       await connection.receive(MESSAGE_TIMEOUT_MS);
@@ -105,6 +120,29 @@ export async function joinCluster(
     return await finishSetup(host, files, node, true);
   } finally {
     connection.close();
+  }
+}
+
+/** An inviting host with an earlier release neither checks the setting, nor knows `--nodeid`. */
+function checkReceived({ nodes, settings }: ConfigurationSummary, node: NewNode): void {
+  checkNodeId(nodes, node);
+  if (acceptsRemoteConfig(settings)) return;
+  const others = nodes.filter((one) => !isSameNode(one, node)).map(({ name }) => name);
+  throw new ToolFailure(notAcceptedText(others), "CS_ERR_FAILED_OPERATION");
+}
+
+/** Writes the files and starts the daemon with them. @throws ToolFailure after undoing both */
+async function install(
+  host: Host,
+  files: NodeFiles,
+  { configuration, key }: { readonly configuration: string; readonly key: Buffer },
+  wasRunning: boolean,
+): Promise<void> {
+  try {
+    files.install(configuration, key);
+    await host.daemon.restart();
+  } catch (error) {
+    throw await undoSetup(host, files, wasRunning, error);
   }
 }
 

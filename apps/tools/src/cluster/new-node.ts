@@ -63,3 +63,13 @@ function isReachable(address: string): boolean {
 export function isSameNode(a: NewNode, b: NewNode): boolean {
   return a.name === b.name && a.addresses.join() === b.addresses.join();
 }
+
+/** @throws ToolFailure if `node` asks for an id, and the nodelist has that node with another id */
+export function checkNodeId(nodes: readonly NewNode[], node: NewNode): void {
+  const listed = nodes.find((one) => isSameNode(one, node));
+  if (node.nodeId === undefined || listed === undefined || listed.nodeId === node.nodeId) return;
+  throw new ToolFailure(
+    `${node.name} cannot get the node id ${node.nodeId}, because the cluster lists it with ${listed.nodeId === undefined ? "no id" : `the id ${listed.nodeId}`}. Leave out --nodeid, or remove the node first.`,
+    "CS_ERR_EXIST",
+  );
+}

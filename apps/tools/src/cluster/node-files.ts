@@ -52,7 +52,8 @@ export function summarize(text: string): ConfigurationSummary {
   const settings = parseConfiguration(files, { userId: () => 0, groupId: () => 0 }, () => {
     hasErrors = true;
   });
-  const nodes = nodesOf(settings).map(({ name, addresses }) => ({
+  const nodes = nodesOf(settings).map(({ name, nodeId, addresses }) => ({
+    ...(nodeId !== null && { nodeId }),
     name: name ?? addresses[0] ?? "",
     addresses: addresses.map((address) => parseIpAddress(address)?.text ?? address),
   }));
@@ -118,7 +119,8 @@ export class NodeFiles {
   }
 }
 
-function unusedBackupName(file: string): string {
+/** Returns the first path `FILE.saved.N` that does not exist. */
+export function unusedBackupName(file: string): string {
   let number = 1;
   while (existsSync(`${file}.saved.${number}`)) number++;
   return `${file}.saved.${number}`;

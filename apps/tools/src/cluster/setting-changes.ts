@@ -23,6 +23,8 @@ export interface SettingChange {
 }
 
 const CONTEXT_LINES = 2;
+/** The keys that the command maintains itself. They appear only among the changed lines. */
+const BOOKKEEPING_KEYS: readonly string[] = ["totem.config_version", "nodelist.highest_nodeid"];
 /** The daemons look up users and groups. Here each name only needs a number of its own. */
 const accountIds = new Map<string, number>();
 function accountId(name: string): number {
@@ -70,7 +72,7 @@ export function settingChanges(before: ConfigMap, after: ConfigMap): readonly Se
       ? nodes.includes(key)
       : old.get(key) !== next.get(key) && !nodes.some((node) => key.startsWith(`${node}.`));
   return keys
-    .filter((key) => key !== "totem.config_version" && isChanged(key))
+    .filter((key) => !BOOKKEEPING_KEYS.includes(key) && isChanged(key))
     .map((key) => {
       const shown = (value: string | undefined) => (value === undefined ? null : shownValue(key, value));
       const meaning = catalogueKey(filePath(key))?.meaning ?? null;

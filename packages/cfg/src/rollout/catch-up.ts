@@ -1,7 +1,7 @@
 import { CodecError } from "@corosync/codec";
 import type { ServiceHost } from "@corosync/service";
 import type { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
-import { type RolloutEnvironment, refusalToTransfer, type StampedFile } from "./environment.ts";
+import { NOT_ACCEPTED, type RolloutEnvironment, refusalToTransfer, type StampedFile } from "./environment.ts";
 import {
   DECLINE,
   decodeJson,
@@ -28,6 +28,7 @@ const RETRY_MS = 30_000;
  *
  * A node gives up only the file that it last committed, or one whose replacement by this very file it has voted for.
  * Any other may be from an administrator or a configuration manager. The difference is then logged as a conflict.
+ * A node whose file does not allow its replacement declines every offer, but still offers its own committed file.
  */
 export class CatchUp {
   #members: readonly number[] = [];
@@ -40,8 +41,8 @@ export class CatchUp {
   readonly #sources = new Set<number>();
   #isStopped = false;
   #refused: { readonly digest: string; readonly atMs: number } | null = null;
-  /** The digests of both files in the conflict that was last logged, by node. */
-  readonly #conflicts = new Map<number, string>();
+  /** The digests of both files in the difference that was last logged, by node. */
+  readonly #differences = new Map<number, string>();
   #isAdopting = false;
   /** Makes the node exit if its `config_version` is still lower than a member's. */
   #exitIfOutdated: (() => void) | null = null;
@@ -86,10 +87,10 @@ export class CatchUp {
     this.#others = members.filter((id) => !statuses.has(id));
     const current = [...statuses].filter(([, { running }]) => !needsOffer(running, own)).map(([id]) => id);
     this.#settled = new Set([...this.#others, ...current]);
-    for (const [id, { running }] of statuses) if (this.#isConflict(running)) this.#logConflict(id, running);
-    const mayGetFile = [...statuses.values()].some(
-      ({ running, change }) => change !== null || this.#wants(running),
-    );
+    for (const [id, { running }] of statuses) this.#logDifference(id, running);
+    const mayGetFile =
+      this.#environment.acceptsFiles() &&
+      [...statuses.values()].some(({ running, change }) => change !== null || this.#wants(running));
     if (!mayGetFile && !this.#isAdopting) this.#endWait();
     this.#offer();
   }
@@ -151,19 +152,38 @@ export class CatchUp {
   }
 
   #wants(theirs: FileStamp): boolean {
-    return this.#replaceable(theirs).length > 0;
+    return this.#environment.acceptsFiles() && this.#replaceable(theirs).length > 0;
+  }
+
+  /** Logs why this node keeps its file, if another node's file is newer or conflicts with it. */
+  #logDifference(nodeId: number, theirs: FileStamp): void {
+    if (this.#wants(theirs)) return;
+    const { path, running } = this.#environment.store;
+    if (this.#replaceable(theirs).length === 0) {
+      if (this.#isConflict(theirs)) this.#logConflict(nodeId, theirs);
+    } else if (this.#isNewDifference(nodeId, running.stamp, theirs))
+      this.#host.log(
+        "warning",
+        `The newer file of node ${nodeId} is not accepted, because this node's ${NOT_ACCEPTED}. Copy ${path} from node ${nodeId}`,
+      );
+  }
+
+  /** Returns true only the first time in a row that a node differs from this node by these two files. */
+  #isNewDifference(nodeId: number, own: FileStamp, theirs: FileStamp): boolean {
+    if (this.#differences.get(nodeId) === own.digest + theirs.digest) return false;
+    this.#differences.set(nodeId, own.digest + theirs.digest);
+    return true;
   }
 
   /** Nodes that have never committed a file may differ, as in C. */
   #isConflict(theirs: FileStamp): boolean {
     const own = this.#environment.store.running.stamp;
     if (own.digest === theirs.digest || own.sequence + theirs.sequence === 0) return false;
-    return !this.#wants(theirs) && !supersedes(own, theirs);
+    return !supersedes(own, theirs);
   }
 
   #logConflict(nodeId: number, theirs: FileStamp, own = this.#environment.store.running.stamp): void {
-    if (this.#conflicts.get(nodeId) === own.digest + theirs.digest) return;
-    this.#conflicts.set(nodeId, own.digest + theirs.digest);
+    if (!this.#isNewDifference(nodeId, own, theirs)) return;
     const provenance = ({ sequence }: FileStamp) =>
       sequence > 0 ? "by corosync-cluster" : "outside a corosync-cluster rollout";
     this.#host.log(
@@ -189,9 +209,10 @@ export class CatchUp {
     const own = store.running.stamp;
     const { digest } = stamp;
     if (!this.#wants(stamp)) {
-      if (this.#isConflict(stamp)) this.#logConflict(nodeId, stamp);
+      this.#logDifference(nodeId, stamp);
       this.#channel.send(nodeId, "decline", encodeJson(0, { digest }));
-      if (digest !== own.digest || stamp.sequence <= own.sequence) return;
+      if (digest !== own.digest || stamp.sequence <= own.sequence || !this.#environment.acceptsFiles())
+        return;
       // This node got the same file in another way, for example when it joined. Now it can pass it on.
       store.markCommitted(stamp.sequence);
       this.committed();

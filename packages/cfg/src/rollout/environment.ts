@@ -40,7 +40,8 @@ export interface ConfigurationStore {
   digest(text: string): string;
   /**
    * Checks that the node could both reload `text` as its corosync.conf and start with it. If `hasKey` is true, also
-   * checks that the node could replace its authkey file.
+   * checks that the node could replace its authkey file. The error is `NOT_ACCEPTED` if the corosync.conf on the disk
+   * does not allow its own replacement.
    */
   check(text: string, done: (check: FileCheck) => void, hasKey?: boolean): void;
   /**
@@ -72,6 +73,11 @@ export interface ConfigurationStore {
 export interface RolloutEnvironment {
   readonly store: ConfigurationStore;
   /**
+   * Returns true if the configuration that the node has loaded from its file lets the service replace the node's files.
+   * The answer must not come from the configuration map, to which clients can write.
+   */
+  acceptsFiles(): boolean;
+  /**
    * Returns how the ring's packets are protected. During a key change, returns the weaker of the old and the new
    * protection.
    */
@@ -88,6 +94,9 @@ export interface RolloutEnvironment {
   /** Leaves the ring and exits. Called when this node has been removed from the cluster. */
   stop(): void;
 }
+
+/** The error in the vote of a node that accepts no files. corosync-cluster recognizes such a node by this text. */
+export const NOT_ACCEPTED = 'corosync.conf does not have "accept_remote_config: yes" in its system section';
 
 /** Whether a corosync.conf holds the cluster's key itself, or has a setting of that length commented out. */
 export function hasInlineKey(text: string): boolean {

@@ -1,4 +1,4 @@
-import { type RolloutEnvironment, refusalToTransfer } from "./environment.ts";
+import { NOT_ACCEPTED, type RolloutEnvironment, refusalToTransfer } from "./environment.ts";
 import type { FileCheck, NodeVote, Proposal } from "./messages.ts";
 import { describeRolloutReasons, type RolloutReason } from "./reasons.ts";
 
@@ -23,10 +23,11 @@ export function prepareVote(
 ): void {
   const { store } = environment;
   const { version, digest } = store.running.stamp;
-  // Checking a file opens the log files that it names, so one from an unprotected ring is not even looked at.
+  // Checking a file opens the log files that it names, so a file that may not be accepted is not even looked at.
   const refusal = refusalToTransfer(environment, text);
-  if (refusal !== null) {
-    done({ ...UNCHECKED, diskDigest: digest, error: describeRolloutReasons([refusal]) });
+  if (refusal !== null || !environment.acceptsFiles()) {
+    const error = refusal === null ? NOT_ACCEPTED : describeRolloutReasons([refusal]);
+    done({ ...UNCHECKED, diskDigest: digest, error });
     return;
   }
   const checked = (check: FileCheck) => {

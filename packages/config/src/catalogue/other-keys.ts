@@ -44,6 +44,16 @@ export const SYSLOG_FACILITIES: readonly string[] = [
   "local7",
 ];
 
+const NODELIST = section("nodelist", [
+  {
+    name: "highest_nodeid",
+    type: "u32",
+    meaning:
+      "the highest node id that has been used, so that a new node does not get the id of a removed node",
+    use: "own",
+  },
+]);
+
 const NODE = section("nodelist.node", [
   {
     name: "nodeid",
@@ -246,6 +256,14 @@ const SYSTEM = section("system", [
     meaning: "the daemon's working directory, where it keeps its state",
   },
   {
+    name: "accept_remote_config",
+    type: "str",
+    fallback: "no",
+    meaning: "whether corosync-cluster, on any node, may replace this node's corosync.conf and authkey",
+    choices: YES_NO,
+    use: "own",
+  },
+  {
     name: "crypto_library",
     type: "str",
     fallback: SYSTEM_DEFAULTS.crypto_library,
@@ -427,6 +445,7 @@ const LEGACY = section(
 );
 
 export const OTHER_CATALOGUE: readonly CatalogueKey[] = [
+  ...NODELIST,
   ...NODE,
   ...LOGGING,
   ...SYSTEM,

@@ -29,7 +29,7 @@ const THREE = addNode(TWO, node("gamma", 3));
 describe("edits of corosync.conf", () => {
   it("add a node with the next id, on the links of the others and in their style", () => {
     expect(TWO).toContain(
-      "  }\n  node {\n    name: beta\n    nodeid: 5\n    ring0_addr: 192.0.2.2\n    ring2_addr: 2001:db8::2\n  }\n}\n",
+      "  }\n  node {\n    name: beta\n    nodeid: 5\n    ring0_addr: 192.0.2.2\n    ring2_addr: 2001:db8::2\n  }\n  highest_nodeid: 5\n}\n",
     );
     expect(listNodes(THREE).map(({ nodeId }) => nodeId)).toEqual([4, 5, 6]);
     expect(configVersion(THREE)).toBe(9n);
@@ -85,9 +85,9 @@ describe("edits of corosync.conf", () => {
   });
 
   it.each(["beta", "192.0.2.2", "5"])(
-    "restore the file, but for its version, by removing %s again",
+    "restore the file, but for its version and its highest id, by removing %s again",
     (name) => {
-      expect(removeNode(TWO, name)).toBe(withConfigVersion(ONE, 9n));
+      expect(removeNode(TWO, name)).toBe(setValue(withConfigVersion(ONE, 9n), "nodelist.highest_nodeid", 5));
     },
   );
 
@@ -100,6 +100,8 @@ describe("edits of corosync.conf", () => {
     [node("alpha", 2), "already has a node named alpha"],
     [node("beta", 1), "The address 192.0.2.1 already belongs to node alpha"],
     [{ name: "beta", addresses: ["192.0.2.2"] }, "expected 2, but beta has 1"],
+    [{ ...node("beta", 2), nodeId: 4 }, "The node id 4 already belongs to node alpha"],
+    [{ ...node("beta", 2), nodeId: 0 }, "0 is not a valid node id"],
     [node("beta\nnodeid: 9", 2), "is not a valid name or address"],
   ])("refuse to add %j", (added, reason) => {
     expect(() => addNode(ONE, added)).toThrow(reason);

@@ -1,10 +1,12 @@
 import { NODE_SECTION } from "@corosync/icmap/internal";
-import { checkArgument, checkOptions, STRING, STRINGS } from "@corosync/support";
+import { checkArgument, checkOptions, expecting, STRING, STRINGS } from "@corosync/support";
 import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
+import { INTEGER_RANGES } from "../catalogue/catalogue-key.ts";
 import { ringAddresses } from "../evaluation/node-keys.ts";
 import { parseConfig, parseText } from "../parser/parse-config.ts";
 import { adaptQuorum } from "./adapt-quorum.ts";
 import { ConfigEditError } from "./config-edit-error.ts";
+import { HIGHEST_NODE_ID, highestNodeId, keepHighestNodeId } from "./highest-node-id.ts";
 import { indentOf, indentWithin, lineAt, spliced } from "./lines.ts";
 import { findNode, type ListedNode, listNodes, nodeNames, nodesOf, positionsOf } from "./listed-nodes.ts";
 import { setValue } from "./set-value.ts";
@@ -17,29 +19,35 @@ export interface NewNode {
   readonly name: string;
   /** The node's address on each link of the cluster, in the order of the link numbers. */
   readonly addresses: readonly string[];
+  /** The node's id. The default is an id that the cluster has never used. */
+  readonly nodeId?: number | undefined;
 }
+
+const NODE_ID = expecting("an integer", Number.isInteger);
 
 /** Names and addresses may come from another host, and must not be able to add lines or sections. */
 const PLAIN_VALUE = /^[\w.:%-]{1,253}$/;
 
 /**
- * Returns the text of a corosync.conf with a node appended to the nodelist. The new node's id is the highest existing
- * id plus 1.
+ * Returns the text of a corosync.conf with a node appended to the nodelist. By default, the new node's id is 1 more
+ * than the highest id that has been used. `nodelist.highest_nodeid` records that id, so a removed node's id is not reused.
  *
  * The edit also increments `config_version`, and adapts `two_node`, `expected_votes` and the votes of a quorum device
  * that uses the `lms` algorithm.
- * @throws ConfigEditError if the name or an address is malformed or already in use, or if the node does not have
- *   exactly one address for each link
+ * @throws ConfigEditError if the name, the id or an address is malformed or already in use, or if the node does not
+ *   have exactly one address for each link
  */
 export function addNode(text: string, node: NewNode): string {
-  checkOptions(node, { name: STRING, addresses: STRINGS }, ["name", "addresses"]);
+  checkOptions(node, { name: STRING, addresses: STRINGS, nodeId: NODE_ID }, ["name", "addresses"]);
   const { keys, sections } = parseText(text);
   const nodes = nodesOf(keys);
   const last = sections.findLast(({ path }) => path === NODE_SECTION);
   if (last === undefined) throw new ConfigEditError("invalid", "corosync.conf has no nodelist.");
-  const nodeId = Math.max(0, ...nodes.map((one) => one.nodeId ?? 0)) + 1;
+  const highest = highestNodeId(text);
+  const nodeId = node.nodeId ?? highest + 1;
   const links = Array.from(ringAddresses(keys, positionsOf(keys).at(-1) ?? 0), (one) => one.linkNumber);
   checkNewNode(node, nodes, links.length);
+  checkNodeId(nodeId, nodes);
   const outer = indentOf(lineAt(text, last.start));
   const inner = indentWithin(text, last);
   const isSpaced = nodes.length > 1 && lineAt(text, last.start - 1).trim() === "";
@@ -53,7 +61,9 @@ export function addNode(text: string, node: NewNode): string {
   ];
   const { votes } = QUORUM_DEFAULTS;
   const wanted = [...nodes, { name: node.name, nodeId, addresses: node.addresses, votes }];
-  return afterNodelistChange(spliced(text, last.end + 1, 0, added), wanted, votes);
+  const edited = afterNodelistChange(spliced(text, last.end + 1, 0, added), wanted, votes);
+  // The id is recorded at once, so that it is known even if the node is later removed by hand.
+  return setValue(edited, HIGHEST_NODE_ID, Math.max(highest, nodeId));
 }
 
 /**
@@ -61,7 +71,7 @@ export function addNode(text: string, node: NewNode): string {
  *
  * The edit also increments `config_version` and adapts the same quorum keys as `addNode`. It removes the node's id from
  * `auto_tie_breaker_node` and from the quorum device's `tie_breaker`. If such a key then names no node, the key is
- * removed, so that the lowest node id breaks ties.
+ * removed, so that the lowest node id breaks ties. If the node has the highest id, `nodelist.highest_nodeid` keeps that id.
  * @param name the node's name, one of its addresses, or its id
  * @throws ConfigEditError if there is no such node, or if it is the only node of the cluster
  */
@@ -88,7 +98,7 @@ export function removeNode(text: string, name: string): string {
     const remaining = tieBreakers.filter((id) => Number.parseInt(id, 10) !== node.nodeId);
     if (remaining.length < tieBreakers.length) edited = setValue(edited, key, remaining.join(" ") || null);
   }
-  return edited;
+  return keepHighestNodeId(text, edited);
 }
 
 /** Returns `totem.config_version`, or 0 if the file has none. */
@@ -99,6 +109,16 @@ export function configVersion(text: string): bigint {
 /** Sets `totem.config_version`. The value 0 removes it. */
 export function withConfigVersion(text: string, version: bigint): string {
   return setValue(text, "totem.config_version", version === 0n ? null : version);
+}
+
+function checkNodeId(nodeId: number, nodes: readonly ListedNode[]): void {
+  const { max } = INTEGER_RANGES.u32;
+  if (nodeId < 1 || nodeId > max)
+    throw new ConfigEditError("invalid", `${nodeId} is not a valid node id. Choose an id from 1 to ${max}.`);
+  const owner = nodes.find((one) => one.nodeId === nodeId);
+  if (owner === undefined) return;
+  const name = owner.name ?? owner.addresses[0];
+  throw new ConfigEditError("invalid", `The node id ${nodeId} already belongs to node ${name}.`);
 }
 
 function checkNewNode(node: NewNode, nodes: readonly ListedNode[], linkCount: number): void {

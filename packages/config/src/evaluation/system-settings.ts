@@ -35,6 +35,14 @@ export interface SystemSettings {
 
 const AUTOMATIC_BACKLOG_LIMIT = 0;
 
+/**
+ * Whether a corosync.conf lets other nodes replace that file and the authkey. This is `system.accept_remote_config`, a
+ * key that C Corosync does not have.
+ */
+export function acceptsRemoteConfig(map: ReadonlyConfigMap): boolean {
+  return map.string("system.accept_remote_config") === "yes";
+}
+
 /** The directory of everything the daemon keeps: the configured one, or the environment's. */
 export function readStateDirectory(map: ReadonlyConfigMap, environment: ConfigEnvironment): string {
   return map.string("system.state_dir") ?? environment.defaultStateDirectory;

@@ -41,6 +41,7 @@ const UNCHECKED_CHOICES = new Set([
   "totem.trust_port_unreachable",
   "totem.cancel_token_hold_on_retransmit",
   "totem.interface.broadcast",
+  "system.accept_remote_config",
 ]);
 
 /** Keys of a link for which 0 selects the default. */

@@ -174,6 +174,7 @@ function keyType(path: string, section: SpecialSection | null): KeyType {
   switch (section) {
     case "totem":
     case "system":
+    case "nodelist":
     case "quorum":
     case "quorum.device":
       if (sectionOf(path) !== section) return "str";

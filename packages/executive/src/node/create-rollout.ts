@@ -3,6 +3,7 @@ import {
   createRolloutEngine,
   type RolloutServiceEngine,
 } from "@corosync/cfg/internal";
+import { acceptsRemoteConfig } from "@corosync/config/internal";
 import type { Icmap } from "@corosync/icmap";
 import type { TotemDriver } from "@corosync/totem/internal";
 import { workingLinks } from "./link-status.ts";
@@ -49,6 +50,7 @@ export function createRollout(
   return createRolloutEngine(
     {
       store,
+      acceptsFiles: () => acceptsRemoteConfig(reloader.running.cmap),
       protection: () => crypto.protection,
       isKeyChanging: () => crypto.pending !== null,
       peers: () => node.ring.members.map(({ nodeId }) => nodeId).filter((nodeId) => nodeId !== self),

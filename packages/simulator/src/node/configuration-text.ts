@@ -71,6 +71,7 @@ export function configurationText(settings: ClusterSettings): string {
       nodeIds.flatMap((id) => nodeSection(id, Math.max(1, links), quorum.votes.get(id))),
     ),
     section("quorum", quorumLines(quorum)),
+    encrypted ? section("system", ["accept_remote_config: yes"]) : [],
     resources.length === 0 ? [] : section("resources", resources),
   ];
   return `${sections.flat().join("\n")}\n`;

@@ -45,6 +45,7 @@ export class FuzzedRollout extends TestNode {
     super(1);
     const environment = {
       store,
+      acceptsFiles: () => true,
       protection: () => "encrypted" as const,
       isKeyChanging: () => this.#isKeyChanging,
       peers: () => [2, 3],
