@@ -1,6 +1,7 @@
 import { appendFileSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@corosync/client";
+import { waitFor } from "@corosync/lab-process";
 import { leader, service as lockService } from "@corosync/lock";
 import { afterEach, describe, expect, it } from "vitest";
 import { DaemonProcess, READY, type Sandbox, twoNodes } from "./daemon-process.ts";
@@ -32,31 +33,37 @@ describe("the lock service, loaded by its name", () => {
       const [first, second] = await Promise.all(sandboxes.map((sandbox) => start(sandbox)));
       await second!.logged("Service started: corosync distributed lock service [16]");
       const clusters = await Promise.all(sandboxes.map(({ path }) => connect({ socketDirectory: path })));
-      const locks = clusters[1]!.service(lockService);
+      const locks = clusters[0]!.service(lockService);
       await Promise.all([first, second].map((daemon) => daemon!.logged("Sync members[2]: 1 2")));
-      const held = await leader(clusters[0]!, "a");
-      expect((await locks.status("leader:a")).holder).toEqual({ nodeId: 1, token: held.token });
+      // Node 1 breaks the tie, so it continues without node 2.
+      const held = await leader(clusters[1]!, "a");
+      expect((await locks.status("leader:a")).holder).toEqual({ nodeId: 2, token: held.token });
       expect(await locks.tryAcquire("leader:a")).toBeNull();
-      const next = leader(clusters[1]!, "a");
-      first!.signal(signal);
+      const next = leader(clusters[0]!, "a");
+      second!.signal(signal);
       expect((await next).token).toBeGreaterThan(held.token);
       expect([held.signal.aborted, held.held]).toEqual([true, false]);
-      first!.signal("SIGKILL");
+      second!.signal("SIGKILL");
       for (const cluster of clusters) await cluster.close();
     },
   );
 
-  it("lets the lease of a holder run out when its daemon is shut down, since the holder may be busy", async () => {
+  it("lets the lease of a holder run out when its daemon is shut down, and grants the lock without a majority only when forced", async () => {
     sandboxes = twoNodes(() => "transport: udpu\ntoken: 1000", "to_stderr: yes");
     const daemons = await Promise.all(sandboxes.map((sandbox) => start(sandbox)));
     await Promise.all(daemons.map((daemon) => daemon.logged("Sync members[2]: 1 2")));
     const clusters = await Promise.all(sandboxes.map(({ path }) => connect({ socketDirectory: path })));
     // The lease begins when it is requested.
     const requestedMs = performance.now();
-    await leader(clusters[0]!, "a");
+    const held = await leader(clusters[0]!, "a");
     const next = leader(clusters[1]!, "a");
     daemons[0]!.signal("SIGTERM");
-    await next;
+    const locks = clusters[1]!.service(lockService);
+    await waitFor(async () =>
+      expect((await locks.status("a")).reason).toContain("runtime.force_service.lock"),
+    );
+    await clusters[1]!.cmap.set("runtime.force_service.lock", "str", "yes");
+    expect((await next).token).toBeGreaterThan(held.token);
     expect(performance.now() - requestedMs).toBeGreaterThan(1500);
     for (const cluster of clusters) await cluster.close();
   });

@@ -39,7 +39,7 @@ it("a release without a common format is named in the log, and no service goes o
   onTestFinished(() => warn.mockRestore());
   const { present, future, errors } = await mixedRing(() => ({ oldest: 90, newest: 91 }));
   const newer =
-    "has format 90, which is from a newer release. This release reads format 1; upgrade this installation.";
+    "has format 90, which is from a newer release. This release reads formats 1 to 2; upgrade this installation.";
   const older =
     "has format 1, which is from an older release. This release reads formats 90 to 91; upgrade the older installation first";
   expect(errors).toContainEqual(`A message from node 2 for the service corosync_lock ${newer}`);

@@ -42,7 +42,7 @@ const clients = new WeakMap<object, Locks>();
 /**
  * Waits until this program is elected leader among all programs that call `leader` with the same name. Resolves with
  * the lock `leader:NAME`; the program is the leader as long as it holds that lock. No majority of the candidates is
- * needed: one candidate in a quorate partition is enough.
+ * needed: one candidate in a ring that grants locks is enough.
  *
  * @example
  * ```ts

@@ -1,10 +1,21 @@
 import { ByteSpan } from "@corosync/codec";
 import type { RequestResult, ServerConnection, ServiceEngine, ServiceHost } from "@corosync/service";
-import { FORMATS, messageHandler, Outbox, requestHandler } from "@corosync/service";
+import { messageHandler, Outbox, requestHandler } from "@corosync/service";
+import { FORCE_KEY, type Obstacle } from "./lock-decision.ts";
 import { LeaseTable } from "./lock-leases.ts";
+import { Majority } from "./lock-majority.ts";
 import { Session } from "./lock-session.ts";
 import { LockTable } from "./lock-table.ts";
-import { CLAIMS_MAX, type Format, MESSAGE, type Message, REQUEST, STATUS_ANSWER } from "./protocol.ts";
+import {
+  CLAIMS_MAX,
+  type Claim,
+  type Format,
+  LOCK_FORMATS,
+  MESSAGE,
+  type Message,
+  OBSTACLE,
+  REQUEST,
+} from "./protocol.ts";
 
 /** The maximum number of locks that the clients of one node may hold or wait for. */
 const REQUESTS_MAX = 16_384;
@@ -17,12 +28,9 @@ export class LockEngine implements ServiceEngine {
   readonly subsystem = "LOCK";
   readonly ipcName = "lock";
   readonly unloadPriority = 0;
-  readonly formats = FORMATS;
+  readonly formats = LOCK_FORMATS;
   readonly needsGrowingRingSequence = true;
-  readonly sync = new LockTable(this, (claim, event) => {
-    const session = claim.nodeId === this.host.nodeId ? this.#sessions.get(claim.client) : undefined;
-    if (session?.requests.has(claim.number)) session[event](claim);
-  });
+  readonly sync = new LockTable(this);
   /** In the order of the ids, like `messages`. */
   readonly requests = [
     requestHandler(true, ({ id }, bytes) => this.#acquire(id, REQUEST.acquire.decode(bytes))),
@@ -34,14 +42,19 @@ export class LockEngine implements ServiceEngine {
     this.#handler(MESSAGE.acquire, (sender, request) => this.sync.acquired(sender, request)),
     this.#handler(MESSAGE.release, (sender, release) => this.sync.released(sender, release)),
     this.#handler(MESSAGE.claim, (sender, claim) => this.sync.claimed(sender, claim)),
-    this.#handler(MESSAGE.state, (sender, state) => this.sync.stated(sender, state)),
+    this.#handler(MESSAGE.state, (sender, state) => this.#stated(sender, state)),
     this.#handler(MESSAGE.renew, (sender, renewal) => this.#confirm(sender, renewal)),
     this.#handler(MESSAGE.confirm, (sender, confirmation) => this.#confirmed(sender, confirmation)),
     this.#handler(MESSAGE.lease, (_, lease) => this.leases.reserve(lease)),
   ];
   readonly configurationChanged = ({ members }: { members: readonly number[] }) => this.sync.remain(members);
+  readonly messageUnreadable = (nodeId: number) => this.sync.unreadable(nodeId);
   host!: ServiceHost;
   leases!: LeaseTable;
+  majority!: Majority;
+  /** Why the ring grants no locks. It is null while the ring grants them, and before the first ring. */
+  #obstacle: Obstacle | null = null;
+  #stopWatching: readonly (() => void)[] = [];
   #outbox!: Outbox;
   readonly #sessions = new Map<number, Session>();
 
@@ -52,7 +65,42 @@ export class LockEngine implements ServiceEngine {
     this.host = host;
     this.#outbox = new Outbox(host);
     this.leases = new LeaseTable(host, this.leaseMs);
-    host.quorum.subscribe(() => this.#outbox.post(MESSAGE.state.id, () => this.sync.state()));
+    this.majority = new Majority(host);
+    let cancelReport = (): void => undefined;
+    // A reload changes one key at a time, so read the complete configuration in a later turn of the event loop.
+    const configurationChanged = () => {
+      cancelReport();
+      cancelReport = host.setTimer(0, this.#report);
+    };
+    const anyChange = { add: true, modify: true, delete: true, prefix: true };
+    this.#stopWatching = [
+      host.quorum.subscribe(this.#report),
+      host.map.track("nodelist.", anyChange, configurationChanged),
+      host.map.track("quorum.", anyChange, configurationChanged),
+      host.map.track(FORCE_KEY, { add: true, modify: true }, () => host.setTimer(0, () => this.#force())),
+    ];
+  }
+
+  stop(): void {
+    for (const stop of this.#stopWatching) stop();
+  }
+
+  claimChanged(claim: Claim, event: "granted" | "lost"): void {
+    const session = claim.nodeId === this.host.nodeId ? this.#sessions.get(claim.client) : undefined;
+    if (session?.requests.has(claim.number)) session[event](claim);
+  }
+
+  /** A ring that this node has missed may have granted leases, and higher tokens than those of the pending grants. */
+  grantsMissed(): void {
+    this.leases.forget();
+    for (const session of this.#sessions.values()) session.revokePending();
+  }
+
+  decided(obstacle: Obstacle | null): void {
+    if (obstacle?.text === this.#obstacle?.text) return;
+    this.#obstacle = obstacle;
+    this.host.log(obstacle?.level ?? "notice", obstacle?.text ?? "This ring is granting locks.");
+    for (const session of this.#sessions.values()) session.explain(obstacle?.text ?? "");
   }
 
   synchronized(): void {
@@ -74,12 +122,44 @@ export class LockEngine implements ServiceEngine {
     return messageHandler(this, (sender, bytes) => handle(sender, format.decode(bytes)));
   }
 
+  readonly #report = (): void => this.#outbox.post(MESSAGE.state.id, () => this.sync.state());
+
+  /** A force on one member applies to the whole ring. */
+  #stated(sender: number, state: Message<"state">): void {
+    const isNewForce = this.sync.stated(sender, state) && state.majority?.isForced && !this.majority.isForced;
+    if (isNewForce) this.#continueWithoutMajority();
+  }
+
+  /** Carries out the request that an administrator has written to the configuration map. */
+  #force(): void {
+    const { host } = this;
+    const isRequested = host.map.string(FORCE_KEY) === "yes";
+    host.map.delete(FORCE_KEY);
+    if (!isRequested) return;
+    if (this.#obstacle?.canBeForced && !host.synchronizing) this.#continueWithoutMajority();
+    else
+      host.log(
+        "warning",
+        "The administrator's request to continue is ignored, because locks are not waiting for a majority in a quorate ring.",
+      );
+  }
+
+  #continueWithoutMajority(): void {
+    this.majority.force();
+    this.host.log(
+      "warning",
+      `An administrator has forced this ring to grant locks without a majority, until another node joins. The first lock is granted after one lease of ${this.leases.ownMs} ms.`,
+    );
+    this.#report();
+  }
+
   #session(client: number): Session {
     return this.#sessions.get(client)!;
   }
 
   #acquire(client: number, { number, waits, name }: Omit<Message<"acquire">, "client">): RequestResult {
-    const { requests } = this.#session(client);
+    const session = this.#session(client);
+    const { requests } = session;
     const count = [...this.#sessions.values()].reduce((sum, other) => sum + other.requests.size, 0);
     if (name === "") return "CS_ERR_INVALID_PARAM";
     if (requests.has(number)) return "CS_ERR_EXIST";
@@ -87,6 +167,7 @@ export class LockEngine implements ServiceEngine {
     const message = new ByteSpan(MESSAGE.acquire.encode({ client, number, waits, name }));
     if (!this.host.multicast(MESSAGE.acquire.id, message)) return "later";
     requests.set(number, null);
+    session.explain(this.#obstacle?.text ?? "");
     return "CS_OK";
   }
 
@@ -94,7 +175,14 @@ export class LockEngine implements ServiceEngine {
   #confirm(nodeId: number, renewal: Message<"renew">): void {
     const durationMs = this.leases.ownMs;
     this.leases.extend(nodeId, durationMs);
-    if (this.#outbox.length < CLAIMS_MAX) this.#post(MESSAGE.confirm, { ...renewal, nodeId, durationMs });
+    const confirm = (isSafe = true) => {
+      if (isSafe && this.#outbox.length < CLAIMS_MAX)
+        this.#post(MESSAGE.confirm, { ...renewal, nodeId, durationMs });
+    };
+    // Members without the service do not confirm. Safe delivery shows that they were still in this ring.
+    const { members, confirmers } = this.leases;
+    if (nodeId === this.host.nodeId && confirmers.length < members.length) this.host.whenSafe(confirm);
+    else confirm();
   }
 
   #confirmed(member: number, confirmation: Message<"confirm">): void {
@@ -108,8 +196,10 @@ export class LockEngine implements ServiceEngine {
   #status(name: string): RequestResult {
     const queue = this.sync.queue(name);
     const [first] = queue;
-    if (first === undefined || first.token === 0n)
-      return STATUS_ANSWER.encode({ nodeId: 0, token: 0n, waiting: queue.size });
-    return STATUS_ANSWER.encode({ nodeId: first.nodeId, token: first.token, waiting: queue.size - 1 });
+    const status =
+      first === undefined || first.token === 0n
+        ? { nodeId: 0, token: 0n, waiting: queue.size }
+        : { nodeId: first.nodeId, token: first.token, waiting: queue.size - 1 };
+    return OBSTACLE.statusAnswer.encode({ ...status, obstacle: this.#obstacle?.text ?? "" });
   }
 }

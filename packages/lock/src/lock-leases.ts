@@ -1,12 +1,12 @@
 import { nodeKey } from "@corosync/icmap";
 import type { OutgoingMessage, ServiceHost } from "@corosync/service";
+import { OPEN_KEY } from "./lock-majority.ts";
 import { CLAIMS_MAX, MESSAGE, type Message } from "./protocol.ts";
 
 /** The time to exclude a silent node if the map has no timeouts: a little more than the defaults for three nodes. */
 const EXCLUSION_MS = 8500;
 /** Longer than any lease, and the most that a message can say. */
 const ALWAYS_MS = 2 ** 32 - 1;
-const OPEN_KEY = "nodelist.open";
 
 /** One grant of a lock. */
 interface Grant {
@@ -22,12 +22,15 @@ function defaultLeaseMs({ map }: ServiceHost): number {
 }
 
 /**
- * The leases that may still last, as far as this node knows. Each quorate ring has a node in common with the one before,
- * and the members of a new ring tell each other what they know, so every member of a quorate ring knows them all.
+ * The leases that may still last, as far as this node knows. Each ring that grants locks has a node in common with the
+ * one before, and the members of a new ring tell each other what they know, so every member knows all leases. Where the
+ * common node may not run the service, or a ring is forced, the table calls `forget`.
  */
 export class LeaseTable {
   /** The members of the ring. */
   members: readonly number[] = [];
+  /** The members that run the lock service, and so confirm renewals. */
+  confirmers: readonly number[] = [];
   /** For each node, when the last lease of its programs ends. */
   readonly #nodes = new Map<number, number>();
   /** By the name of a lock, the lease of a holder that may not know that it has lost it. Token 0 stands for several. */
@@ -67,8 +70,8 @@ export class LeaseTable {
   reserve({ name, token, leftMs }: Message<"lease">): void {
     if (leftMs === 0) return;
     if (this.#former.size >= CLAIMS_MAX) {
-      // A lease for which there is no room counts as forgotten, so all locks wait for it.
-      this.#knownSinceMs = this.host.nowMs();
+      // There is no room for this lease.
+      this.forget();
       return;
     }
     const known = this.#former.get(name);
@@ -76,6 +79,11 @@ export class LeaseTable {
     const isOnlyHolder = knownMs === 0 || known!.token === token;
     const endMs = this.host.nowMs() + Math.max(leftMs, knownMs);
     this.#former.set(name, { token: isOnlyHolder ? token : 0n, endMs });
+  }
+
+  /** Makes all locks wait for one lease from now, because a lease may last that this node does not know. */
+  forget(): void {
+    this.#knownSinceMs = this.host.nowMs();
   }
 
   released({ name, token }: Grant): void {
@@ -100,7 +108,7 @@ export class LeaseTable {
   merge(states: readonly Pick<Message<"state">, "isIntact" | "knownForMs" | "leaseMs">[]): void {
     const intact = states.filter(({ isIntact }) => isIntact);
     const knownMs = (intact.length > 0 ? intact : states).map(({ knownForMs }) => knownForMs);
-    this.#knownSinceMs = this.host.nowMs() - Math.min(ALWAYS_MS, ...(this.#hasAllNodes() ? [] : knownMs));
+    this.#knownSinceMs = this.host.nowMs() - Math.min(ALWAYS_MS, ...(this.hasAllNodes() ? [] : knownMs));
     this.#longestMs = Math.max(...states.map(({ leaseMs }) => leaseMs));
   }
 
@@ -108,7 +116,7 @@ export class LeaseTable {
     return Math.min(Math.max(0, Math.ceil(endMs - this.host.nowMs())), ALWAYS_MS);
   }
 
-  #hasAllNodes(): boolean {
+  hasAllNodes(): boolean {
     const { map } = this.host;
     for (let at = 0; ; at++) {
       const nodeId = map.number(nodeKey(at, "nodeid"), "u32");

@@ -1,6 +1,6 @@
 import { type RequestResult, type ServerConnection, sendEvent } from "@corosync/service";
 import type { LeaseTable } from "./lock-leases.ts";
-import { type Claim, EVENT, type Format, MESSAGE, type Message } from "./protocol.ts";
+import { type Claim, EVENT, type Format, MESSAGE, type Message, OBSTACLE } from "./protocol.ts";
 
 /** The share of a lease after which it is renewed. */
 const RENEWAL_SHARE = 0.2;
@@ -31,6 +31,8 @@ export class Session {
   readonly #pending = new Map<number, Claim>();
   #renewal = IDLE;
   #stopTimer?: () => void;
+  /** The last explanation that the program was sent. */
+  #obstacle = "";
 
   /** @param post queues a message for the ring */
   constructor(
@@ -49,6 +51,18 @@ export class Session {
   lost({ number, token }: Claim): void {
     this.#pending.delete(number);
     this.#send(EVENT.lost, { number, token });
+  }
+
+  /** Takes back the grants that the program has yet to get. */
+  revokePending(): void {
+    for (const claim of this.#pending.values()) this.#revoke(claim);
+  }
+
+  /** Tells a program that has requests why the ring grants no locks. The text is empty if the ring grants them. */
+  explain(obstacle: string): void {
+    if (obstacle === this.#obstacle || this.requests.size === 0) return;
+    this.#obstacle = obstacle;
+    this.#send(OBSTACLE.event, { obstacle });
   }
 
   release(number: number): RequestResult {
@@ -90,8 +104,14 @@ export class Session {
       if (this.leases.waitMs(claim) === 0) ready.push(claim);
       else if (!claim.waits) this.#revoke({ ...claim, token: 0n });
     }
-    const { host, members, ownMs } = this.leases;
-    this.#renewal = { state: "confirming", askedAtMs, durationMs: ownMs, missing: new Set(members), ready };
+    const { host, confirmers, ownMs } = this.leases;
+    this.#renewal = {
+      state: "confirming",
+      askedAtMs,
+      durationMs: ownMs,
+      missing: new Set(confirmers),
+      ready,
+    };
     if (!host.synchronizing) this.post(MESSAGE.renew, { client: this.connection.id, askedAtMs });
     return "CS_OK";
   }

@@ -2,14 +2,32 @@ import { CodecError } from "@corosync/codec";
 import { nodeKey } from "@corosync/icmap";
 import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/service";
 import { multicastAll, type OutgoingMessage } from "@corosync/service";
-import { invariantViolated } from "@corosync/support";
+import { clockSteps, invariantViolated } from "@corosync/support";
+import { type Obstacle, obstacleOf } from "./lock-decision.ts";
 import type { LeaseTable } from "./lock-leases.ts";
+import type { Majority } from "./lock-majority.ts";
 import { CLAIMS_MAX, type Claim, MESSAGE, type Message } from "./protocol.ts";
 
-/** Both halves of a two_node cluster grant locks, so a token's low bits identify which side granted it. */
+/** A token's low bits identify the ring that granted it, in case an administrator forces one while another is running. */
 const SIDES = 64n;
 /** This side and the next are reserved for the halves of a cluster of two nodes. */
 const FIRST_HALF = 61;
+
+/** The number of a token's bits that count the grants of one ring. */
+const GRANT_BITS = 24n;
+
+/** The table's view of its engine. */
+interface TableOwner {
+  readonly host: ServiceHost;
+  readonly leases: LeaseTable;
+  readonly majority: Majority;
+  /** Called when a claim gets its lock, or is lost and removed from the table. */
+  claimChanged(claim: Claim, event: "granted" | "lost"): void;
+  /** Called before the first grant in a ring that may know nothing of the previous ring that granted locks. */
+  grantsMissed(): void;
+  /** Called after each decision on whether the ring grants locks. */
+  decided(obstacle: Obstacle | null): void;
+}
 
 function keyOf(nodeId: number, { client, number }: { client: number; number: number }): string {
   return `${nodeId}/${client}/${number}`;
@@ -50,14 +68,11 @@ export class LockTable implements SyncCallbacks {
   #lastGrantingRing = 0;
   /** The latest state that each member has sent in this ring. */
   readonly #states = new Map<number, Message<"state">>();
+  readonly #unreadable = new Set<number>();
   readonly #reported = new Map<string, Claim>();
   #unsent: OutgoingMessage[] = [];
 
-  /** @param changed called when a claim gets its lock, or is lost and removed from the table */
-  constructor(
-    readonly engine: { readonly host: ServiceHost; readonly leases: LeaseTable },
-    readonly changed: (claim: Claim, event: "granted" | "lost") => void,
-  ) {}
+  constructor(readonly engine: TableOwner) {}
 
   queue(name: string): Set<Claim> {
     return this.#queues.get(name) ?? new Set();
@@ -74,7 +89,7 @@ export class LockTable implements SyncCallbacks {
     const mayStay = this.#claims.size <= CLAIMS_MAX && (claim.token !== 0n || claim.waits);
     if (mayStay) return;
     this.released(nodeId, claim);
-    this.changed(claim, "lost");
+    this.engine.claimChanged(claim, "lost");
   }
 
   /** Removes a claim, if it exists, which may pass the lock to the next in the queue. */
@@ -97,34 +112,64 @@ export class LockTable implements SyncCallbacks {
     this.engine.leases.extend(nodeId, leaseLeftMs);
   }
 
-  stated(nodeId: number, state: Message<"state">): void {
-    if (state.ring !== this.#ring) return;
+  /** Returns false if the state does not belong to this ring. */
+  stated(nodeId: number, state: Message<"state">): boolean {
+    if (state.ring !== this.#ring || !this.engine.leases.members.includes(nodeId)) return false;
     this.#states.set(nodeId, state);
     this.#counter = max(this.#counter, state.highestToken / SIDES);
     if (!this.engine.host.synchronizing) this.decide();
+    return true;
+  }
+
+  /** A member whose messages cannot be read may have holders, unlike a member that does not run the service. */
+  unreadable(nodeId: number): void {
+    if (this.engine.host.synchronizing) this.#unreadable.add(nodeId);
   }
 
   /** The message in which this node reports its state. */
   state(): Uint8Array {
-    const { host, leases } = this.engine;
+    const { host, leases, majority } = this.engine;
+    const { isForced, ofFormerLists } = majority;
+    // A forced ring does not know the tokens of the absent nodes, whose ring sequence numbers are behind the clock.
+    const lowestCounter = isForced ? BigInt(clockSteps(host.timeOfDayMs())) << GRANT_BITS : 0n;
     return MESSAGE.state.encode({
       ring: this.#ring,
       lastGrantingRing: this.#lastGrantingRing,
-      highestToken: this.#counter * SIDES,
-      isQuorate: host.quorum.quorate,
+      highestToken: max(this.#counter, lowestCounter) * SIDES,
+      isQuorate: host.quorum.quorate && majority.ofOwnList,
       isIntact: this.#isIntact,
       leaseMs: leases.ownMs,
       knownForMs: leases.knownForMs,
+      majority: { isForced, ofFormerLists, voters: majority.voters ?? [] },
     });
   }
 
-  /** Locks are held and granted while all members say that they are quorate. */
+  /** Locks are held and granted while all members that run the service say that the ring has quorum and a majority. */
   decide(): void {
-    this.#granting = this.engine.leases.members.every((nodeId) => this.#states.get(nodeId)?.isQuorate);
+    const { leases, majority } = this.engine;
+    const facts = { members: leases.members, states: this.#states, unreadable: this.#unreadable };
+    const obstacle = obstacleOf(facts, majority);
+    this.engine.decided(obstacle);
+    this.#granting = obstacle === null;
+    if (this.#granting) {
+      if (!this.#isIntact && this.#mayHaveMissedGrants()) this.engine.grantsMissed();
+      this.#lastGrantingRing = this.#ring;
+      majority.remember([...this.#states.values()].map((state) => state.majority?.voters ?? []));
+    } else this.#rebuild([...this.#claims.values()], () => false);
     this.#isIntact = this.#granting;
-    if (this.#granting) this.#lastGrantingRing = this.#ring;
-    else this.#rebuild([...this.#claims.values()], () => false);
     for (const name of this.#queues.keys()) this.#grant(name);
+  }
+
+  /**
+   * Example: node 2 is a C daemon. Nodes 1 and 2 grant a lock, and then nodes 2 and 3 form a ring. Both rings are
+   * majorities, but node 2 cannot tell node 3 about the lease.
+   */
+  #mayHaveMissedGrants(): boolean {
+    const { leases, majority } = this.engine;
+    const states = [...this.#states.values()];
+    if (states.some((state) => state.majority?.isForced)) return true;
+    if (leases.hasAllNodes() || majority.overlapsEarlierRings(leases.confirmers)) return false;
+    return !states.some(({ isIntact }) => isIntact);
   }
 
   /** The holders on nodes that have left keep their locks until their leases end. */
@@ -133,14 +178,16 @@ export class LockTable implements SyncCallbacks {
     for (const claim of this.#claims.values()) if (!members.includes(claim.nodeId)) this.#reserve(claim);
   }
 
-  init({ members, ringId }: SyncStart): void {
-    const { host, leases } = this.engine;
-    this.#ring = ringId.sequence;
-    leases.members = members;
+  init(start: SyncStart): void {
+    const { host, leases, majority } = this.engine;
+    this.#ring = start.ringId.sequence;
+    leases.members = start.members;
+    majority.ringFormed(start);
     this.#states.clear();
+    this.#unreadable.clear();
     this.#reported.clear();
     // Ring sequences grow in steps of four, and every member writes them to disk before the ring forms.
-    this.#counter = max(this.#counter, (BigInt(this.#ring) / 4n) << 24n);
+    this.#counter = max(this.#counter, (BigInt(this.#ring) / 4n) << GRANT_BITS);
     this.#unsent = leases.report();
     for (const claim of this.#claims.values()) {
       if (claim.nodeId !== host.nodeId) continue;
@@ -157,9 +204,15 @@ export class LockTable implements SyncCallbacks {
 
   /** Holders whose nodes missed the last ring that granted locks lose them, since others may hold them now. */
   activate(): void {
+    const { leases, majority } = this.engine;
     const states = [...this.#states.values()];
-    this.#lastGrantingRing = Math.max(0, ...states.map(({ lastGrantingRing }) => lastGrantingRing));
-    this.engine.leases.merge(states);
+    const lastGrantingRing = Math.max(0, ...states.map((state) => state.lastGrantingRing));
+    if (lastGrantingRing > this.#lastGrantingRing) majority.remember([]);
+    this.#lastGrantingRing = lastGrantingRing;
+    leases.confirmers = [...this.#states.keys()];
+    leases.merge(states);
+    // A node that is shutting down can still be a member after it has unloaded the service.
+    for (const claim of this.#claims.values()) if (!this.#states.has(claim.nodeId)) this.#reserve(claim);
     this.#rebuild(
       [...this.#reported.values()],
       ({ nodeId }) => this.#states.get(nodeId)?.lastGrantingRing === this.#lastGrantingRing,
@@ -177,7 +230,7 @@ export class LockTable implements SyncCallbacks {
     for (const claim of claims)
       if (claim.token === 0n || (valid(claim) && !this.#queues.has(claim.name))) this.#insert(claim);
       else this.#reserve(claim);
-    for (const [key, claim] of before) if (!this.#claims.has(key)) this.changed(claim, "lost");
+    for (const [key, claim] of before) if (!this.#claims.has(key)) this.engine.claimChanged(claim, "lost");
   }
 
   #reserve({ name, token, nodeId }: Claim): void {
@@ -203,6 +256,6 @@ export class LockTable implements SyncCallbacks {
     if (first.token <= this.#lastToken)
       invariantViolated(`token ${first.token} is granted after ${this.#lastToken}`);
     this.#lastToken = first.token;
-    this.changed(first, "granted");
+    this.engine.claimChanged(first, "granted");
   }
 }

@@ -3,7 +3,7 @@ import type { ClientConnection, ServiceConnector } from "@corosync/service";
 import { abortable, ask, CsError, SharedConnection, whenAborted } from "@corosync/service";
 import { checkArgument, checkOptions, NOT_NEGATIVE, SIGNAL, STRING } from "@corosync/support";
 import { type Clock, SYSTEM_CLOCK } from "./clock.ts";
-import { EVENT, REQUEST, STATUS_ANSWER } from "./protocol.ts";
+import { EVENT, OBSTACLE, REQUEST } from "./protocol.ts";
 
 /** The longest delay of a Node timer, about 24 days. A timer with a longer one expires at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
@@ -73,6 +73,8 @@ export class Locks {
   readonly #clock: Clock;
   #lease = { durationMs: 0, endMs: 0, stopTimer: () => {} };
   #lastNumber = 0;
+  /** Why the ring grants no locks, as the node last said. It is empty while the ring grants them. */
+  #obstacle = "";
 
   /**
    * @param clock the clock that measures leases and timeouts. Defaults to the system's monotonic clock; only
@@ -86,6 +88,7 @@ export class Locks {
       },
       lost: (reason) => {
         this.#lease.stopTimer();
+        this.#obstacle = "";
         for (const { loss } of this.#requests.values()) loss.abort(reason);
       },
     });
@@ -96,7 +99,7 @@ export class Locks {
    *
    * Rejects with a CsError that has one of these codes:
    *
-   * - CS_ERR_TIMEOUT if the lock is not granted within `waitMs`.
+   * - CS_ERR_TIMEOUT if the lock is not granted within `waitMs`. If the ring grants no locks, the message says why.
    * - CS_ERR_INVALID_PARAM if the name is empty or longer than 255 bytes.
    * - CS_ERR_NO_RESOURCES if this node has too many lock requests.
    * - CS_ERR_BUSY if the whole ring has too many lock requests.
@@ -110,7 +113,7 @@ export class Locks {
 
   /**
    * Acquires the lock if it is free and no other request is waiting for it. Otherwise resolves with null. Also resolves
-   * with null while the ring has no quorum.
+   * with null while the ring has no quorum or no majority.
    */
   tryAcquire(name: string, options: AcquireOptions = {}): Promise<Lock | null> {
     return this.#request(name, false, options).catch((error: unknown) => {
@@ -121,15 +124,17 @@ export class Locks {
 
   /**
    * Returns the status of a lock. `holder` has the node id and the fencing token of the current holder, or is null if
-   * nobody holds the lock. `waiting` is the number of requests that are waiting for the lock.
+   * nobody holds the lock. `waiting` is the number of requests that are waiting for the lock. While the ring grants
+   * no locks at all, `reason` says why, and what an administrator can do.
    */
   async status(name: string, signal?: AbortSignal) {
     checkArgument("name", name, STRING);
     if (signal !== undefined) checkArgument("signal", signal, SIGNAL);
     const request = REQUEST.status.encode({ name });
     const answer = await ask(await this.#connection.get(signal), request, `status of lock ${name}`, signal);
-    const { nodeId, token, waiting } = STATUS_ANSWER.decode(answer);
-    return { holder: token === 0n ? null : { nodeId, token }, waiting };
+    const { nodeId, token, waiting, obstacle } = OBSTACLE.statusAnswer.decode(answer);
+    const holder = token === 0n ? null : { nodeId, token };
+    return { holder, waiting, ...(obstacle !== "" && { reason: obstacle }) };
   }
 
   async #request(name: string, waits: boolean, options: AcquireOptions): Promise<Lock> {
@@ -138,7 +143,7 @@ export class Locks {
     const { signal, waitMs = Infinity } = options;
     signal?.throwIfAborted();
     const loss = new AbortController();
-    const expire = () => loss.abort(new CsError("CS_ERR_TIMEOUT", `lock ${name}`));
+    const expire = () => loss.abort(new CsError("CS_ERR_TIMEOUT", `lock ${name}`, this.#advice));
     const stopTimer = waitMs > TIMER_MAX_MS ? undefined : this.#clock.setTimer(waitMs, expire);
     const forget = whenAborted(signal, () => loss.abort(signal?.reason));
     try {
@@ -174,6 +179,10 @@ export class Locks {
     }
   }
 
+  get #advice(): { advice?: string } {
+    return this.#obstacle === "" ? {} : { advice: this.#obstacle };
+  }
+
   get #hasLease(): boolean {
     return this.#clock.nowMs() < this.#lease.endMs;
   }
@@ -197,6 +206,9 @@ export class Locks {
         break;
       case EVENT.granted.id:
         this.#granted(EVENT.granted.decode(bytes));
+        break;
+      case OBSTACLE.event.id:
+        this.#obstacle = OBSTACLE.event.decode(bytes).obstacle;
         break;
       case EVENT.lost.id:
         this.#lost(EVENT.lost.decode(bytes));
@@ -224,7 +236,7 @@ export class Locks {
 
   #lost({ number, token }: { number: number; token: bigint }): void {
     const code = token === 0n ? "CS_ERR_BUSY" : "CS_ERR_INTERRUPT";
-    this.#requests.get(number)?.loss.abort(new CsError(code, "lock"));
+    this.#requests.get(number)?.loss.abort(new CsError(code, "lock", this.#advice));
   }
 
   #expire(): void {

@@ -1,11 +1,21 @@
 // The requests, answers, events and ring messages of the lock service. Requests and ring messages have a header of 16
 // bytes, answers and events one of 24. A lock's name follows the fields, in up to 255 bytes of UTF-8.
-import { CodecError, type Field, i32, type Struct, struct, u32, u64, u64Bits } from "@corosync/codec";
+import { CodecError, type Field, i32, list, type Struct, struct, u32, u64, u64Bits } from "@corosync/codec";
 import { FORMATS, stampRequest } from "@corosync/service";
+import type { Voters } from "@corosync/service/internal";
 
 /** The limit on claims in a ring, far above normal use. A claim beyond it is lost at once. */
 export const CLAIMS_MAX = 100_000;
 const NAME_BYTES_MAX = 255;
+
+/**
+ * The formats of the ring messages. Format 2 only appends `MajorityReport` to the message `state`. A reader of format 1
+ * ignores those bytes, so every message is stamped as format 1.
+ */
+export const LOCK_FORMATS = { oldest: 1, newest: 2 };
+
+/** A leading U+FEFF is part of a name. */
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** One kind of message. */
 export interface Format<T> {
@@ -40,11 +50,24 @@ export const REQUEST = {
   renew: unnamed(3, struct("lock renew request", 24, { askedAtMs: [16, u64] })),
 };
 
+const statusAnswer = struct("lock status answer", 40, {
+  nodeId: [24, u32],
+  waiting: [28, u32],
+  token: [32, token],
+});
+
 /** The answer to `status`: the holder's node and token, both 0 if there is none, and how many requests wait. */
-export const STATUS_ANSWER = unnamed(
-  REQUEST.status.id,
-  struct("lock status answer", 40, { nodeId: [24, u32], waiting: [28, u32], token: [32, token] }),
-);
+export const STATUS_ANSWER = unnamed(REQUEST.status.id, statusAnswer);
+
+/**
+ * Why the ring grants no locks, as UTF-8 that follows a header or an answer. The text is empty while locks are granted.
+ * Programs of earlier releases ignore both forms.
+ */
+export const OBSTACLE = {
+  /** Sent to a program that has asked for a lock, whenever the text changes. */
+  event: explained(4, struct("lock obstacle event", 24, {})),
+  statusAnswer: explained(STATUS_ANSWER.id, statusAnswer),
+};
 
 /** What a node tells a program. */
 export const EVENT = {
@@ -58,6 +81,24 @@ export const EVENT = {
 
 /** A request for a lock is identified by its node, the connection there, and its number. */
 const REQUEST_KEY = { client: [16, u32], number: [20, u32] } as const;
+
+/** What a member of format 2 adds to its state; see lock-majority.ts. */
+export interface MajorityReport {
+  /** Whether an administrator has forced the ring to continue without a majority. */
+  readonly isForced: boolean;
+  /** Whether the ring is forced, or is a majority of the nodelists of the sender's last ring that granted locks. */
+  readonly ofFormerLists: boolean;
+  /** The sender's nodelist. It is empty if the nodes are not known, or if quorum alone decides. */
+  readonly voters: Voters;
+}
+
+/** The fixed fields of a `MajorityReport`, which are followed by `count` voters. */
+const majorityReport = struct("lock majority", 12, {
+  isForced: [0, boolean],
+  ofFormerLists: [4, boolean],
+  count: [8, u32],
+});
+const voter = struct("lock voter", 8, { nodeId: [0, u32], votes: [4, u32] });
 
 /** What the nodes multicast. */
 export const MESSAGE = {
@@ -79,14 +120,15 @@ export const MESSAGE = {
       token: [48, token],
     }),
   ),
-  /** The last message of a node's synchronization. It is sent again whenever the node gains or loses quorum. */
-  state: unnamed(
+  /** The last message of a node's synchronization. It is sent again when quorum, the nodelist or a force changes. */
+  state: withMajority(
     3,
     struct("lock state", 56, {
       ring: [16, u64],
       /** The last ring in which the sender could see locks granted. */
       lastGrantingRing: [24, u64],
       highestToken: [32, token],
+      /** Whether the sender is quorate. From format 2 on, its ring must also be forced, or a majority of its nodelist. */
       isQuorate: [40, boolean],
       /** Whether the sender has been in a ring that granted locks, and no member has left since. */
       isIntact: [44, boolean],
@@ -133,19 +175,50 @@ function unnamed<T>(id: number, layout: Struct<T>): Format<T> {
   };
 }
 
-function named<T>(id: number, layout: Struct<T>): Format<T & { name: string }> {
+function withMajority<T>(id: number, layout: Struct<T>): Format<T & { majority?: MajorityReport }> {
+  const votersAt = layout.size + majorityReport.size;
   return {
     id,
     encode(value) {
-      const name = new TextEncoder().encode(value.name);
-      const bytes = layout.encode(value, name.length);
-      bytes.set(name, layout.size);
+      if (value.majority === undefined) return withHeader(id, layout.encode(value));
+      const { voters } = value.majority;
+      const bytes = layout.encode(value, majorityReport.size + voters.length * voter.size);
+      majorityReport.encodeInto({ ...value.majority, count: voters.length }, bytes, layout.size);
+      for (const [at, one] of voters.entries()) voter.encodeInto(one, bytes, votersAt + at * voter.size);
       return withHeader(id, bytes);
     },
     decode(bytes) {
+      const value = layout.decode(bytes) as T & object;
+      if (bytes.length === layout.size) return value;
+      const { count, ...flags } = majorityReport.decode(bytes, layout.size);
+      return { ...value, majority: { ...flags, voters: list(voter, bytes, votersAt, count) } };
+    },
+  };
+}
+
+function explained<T>(id: number, layout: Struct<T>): Format<T & { obstacle: string }> {
+  return {
+    id,
+    encode: (value) => withHeader(id, encodeWithText(layout, value, value.obstacle)),
+    decode: (bytes) => ({ ...layout.decode(bytes), obstacle: decoder.decode(bytes.subarray(layout.size)) }),
+  };
+}
+
+function encodeWithText<T>(layout: Struct<T>, value: T, text: string): Uint8Array {
+  const tail = new TextEncoder().encode(text);
+  const bytes = layout.encode(value, tail.length);
+  bytes.set(tail, layout.size);
+  return bytes;
+}
+
+function named<T>(id: number, layout: Struct<T>): Format<T & { name: string }> {
+  return {
+    id,
+    encode: (value) => withHeader(id, encodeWithText(layout, value, value.name)),
+    decode(bytes) {
       const name = bytes.subarray(layout.size);
       if (name.length > NAME_BYTES_MAX) throw new CodecError(layout.name, "name", `has ${name.length} bytes`);
-      return { ...layout.decode(bytes), name: new TextDecoder().decode(name) };
+      return { ...layout.decode(bytes), name: decoder.decode(name) };
     },
   };
 }

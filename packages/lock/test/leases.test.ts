@@ -1,132 +1,24 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
-import { ByteSpan } from "@corosync/codec";
-import { type AcquireOptions, type Clock, type Lock, Locks, service } from "@corosync/lock";
-import type { ServiceConnector } from "@corosync/service";
-import { TestConnector, TestNode } from "@corosync/service/testing";
+import { service } from "@corosync/lock";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { REQUEST } from "../src/protocol.ts";
 import { LEASE_MS, LockCluster, LockNode } from "./lock-cluster.ts";
+import {
+  cluster,
+  exchange,
+  expectGrantAfter,
+  form,
+  hanging,
+  Program,
+  pass,
+  programs,
+  STEP_MS,
+  startWith,
+  tryAcquire,
+} from "./programs.ts";
 
-const STEP_MS = 250;
 const RENEWAL_MS = LEASE_MS / 5;
 
-let cluster: LockCluster;
-/** The engines and the programs that do nothing at present. */
-let hanging: Set<object>;
-let programs: Program[];
-
-/** A program with a clock of its own, which asks for the lock "a". */
-class Program implements Clock {
-  readonly timers = new TestNode();
-  readonly connector: TestConnector;
-  readonly locks: Locks;
-  readonly granted: Lock[] = [];
-  readonly errors: unknown[] = [];
-  readonly #unread: (() => void)[] = [];
-
-  constructor(nodeId: number, names = ["a"]) {
-    const connector = new TestConnector(cluster.node(nodeId).engine);
-    this.connector = connector;
-    const session: ServiceConnector["session"] = (handler) =>
-      connector.session({
-        ended: (error) => handler.ended(error),
-        resume: async (connection, signal) => {
-          await handler.resume(connection, signal);
-          const onEvent = connection.onEvent!;
-          connection.onEvent = (event) => {
-            const copy = new ByteSpan(event.copy());
-            this.#unread.push(() => onEvent(copy));
-            this.read();
-          };
-        },
-      });
-    this.locks = new Locks({ session, shared: () => connector.shared() }, this);
-    programs.push(this);
-    for (const name of names) this.acquire(name);
-  }
-
-  get lock(): Lock | null {
-    return this.granted[0] ?? null;
-  }
-
-  get held(): string[] {
-    return this.granted.filter(({ held }) => held).map(({ name }) => name);
-  }
-
-  acquire(name: string, options?: AcquireOptions): void {
-    this.locks.acquire(name, options).then(
-      (lock) => this.granted.push(lock),
-      (error) => this.errors.push(error),
-    );
-  }
-
-  read(): void {
-    if (!hanging.has(this)) for (const handle of this.#unread.splice(0)) handle();
-  }
-
-  nowMs = () => this.timers.nowMs;
-  setTimer = (ms: number, expired: () => void) => this.timers.setTimer(ms, expired);
-}
-
-function requireOneHolder(): void {
-  const held = programs.flatMap((program) => program.held);
-  if (new Set(held).size < held.length) throw new Error("two programs hold the same lock");
-}
-
-/** Delivers what is under way. */
-async function exchange(): Promise<void> {
-  const nodes = [...cluster.nodes.values()].filter((node) => !hanging.has(node));
-  for (let quiet = 0; quiet < 12; quiet++) {
-    for (const program of programs) program.read();
-    await nextTurn();
-    while (nodes.filter((node) => cluster.step(node)).length > 0) quiet = 0;
-  }
-  requireOneHolder();
-}
-
-async function pass(ms: number): Promise<void> {
-  await exchange();
-  for (let passed = 0; passed < ms; passed += STEP_MS) {
-    const clocks = [
-      ...programs.map((p) => [p, p.timers] as const),
-      ...[...cluster.nodes.values()].map((n) => [n, n] as const),
-    ];
-    const isDue = clocks.some(
-      ([part, { timers, nowMs }]) => !hanging.has(part) && timers.some(({ atMs }) => atMs <= nowMs + STEP_MS),
-    );
-    for (const [part, timers] of clocks)
-      if (hanging.has(part)) timers.nowMs += STEP_MS;
-      else timers.pass(STEP_MS);
-    if (isDue) await exchange();
-  }
-}
-
-async function form(...rings: number[][]): Promise<void> {
-  cluster.form(...rings);
-  await exchange();
-}
-
-/** Checks that a program gets its lock after this time, and not a step earlier. */
-async function expectGrantAfter(program: Program, ms: number): Promise<void> {
-  await pass(ms - STEP_MS);
-  expect(program.held).toEqual([]);
-  await pass(STEP_MS);
-  expect(program.held).toEqual(["a"]);
-}
-
-async function tryAcquire(nodeId: number, name: string): Promise<boolean | null | "waits"> {
-  const tried = new Program(nodeId, []).locks.tryAcquire(name).then((lock) => lock?.held ?? null);
-  await exchange();
-  return await Promise.race([tried, "waits" as const]);
-}
-
-beforeEach(() => {
-  cluster = new LockCluster(3);
-  hanging = new Set();
-  programs = [];
-  cluster.form([1, 2, 3]);
-  cluster.settle();
-});
+beforeEach(() => startWith(new LockCluster(3)));
 
 /** The holder has just renewed its lease when this resolves. */
 async function holderAndCandidate(): Promise<[Program, Program]> {
@@ -260,7 +152,8 @@ describe("a wait for a lock", () => {
     hanging.add(cluster.node(3));
     program.acquire("a", { signal: wait.signal });
     await exchange();
-    hanging = new Set([program]);
+    hanging.clear();
+    hanging.add(program);
     await exchange();
     wait.abort();
     await exchange();
@@ -342,8 +235,12 @@ async function addNewcomers(): Promise<void> {
   await form([4], [5]);
 }
 
+/** Sets the voters as embedded peers do, whose quorum does not follow from the nodelist. */
 function setVoters(...voters: number[]): void {
-  for (const node of cluster.nodes.values()) node.voters = voters;
+  for (const node of cluster.nodes.values()) {
+    node.voters = voters;
+    node.map.setNumber("nodelist.open", "u32", 1);
+  }
 }
 
 describe("a new ring", () => {
@@ -360,7 +257,8 @@ describe("a new ring", () => {
     await addNewcomers();
     await holderThatNode3DoesNotKnow();
     // The engine takes part in the ring, but the program cannot renew in it.
-    hanging = new Set(programs);
+    hanging.clear();
+    for (const program of programs) hanging.add(program);
     await form([1, 2, 4, 5]);
     hanging.add(cluster.node(1));
     setVoters(3, 4, 5);
@@ -371,7 +269,8 @@ describe("a new ring", () => {
   it("passes on that a member has restarted, and may have forgotten a lease", async () => {
     await addNewcomers();
     await holderThatNode3DoesNotKnow();
-    cluster.restart(2).voters = [1, 2, 3];
+    cluster.restart(2);
+    setVoters(1, 2, 3);
     await form([2, 3, 4]);
     setVoters(3, 4, 5);
     await form([2], [4, 5]);

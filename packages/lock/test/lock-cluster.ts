@@ -1,6 +1,6 @@
 import { service } from "@corosync/lock";
 import { type RingMessage, TestClient, TestNode, TotalOrder } from "@corosync/service/testing";
-import { EVENT, MESSAGE, type Message, REQUEST, STATUS_ANSWER } from "../src/protocol.ts";
+import { EVENT, MESSAGE, type Message, OBSTACLE, REQUEST, STATUS_ANSWER } from "../src/protocol.ts";
 
 /** The message with which a member announces that it has sent all of its state. */
 const BARRIER: RingMessage = { fn: -1, bytes: new Uint8Array(0) };
@@ -77,7 +77,7 @@ export class LockClient extends TestClient {
     for (const event of this.takeEvents()) {
       const [id] = event;
       if (id === EVENT.due.id) super.ask(REQUEST.renew.encode({ askedAtMs: ++this.#renewals }));
-      if (id === EVENT.due.id || id === EVENT.renewed.id) continue;
+      if (id === EVENT.due.id || id === EVENT.renewed.id || id === OBSTACLE.event.id) continue;
       const { number, token } = (id === EVENT.granted.id ? EVENT.granted : EVENT.lost).decode(event);
       const one = this.wanted.find((wanted) => wanted.number === number)!;
       if (one === undefined || one.state === "lost") throw new Error(`event ${id} about nothing`);
@@ -89,6 +89,14 @@ export class LockClient extends TestClient {
     }
     if (this.events.length > 0) this.hear();
   }
+}
+
+/** How the nodes of a cluster differ from daemons of this release with plain votequorum. */
+export interface Variant {
+  /** With "always", the provider finds every ring quorate, as `two_node` or `last_man_standing` can. */
+  readonly quorum?: "always" | "noProvider";
+  /** The nodes that take part in the ring, but whose lock service sends nothing, such as C daemons. */
+  readonly withoutService?: readonly number[];
 }
 
 /** One incarnation of a node. */
@@ -109,9 +117,10 @@ export class LockNode extends TestNode {
     nodeId: number,
     readonly clusterSize: number,
     leaseMs?: number,
+    readonly variant: Variant = {},
   ) {
     super(nodeId);
-    this.quorum.provide();
+    if (variant.quorum !== "noProvider") this.quorum.provide();
     for (let at = 0; at < clusterSize; at++) this.map.setNumber(`nodelist.node.${at}.nodeid`, "u32", at + 1);
     this.engine = this.start(service.createEngine(new Map(leaseMs ? [["lease_timeout", `${leaseMs}`]] : [])));
   }
@@ -146,6 +155,7 @@ export class LockNode extends TestNode {
   }
 
   protected override queue(message: RingMessage): void {
+    if (message !== BARRIER && this.variant.withoutService?.includes(this.nodeId)) return;
     if (this.synchronizing) this.#syncQueue.push({ message, ring: this.ring });
     else super.queue(message);
   }
@@ -179,7 +189,8 @@ export class LockNode extends TestNode {
     this.#processed = false;
     const { members, ringId } = change;
     const votes = members.filter((nodeId) => this.voters?.includes(nodeId) ?? true).length;
-    this.reportQuorum(votes * 2 > (this.voters?.length ?? this.clusterSize));
+    const isMajority = votes * 2 > (this.voters?.length ?? this.clusterSize);
+    if (this.quorum.hasProvider) this.reportQuorum(isMajority || this.variant.quorum === "always");
     this.engine.sync!.init({ transitional: this.transitional, members, ringId });
     this.take();
   }
@@ -191,6 +202,20 @@ export class LockNode extends TestNode {
     this.take();
   }
 
+  /** Does what `corosync-cmapctl -s runtime.force_service.lock str yes` does. */
+  force(): void {
+    this.map.setString("runtime.force_service.lock", "yes");
+  }
+
+  /** Replaces the nodelist, as a reload does. `votes` has the votes of each node id. */
+  reload(votes: Record<number, number>): void {
+    for (const key of [...this.map.keys("nodelist.")]) this.map.delete(key);
+    for (const [at, [nodeId, count]] of Object.entries(votes).entries()) {
+      this.map.setNumber(`nodelist.node.${at}.nodeid`, "u32", Number(nodeId));
+      this.map.setNumber(`nodelist.node.${at}.quorum_votes`, "u32", count);
+    }
+  }
+
   take(): void {
     for (const client of this.clients) client.hear();
   }
@@ -198,16 +223,19 @@ export class LockNode extends TestNode {
 
 /** A cluster whose rings the test controls. */
 export class LockCluster extends TotalOrder<RingMessage, LockNode> {
-  constructor(readonly size: number) {
+  constructor(
+    readonly size: number,
+    readonly variant: Variant = {},
+  ) {
     super();
-    for (let id = 1; id <= size; id++) this.add(new LockNode(id, size));
+    for (let id = 1; id <= size; id++) this.add(new LockNode(id, size, undefined, variant));
   }
 
   /** Restarts a node, which keeps only the state on its disk. */
   restart(id: number, leaseMs?: number): LockNode {
     for (const { wanted } of this.node(id).clients)
       for (const one of wanted) if (one.state === "held") one.state = "lost";
-    return this.add(new LockNode(id, this.size, leaseMs));
+    return this.add(new LockNode(id, this.size, leaseMs, this.variant));
   }
 
   /** Forms rings of these nodes. Messages of an old ring reach only the nodes that stay with their sender. */

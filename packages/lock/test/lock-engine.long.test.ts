@@ -198,12 +198,15 @@ describe("the lock engine", () => {
     expect(held.token > 1n << 50n).toBe(true);
   });
 
-  it("grants distinct tokens on both sides when both are quorate, as with two_node", () => {
+  it("grants distinct tokens on both sides when an administrator forces one while the other is running", () => {
     cluster.form([1, 2, 3]);
     cluster.settle();
     cluster.form([1], [2, 3]);
     cluster.node(1).reportQuorum(true);
     cluster.settle();
+    cluster.node(1).force();
+    cluster.passLease();
+    cluster.passLease();
     const asked = [1, 2].map((id) => {
       const client = cluster.node(id).connect();
       return ["a", "b", "c"].map((name) => client.acquire(name));
@@ -217,24 +220,28 @@ describe("the lock engine", () => {
     expect(held.filter(({ state }) => state === "held")).toHaveLength(3);
   });
 
-  it.each([2, 62, 65])("grants different tokens on nodes 1 and %i of a split two_node cluster", (other) => {
-    const pair = new LockCluster(0);
-    // The two files list the nodes in different orders.
-    for (const ids of [
-      [1, other],
-      [other, 1],
-    ]) {
-      const node = new LockNode(ids[0]!, 1);
-      for (const [at, id] of ids.entries()) node.map.setNumber(`nodelist.node.${at}.nodeid`, "u32", id);
-      pair.add(node);
-    }
-    pair.form([1], [other]);
-    pair.settle();
-    const held = [1, other].map((nodeId) => pair.node(nodeId).connect().acquire("a"));
-    pair.passLease();
-    expect(held.map(({ state }) => state)).toEqual(["held", "held"]);
-    expect(held[0]!.token).not.toBe(held[1]!.token);
-  });
+  it.each([2, 62, 65])(
+    "grants different tokens on nodes 1 and %i of a split pair, of which one is forced",
+    (other) => {
+      const pair = new LockCluster(0);
+      // The two files list the nodes in different orders.
+      for (const ids of [
+        [1, other],
+        [other, 1],
+      ]) {
+        const node = new LockNode(ids[0]!, 1);
+        for (const [at, id] of ids.entries()) node.map.setNumber(`nodelist.node.${at}.nodeid`, "u32", id);
+        pair.add(node);
+      }
+      pair.form([1], [other]);
+      pair.settle();
+      pair.node(other).force();
+      const held = [1, other].map((nodeId) => pair.node(nodeId).connect().acquire("a"));
+      pair.passLease();
+      expect(held.map(({ state }) => state)).toEqual(["held", "held"]);
+      expect(held[0]!.token).not.toBe(held[1]!.token);
+    },
+  );
 
   it("carries no claim from an aborted synchronization into the next", () => {
     cluster.form([1, 2, 3]);

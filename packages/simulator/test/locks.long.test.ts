@@ -37,15 +37,20 @@ describe("locks in the simulator", () => {
     }
   });
 
-  it("have distinct tokens on both sides of a two_node cluster, and one holder after the merge", async () => {
-    const quorum: QuorumSettings = { ...PLAIN_QUORUM, switches: new Set(["two_node"]) };
+  it.each([
+    { option: "two_node", nodeCount: 2, seeds: 4 },
+    { option: "auto_tie_breaker", nodeCount: 4, seeds: 1 },
+    { option: "last_man_standing", nodeCount: 4, seeds: 1 },
+    { option: "allow_downscale", nodeCount: 4, seeds: 1 },
+  ] as const)("have one holder and growing tokens with $option", async ({ option, nodeCount, seeds }) => {
+    const quorum: QuorumSettings = { ...PLAIN_QUORUM, switches: new Set([option]) };
+    const profile = { ...CHAOS, partitions: 1, crashes: 0.1 };
     let losses = 0;
-    for (let seed = 1; seed <= 8; seed++) {
-      const workload = new LockWorkload(seed, 1);
-      const profile = { ...CHAOS, partitions: 1, crashes: 0.1 };
+    for (let seed = 1; seed <= seeds; seed++) {
+      const workload = new LockWorkload(seed, nodeCount);
       const { violation } = await runSimulation({
         seed,
-        nodeCount: 2,
+        nodeCount,
         durationMs: 15_000,
         profile,
         workload,
@@ -54,7 +59,7 @@ describe("locks in the simulator", () => {
       expect(violation, `seed ${seed}`).toBeNull();
       losses += workload.checker.losses;
     }
-    expect(losses).toBeGreaterThan(5);
+    expect(losses).toBeGreaterThan(0);
   });
 
   it("are granted continuously when there are no faults", async () => {

@@ -20,6 +20,7 @@ export {
   STRING_OR_BYTES,
   STRINGS,
 } from "./check-options.ts";
+export { clockSteps } from "./clock-steps.ts";
 export { brandError } from "./error-brand.ts";
 export { type CommandLine, type FoundOption, getopt, type OptionSyntax } from "./getopt.ts";
 export { InvariantError, invariantViolated } from "./invariant.ts";

@@ -10,6 +10,7 @@ import {
 } from "node:fs";
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { clockSteps } from "@corosync/support";
 import { RingIdFileError } from "./ring-id-file-error.ts";
 import { RING_SEQUENCE_MAX, RING_SEQUENCE_STEP } from "./wire/ring-id-field.ts";
 
@@ -17,11 +18,6 @@ const FILE_BYTES = 8;
 const FILE_MODE = 0o600;
 /** The file is not truncated first, so that the old sequence survives a full disk or a crash. */
 const WRITE_IN_PLACE = constants.O_WRONLY | constants.O_CREAT;
-/** A sequence that follows the clock advances as if a ring had formed at this interval since `CLOCK_START_MS`. */
-const CLOCK_STEP_MS = 250;
-const CLOCK_START_MS = Date.UTC(2026, 0);
-/** A later time is ignored as wrong, because it would use up the numbers that are derived from the sequence. */
-const CLOCK_MAX_MS = Date.UTC(2090, 0);
 
 /**
  * The ring sequence on stable storage, so that a node never reuses one (spec totem 4.1): eight bytes in
@@ -50,9 +46,7 @@ export class RingIdFile {
   load(): number {
     const nowMs = Date.now();
     const stored = this.#readOrCreate();
-    if (!this.#mustGrow || nowMs >= CLOCK_MAX_MS) return stored;
-    const clockSteps = Math.floor((nowMs - CLOCK_START_MS) / CLOCK_STEP_MS);
-    return Math.max(stored, RING_SEQUENCE_STEP * clockSteps);
+    return this.#mustGrow ? Math.max(stored, RING_SEQUENCE_STEP * clockSteps(nowMs)) : stored;
   }
 
   #readOrCreate(): number {

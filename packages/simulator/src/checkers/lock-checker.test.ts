@@ -50,14 +50,14 @@ describe("LockChecker", () => {
     expect(check).toThrow(/a in ring 1\.4 is held by request 1 of process 1 .* and request 1 of process 2/);
   });
 
-  it("detects a holder without quorum, except during a ring change", () => {
+  it("detects a holder without a majority, except during a ring change", () => {
     const { nodes, ring, ask, grant, check } = cluster();
     grant(ask(1), 1n);
     nodes[0]!.totem = ring([1], 8);
     nodes[0]!.executive.synchronizing = true;
     check();
     nodes[0]!.executive.synchronizing = false;
-    expect(check).toThrow("a is held without quorum by request 1 of process 1");
+    expect(check).toThrow("a is held without a majority by request 1 of process 1");
   });
 
   it("detects a repeated or decreasing token", () => {

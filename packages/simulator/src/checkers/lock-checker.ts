@@ -29,8 +29,8 @@ export interface LockRequest {
 export const NOTIFICATION_MS = 5;
 
 /**
- * Checks what the lock service promises: leases that never overlap, one holder in a ring, none without quorum, tokens
- * that grow with each grant in the latest quorate ring, and grants in the order of the requests.
+ * Checks what the lock service promises: leases that never overlap, one holder in a ring, none without a majority,
+ * tokens that grow with each grant in the latest ring, and grants in the order of the requests.
  */
 export class LockChecker {
   grants = 0;
@@ -41,7 +41,7 @@ export class LockChecker {
   /** The highest token of each lock so far, and the ring in which it was granted. */
   readonly #highest = new Map<string, { readonly token: bigint; readonly ringId: RingId }>();
 
-  /** @param nodeCount quorum takes more than half of this; pass 1 if every partition is quorate, as with two_node */
+  /** @param nodeCount the number of nodes, whose ids begin at 1 and which have one vote each */
   constructor(
     readonly nodes: () => readonly LockNode[],
     readonly nodeCount: number,
@@ -62,8 +62,7 @@ export class LockChecker {
     for (const other of this.#waiting)
       if (other.process === request.process && other.name === name && other.order < request.order)
         throw new Violation("lock order", `${name}: ${describe(other)} is overtaken by ${describe(request)}`);
-    // Where every partition is quorate, no lease can exclude a second holder.
-    for (const other of this.nodeCount > 1 ? this.#held : [])
+    for (const other of this.#held)
       if (other.name === name && other.node.alive && other.lock?.held === true)
         throw new Violation(
           "lock lease",
@@ -75,12 +74,10 @@ export class LockChecker {
     if (this.#tokens.has(token)) throw new Violation("lock token", `${token} is granted a second time`);
     this.#tokens.add(token);
     const { ringId } = request.node.totem;
-    // A lease begins a moment after its grant. Between quorate halves, a token has no order unless its ring is known.
-    if (this.nodeCount === 1 && request.askedIn?.sequence !== ringId.sequence) return;
     const highest = this.#highest.get(name);
     if (highest === undefined || token > highest.token) this.#highest.set(name, { token, ringId });
     // A node that lags behind in an older ring is notified late, and will learn that the lock is lost.
-    else if (isBefore(highest.ringId, ringId) && this.#isLatest(request.node))
+    else if (highest.ringId.sequence <= ringId.sequence && this.#isLatest(request.node))
       throw new Violation("lock token", `${name}: ${token} for ${describe(request)} after ${highest.token}`);
   }
 
@@ -98,14 +95,14 @@ export class LockChecker {
     this.#waiting.delete(request);
   }
 
-  /** Returns the current faults: locks with two holders in one ring, and locks held without quorum. */
+  /** Returns the current faults: locks with two holders in one ring, and locks held without a majority. */
   faults(): ReadonlySet<string> {
     const faults = new Set<string>();
     const holders = new Map<string, LockRequest>();
     for (const request of this.#held) {
       const { node, name } = request;
       if (!isSettled(node)) continue;
-      if (!this.#isQuorate(node)) faults.add(`${name} is held without quorum by ${describe(request)}`);
+      if (!this.#hasMajority(node)) faults.add(`${name} is held without a majority by ${describe(request)}`);
       const { representative, sequence } = node.totem.ringId;
       const key = `${name} in ring ${representative}.${sequence}`;
       const other = holders.get(key);
@@ -126,15 +123,10 @@ export class LockChecker {
     return this.nodes().every((other) => !other.alive || other.totem.ringId.sequence <= sequence);
   }
 
-  #isQuorate({ totem }: LockNode): boolean {
-    return totem.members.length * 2 > this.nodeCount;
+  /** Node 1 breaks a tie. */
+  #hasMajority({ totem: { members } }: LockNode): boolean {
+    return members.length * 2 + Number(members.includes(1)) > this.nodeCount;
   }
-}
-
-/** Whether the grants of `one` are known in `other`. They are not if the rings are two quorate halves. */
-function isBefore(one: RingId, other: RingId): boolean {
-  if (one.sequence === other.sequence) return one.representative === other.representative;
-  return one.sequence < other.sequence;
 }
 
 function isSettled({ alive, paused, executive, totem }: LockNode): boolean {

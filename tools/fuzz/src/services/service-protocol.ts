@@ -199,16 +199,18 @@ function votequorumProtocol(): ServiceProtocol {
 }
 
 function lockServiceProtocol(): ServiceProtocol {
-  const { EVENT, MESSAGE, REQUEST, STATUS_ANSWER } = lockProtocol;
+  const { EVENT, MESSAGE, OBSTACLE, REQUEST, STATUS_ANSWER } = lockProtocol;
   return {
     responses: [
       bare(REQUEST.acquire.id),
       bare(REQUEST.release.id),
-      { id: STATUS_ANSWER.id, maxBytes: 40, read: STATUS_ANSWER.decode },
+      { id: STATUS_ANSWER.id, maxBytes: 16_384, read: OBSTACLE.statusAnswer.decode },
       bare(REQUEST.renew.id),
     ],
     messages: Object.values(MESSAGE).map(({ decode }) => decode),
-    readEvent: eventReader(Object.fromEntries(Object.values(EVENT).map(({ id, decode }) => [id, decode]))),
+    readEvent: eventReader(
+      Object.fromEntries([...Object.values(EVENT), OBSTACLE.event].map(({ id, decode }) => [id, decode])),
+    ),
   };
 }
 
