@@ -1,9 +1,11 @@
 import type { Cluster } from "@corosync/client";
-import { NotAppliedError, type ReplicatedMap } from "@corosync/replica";
+import type { ReplicatedMap } from "@corosync/replica";
 import { BOOLEAN, checkOptions, type OptionSchemas } from "@corosync/support";
 import session, { type SessionData } from "express-session";
 import * as v from "valibot";
+import { SessionWriter } from "./session-writer.ts";
 import { STORE_OPTIONS, type Store, StoreMap, type StoreOptions } from "./store-map.ts";
+import { generationOf, parseSession } from "./stored-session.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 /** The `Expires` attribute of a cookie has whole seconds. */
@@ -32,6 +34,12 @@ const OPTIONS: OptionSchemas<SessionStoreOptions> = {
 /** A Node-style callback of the session store. It receives either an error, or null and the result. */
 export type Callback<Result> = (error: unknown, result?: Result) => void;
 
+/** The stored session that an object stands for. */
+interface Origin {
+  readonly id: string;
+  readonly incarnation: string | undefined;
+}
+
 /**
  * A session store for express-session whose sessions are replicated to all instances of the cluster. Every read sees
  * the writes that any instance has completed. Create the store with `sessionStore`.
@@ -39,6 +47,9 @@ export type Callback<Result> = (error: unknown, result?: Result) => void;
 export class SessionStore extends session.Store implements Store {
   /** Sessions as JSON, which is what express-session expects a store to keep of them. */
   readonly #map: StoreMap<string>;
+  readonly #writer: SessionWriter;
+  /** The objects that were loaded from this store, and the sessions of requests that were saved to it. */
+  readonly #origins = new WeakMap<object, Origin>();
   readonly #ttlMs: number;
   readonly #touches: boolean;
 
@@ -49,20 +60,57 @@ export class SessionStore extends session.Store implements Store {
     this.#ttlMs = options.ttlMs ?? DAY_MS;
     this.#touches = !options.disableTouch;
     this.#map = new StoreMap(cluster, "express-session", options);
+    this.#writer = new SessionWriter(this.#map);
   }
 
   /** Reads a session. The callback's result is null if the session does not exist or has expired. */
   override get(id: string, callback: Callback<SessionData | null>): void {
     // Unlike `sync` and `get`, `read` never misses a session that a touch under way then keeps.
-    const reading = this.#map.request(async (map, limit) => sessionOf(map, id, await map.read(id, limit)));
+    const reading = this.#writer.afterWrites(id, async (map, remaining) => {
+      const text = await map.read(id, remaining());
+      return text === undefined ? null : this.#load(map, id, text);
+    });
     report(reading, callback);
   }
 
-  /** Saves a session. The session expires when its cookie does, or after `ttlMs` if the cookie has no expiry date. */
+  /** Turns loaded data into the session of a request. express-session calls this method. */
+  override createSession(
+    ...[request, data]: Parameters<session.Store["createSession"]>
+  ): ReturnType<session.Store["createSession"]> {
+    const created = super.createSession(request, data);
+    const origin = this.#origins.get(data);
+    if (origin !== undefined) this.#origins.set(created, origin);
+    return created;
+  }
+
+  /**
+   * Saves a session. The session expires when its cookie does, or after `ttlMs` if the cookie has no expiry date.
+   *
+   * If `data` was loaded from this store under the same id, and that session has since been destroyed or has expired,
+   * the call succeeds without saving anything. The same applies to a request's new session once it has been saved. Any
+   * other object creates the session if necessary.
+   */
   override set(id: string, data: SessionData, callback?: Callback<void>): void {
+    const originOf = () => {
+      const origin = this.#origins.get(data);
+      return origin?.id === id ? origin : undefined;
+    };
     const save = async () => {
-      const [text, ttlMs] = [JSON.stringify(data), this.#ttlOf(data)];
-      await this.#map.request((map, limit) => map.set(id, text, { ...limit, ttlMs }));
+      const known = originOf();
+      await this.#writer.save(id, {
+        json: JSON.stringify(data),
+        ttlMs: this.#ttlOf(data),
+        condition: known && `incarnation ${known.incarnation}`,
+        accepts: (stored) => {
+          // An earlier save of the same object may have finished since the call.
+          const origin = originOf();
+          return origin === undefined || (stored !== undefined && stored.incarnation === origin.incarnation);
+        },
+        saved: (incarnation) => {
+          const belongsToRequest = typeof (data as Partial<session.Session>).save === "function";
+          if (belongsToRequest && !this.#origins.has(data)) this.#origins.set(data, { id, incarnation });
+        },
+      });
     };
     report(save(), callback);
   }
@@ -72,21 +120,17 @@ export class SessionStore extends session.Store implements Store {
    * Otherwise the callback gets an error with the code `ENOENT`.
    */
   compareAndSet(id: string, generation: string, data: SessionData, callback?: Callback<void>): void {
-    const save = this.#map.request(async (map, limit) => {
-      const [text, ttlMs] = [JSON.stringify(data), this.#ttlOf(data)];
-      for (const endMs = performance.now() + limit.waitMs!; performance.now() < endMs;) {
-        const stored = await map.read(id, limit);
-        if (stored === undefined || generationOf(id, stored) !== generation)
-          throw Object.assign(new Error("The session has been destroyed or regenerated."), {
-            code: "ENOENT",
-          });
-        if (await map.compareAndSet(id, stored, text, { ...limit, ttlMs })) return;
-        // Another write has intervened. A save that keeps the generation counts as made just before that write.
-        if (generationOf(id, text) === generation) return;
-      }
-      throw new NotAppliedError("compareAndSet", "Other requests kept saving the session for all of waitMs.");
-    });
-    report(save, callback);
+    const save = async () => {
+      const isSaved = await this.#writer.save(id, {
+        json: JSON.stringify(data),
+        ttlMs: this.#ttlOf(data),
+        condition: generationOf(id, data) === generation ? `generation ${generation}` : undefined,
+        accepts: (stored) => stored !== undefined && generationOf(id, stored.data) === generation,
+      });
+      if (!isSaved)
+        throw Object.assign(new Error("The session has been destroyed or regenerated."), { code: "ENOENT" });
+    };
+    report(save(), callback);
   }
 
   /**
@@ -95,41 +139,44 @@ export class SessionStore extends session.Store implements Store {
    */
   override touch(id: string, data: SessionData, callback?: Callback<void>): void {
     const touch = async () => {
-      if (this.#touches) await this.#map.request((map, limit) => map.touch(id, this.#ttlOf(data), limit));
+      if (this.#touches)
+        await this.#writer.afterWrites(id, (map, remaining) => map.touch(id, this.#ttlOf(data), remaining()));
     };
     report(touch(), callback);
   }
 
-  /** Deletes a session. */
+  /** Deletes a session. Requests that are still running cannot save the session again. */
   override destroy(id: string, callback?: Callback<void>): void {
-    report(
-      this.#map.request(async (map, limit) => void (await map.delete(id, limit))),
-      callback,
-    );
+    report(this.#writer.destroy(id), callback);
   }
 
   /** Reads all sessions. The callback's result is an object that maps each session id to its session. */
   override all(callback: Callback<Record<string, SessionData>>): void {
-    const reading = this.#map.read((map) =>
-      Object.fromEntries(Array.from(map, ([id, text]) => [id, sessionOf(map, id, text)!])),
-    );
+    const reading = this.#writer.afterWrites(null, async (map, remaining) => {
+      await map.sync(remaining());
+      return Object.fromEntries(Array.from(map, ([id, text]) => [id, this.#load(map, id, text)]));
+    });
     report(reading, callback);
   }
 
   /** Counts the sessions. */
   override length(callback: Callback<number>): void {
-    report(
-      this.#map.read((map) => map.size),
-      callback,
-    );
+    const counting = this.#writer.afterWrites(null, async (map, remaining) => {
+      await map.sync(remaining());
+      return map.size;
+    });
+    report(counting, callback);
   }
 
-  /** Deletes all sessions. */
+  /** Deletes all sessions. A session that is created before the callback is called may be deleted too. */
   override clear(callback?: Callback<void>): void {
-    report(
-      this.#map.request(async (map, limit) => void (await map.clear(limit))),
-      callback,
-    );
+    const clearing = this.#writer.afterWrites(null, async (map, remaining) => {
+      const limit = remaining();
+      await map.clear(limit);
+      // The map deletes in batches, and keeps the sessions that requests have saved between the batches.
+      await Promise.all(map.keys().map((id) => map.delete(id, limit)));
+    });
+    report(clearing, callback);
   }
 
   /**
@@ -149,6 +196,13 @@ export class SessionStore extends session.Store implements Store {
     return this.#map.close();
   }
 
+  #load(map: ReplicatedMap<string>, id: string, text: string): SessionData {
+    const { data, incarnation } = parseSession(text);
+    correctExpiry(map, id, data);
+    this.#origins.set(data, { id, incarnation });
+    return data;
+  }
+
   #ttlOf({ cookie }: SessionData): number {
     // A session that was read with `get` has the date as a string.
     const expiresMs = new Date(cookie?.expires || Number.NaN).getTime();
@@ -161,20 +215,14 @@ export class SessionStore extends session.Store implements Store {
  * The date in a stored cookie is that of the last save, by the clock of the instance that made it. After a touch or on
  * another clock it may be in the past, and saving the session again would end it. So it is set from the entry's expiry.
  */
-function sessionOf(map: ReplicatedMap<string>, id: string, text: string | undefined): SessionData | null {
-  if (text === undefined) return null;
-  const data = JSON.parse(text);
-  const entry = data.cookie?.expires ? map.getEntry(id) : undefined;
-  if (entry === undefined) return data;
+function correctExpiry(map: ReplicatedMap<string>, id: string, data: SessionData): void {
+  const cookie = data.cookie as unknown as { expires?: string | null } | undefined;
+  if (!cookie?.expires) return;
+  const entry = map.getEntry(id);
+  if (entry === undefined) return;
   const expiresMs = Date.now() + entry.expiresAtMs! - map.replicated.timeMs;
-  if (Math.abs(expiresMs - Date.parse(data.cookie.expires)) > COOKIE_RESOLUTION_MS)
-    data.cookie.expires = new Date(expiresMs).toISOString();
-  return data;
-}
-
-/** `@fastify/session` changes a session's generation when it regenerates the session under the same id. */
-function generationOf(id: string, text: string): string {
-  return JSON.parse(text).__fastifySessionMetadata?.generation ?? id;
+  if (Math.abs(expiresMs - Date.parse(cookie.expires)) > COOKIE_RESOLUTION_MS)
+    cookie.expires = new Date(expiresMs).toISOString();
 }
 
 /** Calls back outside the promise, so that an exception of the callback is an ordinary uncaught one. */

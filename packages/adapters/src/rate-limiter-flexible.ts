@@ -1,5 +1,5 @@
 import type { Cluster } from "@corosync/client";
-import { NotAppliedError, type ReplicatedMap } from "@corosync/replica";
+import { NotAppliedError, type ReplicatedMap, StoreFullError } from "@corosync/replica";
 import { BOOLEAN, checkOptions, NOT_NEGATIVE, type OptionSchemas, STRING } from "@corosync/support";
 import limiters, {
   type IRateLimiterStoreOptions,
@@ -7,6 +7,7 @@ import limiters, {
   type RateLimiterStoreAbstract,
 } from "rate-limiter-flexible";
 import * as v from "valibot";
+import { CounterQuota, storedKey } from "./counter-quota.ts";
 import { STORE_OPTIONS, type Store, StoreMap, type StoreOptions } from "./store-map.ts";
 
 /**
@@ -18,10 +19,23 @@ export interface RateLimiterOptions
     Omit<
       IRateLimiterStoreOptions,
       "storeClient" | "storeType" | "dbName" | "tableName" | "tableCreated" | "blockOnConsumed"
-    > {}
+    > {
+  /**
+   * This limiter refuses a new key with a `StoreFullError` while the limiters of this program have this many counters
+   * in total. Defaults to one counter for each 2 KiB of the store's limit, which is 524,288 counters for 1 GiB. That
+   * many counters take less than a quarter of the store.
+   */
+  readonly maxCounters?: number;
+  /**
+   * If true, the counters are a cache, and `maxCounters` does not apply. When the store is full, the least recently
+   * changed counters are evicted, which unblocks their keys. Defaults to false.
+   */
+  readonly evict?: boolean;
+}
 
 const OPTIONS: OptionSchemas<RateLimiterOptions> = {
   ...STORE_OPTIONS,
+  maxCounters: v.message(v.pipe(v.number(), v.safeInteger(), v.minValue(1)), "a positive integer"),
   keyPrefix: STRING,
   points: v.number("a number"),
   duration: NOT_NEGATIVE,
@@ -45,19 +59,37 @@ interface Counter {
   readonly ttlMs: number;
 }
 
+/** The method through which the base class passes a failed call to the insurance limiter. */
+interface Insured {
+  _handleError(
+    error: unknown,
+    method: string,
+    resolve: (result: unknown) => void,
+    reject: (reason: unknown) => void,
+    parameters: [key: string, ...unknown[]],
+  ): void;
+}
+
 /** The package declares the base class of its stores, but exports only classes that extend it. */
-const StoreLimiter: typeof RateLimiterStoreAbstract = Object.getPrototypeOf(limiters.RateLimiterMemcache);
+const StoreLimiter: new (options: IRateLimiterStoreOptions) => RateLimiterStoreAbstract & Insured =
+  Object.getPrototypeOf(limiters.RateLimiterMemcache);
 
 /** Implements the four methods that rate-limiter-flexible asks of a store. */
 class ClusterRateLimiter extends StoreLimiter implements Store {
   readonly #map: StoreMap<number>;
   readonly #isInsured: boolean;
+  /** Null if the counters are a cache, which gives way to other data. */
+  readonly #quota: CounterQuota | null;
+  readonly #maxCounters: number | undefined;
 
   constructor(cluster: Cluster, options: RateLimiterOptions) {
     checkOptions(options, OPTIONS);
     super({ ...options, storeClient: cluster });
-    // Any visitor can add counters, which must not take the room of sessions.
-    this.#map = new StoreMap(cluster, "rate-limiter-flexible", { ...options, evict: options.evict ?? true });
+    // An explicit false also turns an existing cache into an ordinary map.
+    const { evict = false } = options;
+    this.#map = new StoreMap(cluster, "rate-limiter-flexible", { ...options, evict });
+    this.#quota = evict ? null : CounterQuota.of(cluster);
+    this.#maxCounters = options.maxCounters;
     this.#isInsured = options.insuranceLimiter !== undefined;
   }
 
@@ -70,25 +102,49 @@ class ClusterRateLimiter extends StoreLimiter implements Store {
   }
 
   /** Adds points to a key, or replaces them and the expiry time. A duration of 0 means for ever. */
-  async _upsert(key: string, given: number | string, durationMs: number, replaces = false): Promise<Counter> {
+  async _upsert(
+    name: string,
+    given: number | string,
+    durationMs: number,
+    replaces = false,
+  ): Promise<Counter> {
     const points = numberOf(given);
     const ttlMs = durationMs > 0 ? durationMs : null;
-    return await this.#available().request(async (map, limit) => {
-      if (!replaces) {
-        const sum = await map.increment(key, points, { ...limit, ttlMs });
-        return { points: sum, ttlMs: counterOf(map, key)?.ttlMs ?? 0 };
-      }
-      await map.set(key, points, { ...limit, ttlMs });
-      return { points, ttlMs: ttlMs ?? -1 };
+    return await this.#available().request((map, limit) => {
+      const key = storedKey(map, name);
+      const write = async () => {
+        if (!replaces) {
+          const sum = await map.increment(key, points, { ...limit, ttlMs });
+          return { points: sum, ttlMs: counterOf(map, key)?.ttlMs ?? 0 };
+        }
+        await map.set(key, points, { ...limit, ttlMs });
+        return { points, ttlMs: ttlMs ?? -1 };
+      };
+      return this.#quota?.admit(map, key, this.#maxCounters, limit, write) ?? write();
     });
   }
 
-  async _get(key: string): Promise<Counter | null> {
-    return await this.#available().read((map) => counterOf(map, key));
+  async _get(name: string): Promise<Counter | null> {
+    return await this.#available().read((map) => counterOf(map, storedKey(map, name)));
   }
 
-  async _delete(key: string): Promise<boolean> {
-    return await this.#available().request((map, limit) => map.delete(key, limit));
+  async _delete(name: string): Promise<boolean> {
+    return await this.#available().request((map, limit) => map.delete(storedKey(map, name), limit));
+  }
+
+  /**
+   * Keeps a full store from letting requests pass. The insurance limiter is not asked, because it does not know the
+   * counts. A key without remaining points gets its usual refusal, even if the store has no room for the higher count.
+   */
+  override _handleError(...call: Parameters<Insured["_handleError"]>): void {
+    const [error, method, , reject, [key]] = call;
+    if (!(error instanceof StoreFullError)) super._handleError(...call);
+    else if (method !== "consume") reject(error);
+    else
+      this.get(key).then(
+        (result) => reject(result?.remainingPoints === 0 ? result : error),
+        () => reject(error),
+      );
   }
 
   _getRateLimiterRes(
@@ -131,8 +187,9 @@ function counterOf(map: ReplicatedMap<number>, key: string): Counter | null {
 
 /**
  * Opens a rate-limiter-flexible limiter that keeps one exact count per key across all instances of the cluster.
- * Resolves without waiting for the other instances; each request waits for a majority instead. When the cluster's store
- * is full, the least recently changed counters are evicted, unless the option `evict` is false.
+ * Resolves without waiting for the other instances; each request waits for a majority instead. A counter is kept until
+ * its time is up. A request that cannot be counted, because the store is full or `maxCounters` is reached, fails with a
+ * `StoreFullError`.
  * @throws TypeError, or an Error from rate-limiter-flexible, if an option is invalid
  * @example
  * ```ts

@@ -1,3 +1,5 @@
+import type { Cluster } from "@corosync/client";
+import { replicatedMap, StoreFullError } from "@corosync/replica";
 import type { SessionData } from "express-session";
 import type { Callback, SessionStore } from "../src/express-session.ts";
 
@@ -31,4 +33,17 @@ export function promised(store: SessionStore) {
     length: () => call<number>((done) => store.length(done)),
     clear: () => call<void>((done) => store.clear(done)),
   };
+}
+
+/** Fills a small store until not even the smallest entry fits. Returns the map that has the added entries. */
+export async function fill(cluster: Cluster) {
+  const map = await replicatedMap<string>(cluster, "filler");
+  let count = 0;
+  for (const length of [100_000, 20_000, 4000, 300, 0])
+    try {
+      for (;;) await map.set(`${count++}`, "x".repeat(length));
+    } catch (error) {
+      if (!(error instanceof StoreFullError)) throw error;
+    }
+  return map;
 }

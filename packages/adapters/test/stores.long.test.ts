@@ -125,16 +125,6 @@ describe("opening and closing", () => {
     await expect(filling).rejects.toThrow(StoreFullError);
   });
 
-  it("the counters of a rate limiter give way to sessions", async ({ expect }) => {
-    await using cluster = await openTestCluster(1);
-    const node = cluster.nodes[0]!;
-    const limiter = await rateLimiter(node, { ...LIMIT, maxStoreBytes: 2 ** 20 });
-    for (let i = 0; i < 100; i++) await limiter.consume(`${i}`.padEnd(20_000));
-    await promised(await sessionStore(node)).set("a", sessionOf("x".repeat(100_000)));
-    expect(await limiter.get("0".padEnd(20_000))).toBeNull();
-    expect(await limiter.get("99".padEnd(20_000))).toMatchObject({ consumedPoints: 1 });
-  });
-
   it("unknown options are refused at once", async ({ expect }) => {
     await using cluster = await openTestCluster(1);
     for (const open of [keyvStore, sessionStore, rateLimiter, socketIoAdapter])
@@ -157,6 +147,7 @@ describe("opening and closing", () => {
     await expect(rateLimiter(node, { ...LIMIT, blockDuration: "1" as never })).rejects.toThrow(
       "blockDuration must be",
     );
+    await expect(rateLimiter(node, { ...LIMIT, maxCounters: 0 })).rejects.toThrow("maxCounters must be");
   });
 });
 
