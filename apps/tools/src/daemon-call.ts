@@ -1,4 +1,5 @@
 import { CsError } from "@corosync/client";
+import { UntrustedServerError } from "@corosync/ipc/internal";
 import { ToolFailure } from "./tool-failure.ts";
 
 /**
@@ -14,7 +15,9 @@ export async function attempt<T>(
     return await ask();
   } catch (error) {
     if (!(error instanceof CsError)) throw error;
-    throw new ToolFailure(message(error), error.code, exitCode(error));
+    // The tool's own message would blame a stopped daemon, or this user's rights.
+    const text = error instanceof UntrustedServerError ? `Cannot ${error.message}` : message(error);
+    throw new ToolFailure(text, error.code, exitCode(error));
   }
 }
 

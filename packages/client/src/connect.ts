@@ -208,7 +208,8 @@ const SERVICE = expecting(
  * @throws CsError with one of these codes:
  * - CS_ERR_LIBRARY: no daemon is running, and `reconnect` or `waitUntilReady` is false.
  * - CS_ERR_NOT_EXIST: the socket directory contains no socket, and `reconnect` or `waitUntilReady` is false.
- * - CS_ERR_ACCESS: this user may not connect.
+ * - CS_ERR_ACCESS: this user may not connect. Or the daemon uses the standard socket names, and runs as neither root,
+ *   nor this user, nor the user whose id is in the environment variable COROSYNC_SERVER_UID.
  * - CS_ERR_TRY_AGAIN: the daemon is not ready yet, and `waitUntilReady` is false.
  * @throws the signal's reason if `options.signal` aborts
  */

@@ -15,3 +15,4 @@ export { connectPort, type PortServer, servePorts } from "./transports/port/port
 export { defaultSocketDirectory } from "./transports/stream/address.ts";
 export { START_THE_DAEMON } from "./transports/stream/connect.ts";
 export { isAddressServed } from "./transports/stream/open-socket.ts";
+export { UntrustedServerError } from "./transports/stream/trusted-users.ts";

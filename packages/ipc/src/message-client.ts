@@ -3,6 +3,7 @@ import {
   abortable,
   checkOptions,
   FUNCTION,
+  NOT_NEGATIVE,
   OBJECT,
   type OptionSchemas,
   POSITIVE,
@@ -62,14 +63,16 @@ const OPTIONS: OptionSchemas<MessageClientOptions> = {
   maxMessageBytes: POSITIVE,
   limits: OBJECT,
   startAdvice: STRING,
+  serverUid: NOT_NEGATIVE,
 };
 const REQUEST_OPTIONS = { signal: SIGNAL };
 
 /**
  * Connects to the service that is listening on this machine under the name `service`. If `options.signal` aborts, the
  * promise rejects with the signal's reason.
- * @throws CsError with the server's error code if the server refuses the connection, CS_ERR_LIBRARY if no server is
- *   listening, or CS_ERR_NOT_EXIST if `socketDirectory` has no socket of that name
+ * @throws CsError with the server's error code if the server refuses the connection, CS_ERR_ACCESS if the server runs
+ *   as an untrusted user (see `serverUid`), CS_ERR_LIBRARY if no server is listening, or
+ *   CS_ERR_NOT_EXIST if `socketDirectory` has no socket of that name
  * @throws RangeError if the service name is invalid
  * @example
  * ```ts

@@ -29,6 +29,8 @@ import {
 import type { TransportLog } from "./server/transport-log.ts";
 import { serviceAddress } from "./transports/stream/address.ts";
 import { type ListenStreamOptions, listenStream } from "./transports/stream/listen.ts";
+import { kernelCredentials } from "./transports/stream/peer-credentials.ts";
+import { isRootOrSelf, userNamespace } from "./transports/stream/trusted-users.ts";
 
 const EMPTY = new Uint8Array(0);
 
@@ -52,7 +54,8 @@ export interface MessageServerOptions
   readonly socketDirectory?: string;
   /**
    * Called to decide whether a client may connect. Returns "CS_OK" to accept the client, or the error with which to
-   * refuse it. By default, every local user may connect.
+   * refuse it. By default, only root and the server's own user may connect to an abstract socket name. With
+   * `socketDirectory`, the default admits every user who can enter that directory.
    * @param credentials the client's process, user and group, or null if the client could not be identified
    */
   readonly accept?: (credentials: PeerCredentials | null) => "CS_OK" | "CS_ERR_ACCESS" | "CS_ERR_TRY_AGAIN";
@@ -110,15 +113,29 @@ const OPTIONS: OptionSchemas<MessageServerOptions> = {
 export async function listen(service: string, options: MessageServerOptions): Promise<MessageServer> {
   checkOptions(options, OPTIONS, ["request"]);
   const log: TransportLog = options.log ?? ((_level, text) => process.emitWarning(text));
-  const handler = new RequestDispatcher(options, log, () => server.resume());
+  const isUnguarded = options.socketDirectory === undefined && options.accept === undefined;
+  const settings = isUnguarded ? forRootAndOwnUser(options) : options;
+  const handler = new RequestDispatcher(settings, log, () => server.resume());
   const address = serviceAddress(service, options.socketDirectory);
-  const server = await listenStream({ ...options, service, address, handler, log });
+  const server = await listenStream({ ...settings, service, address, handler, log });
   return {
     get clients() {
       return [...handler.sessions.values()].map(({ client }) => client);
     },
     close: () => server.close(),
     [Symbol.asyncDispose]: () => server.close(),
+  };
+}
+
+/** Adds the default admission rule of an abstract socket name, which no file permission protects. */
+function forRootAndOwnUser(options: MessageServerOptions): MessageServerOptions {
+  const namespace = userNamespace();
+  // The kernel also identifies a client that cannot give a proof, as in a container with its own /dev/shm.
+  const { getPeerCredentials = kernelCredentials() } = options;
+  return {
+    ...options,
+    getPeerCredentials,
+    accept: (client) => (client !== null && isRootOrSelf(client.uid, namespace) ? "CS_OK" : "CS_ERR_ACCESS"),
   };
 }
 

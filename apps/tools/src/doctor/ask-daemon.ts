@@ -3,6 +3,7 @@ import { type Cluster, CsError, connect } from "@corosync/client";
 import { completeStatus, parseMembershipRecord, readMaps } from "@corosync/client/internal";
 import { type NodeStatus, parseNodeStatus, STATUS_KEYS, statusFromMaps } from "@corosync/cmap/internal";
 import { nodeKey } from "@corosync/icmap";
+import { UntrustedServerError } from "@corosync/ipc/internal";
 import type { DaemonProcess } from "./daemon-process.ts";
 import type { DaemonEvidence, Echoes, NodeHistory, NodeReport } from "./evidence.ts";
 import { measureMessages, median } from "./message-wait.ts";
@@ -167,6 +168,8 @@ function unanswered(
   wasConnected: boolean,
   error: CsError | null,
 ): DaemonEvidence {
+  if (error instanceof UntrustedServerError)
+    return { state: "refuses", reason: error.message, isUntrusted: true };
   if (error?.code === "CS_ERR_ACCESS") return { state: "refuses", reason: error.message };
   // A daemon that breaks the connection has exited.
   if (error !== null && (process === null || (wasConnected && error.code === "CS_ERR_LIBRARY")))

@@ -36,6 +36,15 @@ const WITHHOLDING: readonly CauseName[] = ["wait-for-all", "quorum-not-lowered"]
  */
 export function diagnose(evidence: Evidence): Diagnosis {
   const { daemon } = evidence;
+  if (daemon.state === "refuses" && daemon.isUntrusted) {
+    const cause = problem(
+      "access-refused",
+      "A process of another user is listening on the daemon's sockets.",
+      [daemon.reason],
+      here("sudo ss -xlp | grep @cmap"),
+    );
+    return { verdict: "unknown", symptoms: [], causes: [cause], unknown: evidence.unknown };
+  }
   if (daemon.state === "refuses") {
     const cause = problem(
       "access-refused",

@@ -132,8 +132,8 @@ export interface HostInterface extends NetworkInterface {
 export type DaemonEvidence =
   /** There is no corosync process, and nothing answers. */
   | { readonly state: "absent"; readonly reason: string; readonly exits: readonly RunEnd[] }
-  /** The daemon runs but denies this user access. */
-  | { readonly state: "refuses"; readonly reason: string }
+  /** The daemon runs but denies this user access. With `isUntrusted`, it is the doctor that refuses the daemon's user. */
+  | { readonly state: "refuses"; readonly reason: string; readonly isUntrusted?: true }
   /** The daemon runs but does not answer. `stopped` is true if its process is suspended. */
   | { readonly state: "silent"; readonly pid: number | null; readonly stopped: boolean }
   | ({ readonly state: "answers" } & DaemonAnswers);

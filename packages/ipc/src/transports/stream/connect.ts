@@ -10,11 +10,13 @@ import { DEFAULT_SERVER_LIMITS } from "../../server/limits.ts";
 import { LibqbClientChannel } from "../libqb/client-channel.ts";
 import { openRingBuffers } from "../libqb/client-files.ts";
 import { clientLoop } from "../node-loop.ts";
-import { describeAddress } from "./address.ts";
+import { describeAddress, isAbstract } from "./address.ts";
 import { canProveIdentity, shmIdentityProof } from "./identity.ts";
 import { connectSocket } from "./open-socket.ts";
+import { kernelCredentials } from "./peer-credentials.ts";
 import { SocketChannel } from "./socket-channel.ts";
-import { onCloseWhilePaused } from "./socket-descriptor.ts";
+import { onCloseWhilePaused, socketPeer } from "./socket-descriptor.ts";
+import { defaultServerUid, isTrustedServer, UntrustedServerError, userNamespace } from "./trusted-users.ts";
 
 /** The `startAdvice` for the services of Corosync. */
 export const START_THE_DAEMON =
@@ -34,6 +36,12 @@ export interface ConnectStreamOptions {
    * server.
    */
   readonly startAdvice?: string;
+  /**
+   * A further user that the server may run as. Any local user can listen on an abstract socket name, so the client
+   * refuses a server there that runs as neither root nor the client's own user. Defaults to the environment variable
+   * `COROSYNC_SERVER_UID`. The server of a socket file is not checked.
+   */
+  readonly serverUid?: number;
   readonly signal?: AbortSignal;
   /** The maximum message length that the client requests, in bytes. The server may allow less. Defaults to 1 MiB. */
   readonly maxMessageBytes?: number;
@@ -45,17 +53,24 @@ export interface ConnectStreamOptions {
  * `connect`, the caller reads and writes whole messages, including their headers. If `options.signal` aborts, the
  * promise rejects with the signal's reason.
  * @throws CsError with CS_ERR_LIBRARY if no server is listening, or with a code such as CS_ERR_ACCESS or
- *   CS_ERR_TRY_AGAIN if the server refuses the client (spec ipc 7.6)
+ *   CS_ERR_TRY_AGAIN if the server refuses the client (spec ipc 7.6). The code is also CS_ERR_ACCESS if the server
+ *   runs as a user that the client does not trust; see `serverUid`.
  */
 export async function connectStream(options: ConnectStreamOptions): Promise<ClientConnection> {
   const { address, signal } = options;
   const operation = options.operation ?? `connect to ${describeAddress(address)}`;
   signal?.throwIfAborted();
+  const serverUid = isAbstract(address) ? (options.serverUid ?? defaultServerUid(operation)) : undefined;
   // A unix socket connects or fails at once, so only the handshake needs to be abortable.
   const socket = await connectSocket(address).catch((error: Error) => {
     signal?.throwIfAborted();
     throw connectError(error, operation, describeAddress(address), options.startAdvice);
   });
+  const server = isAbstract(address) ? socketPeer(socket, kernelCredentials()) : null;
+  if (server !== null && !isTrustedServer(server.uid, serverUid, userNamespace())) {
+    socket.destroy();
+    throw new UntrustedServerError(operation, describeAddress(address), server.uid);
+  }
   if (signal?.aborted) socket.destroy();
   signal?.throwIfAborted();
   return new Promise((resolve, reject) => {

@@ -17,7 +17,7 @@ export function socketPeer(socket: Socket, ask: GetPeerCredentials | null): Peer
   try {
     return ask(descriptor);
   } catch {
-    // The client is then asked to prove its identity.
+    // A client is then asked to prove its identity.
     return null;
   }
 }
