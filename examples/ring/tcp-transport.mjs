@@ -11,10 +11,9 @@ const IDLE_TIMEOUT_MS = 5000;
 /** @type {(port: number) => import("@corosync/totem").OpenTransport} */
 export const tcp =
   (port) =>
-  async ({ nodeId, members, checkUnprotected }) => {
+  async ({ nodeId, members }) => {
     const addressOf = (id) => members.find((member) => member.nodeId === id)?.addresses[0];
     const localAddress = addressOf(nodeId);
-    checkUnprotected?.([localAddress]);
     const outgoing = new Map();
     const sockets = new Set();
     let blocked = [];

@@ -111,6 +111,20 @@ export interface PeerOptions {
  * call while the node is starting.
  */
 export interface OpenClusterOptions extends NodeOptions {
+  /**
+   * The shared secret with which packets are encrypted and authenticated, as in `createRing` of `@corosync/totem`: at
+   * least 32 random characters, the same on all nodes. To change the secret, restart the nodes one at a time with
+   * `[new, old]`, and then again with only `new`.
+   *
+   * The secret is required unless all addresses are loopback addresses, `insecure` is set, or the transport protects
+   * its packets itself. Daemons cannot use a secret; to share their ring, give the transport an `envelope` instead.
+   */
+  readonly secret?: string | readonly string[] | undefined;
+  /**
+   * If true, the node may send clear text to other machines. Anyone who can reach its port can then read and change all
+   * data. Defaults to false.
+   */
+  readonly insecure?: boolean;
   readonly signal?: AbortSignal;
 }
 
@@ -160,6 +174,8 @@ const WITH_MEMBERS: OptionSchemas<OpenClusterOptions> = {
   ),
   transport: v.function("a transport, such as udpu()"),
   ringIdDirectory: STRING,
+  secret: CHECKED_LATER,
+  insecure: BOOLEAN,
   ...OF_ANY_NODE,
 };
 
@@ -304,8 +320,12 @@ async function openInThisThread(
 ): Promise<EmbeddedCluster> {
   // Imported on demand, so that a program whose node has its own thread does not load the engine in both threads.
   const { startNode } = await import("./start-node.ts");
-  const { warnWhileAlone } = await import("@corosync/totem/internal");
-  const { node, leave, open } = await startNode(options, overrides);
+  const { protectedTransport, warnWhileAlone, wrongSecretWarner } = await import("@corosync/totem/internal");
+  const transport = protectedTransport(
+    options,
+    wrongSecretWarner(() => options.members),
+  );
+  const { node, leave, open } = await startNode({ ...options, transport }, overrides);
   const { signal } = options;
   const { failureTimeoutMs, tokenTimeoutMs } = node.ringConfig;
   const silenceLimitMs = failureTimeoutMs > 0 ? failureTimeoutMs : tokenTimeoutMs;

@@ -4,8 +4,7 @@ import { join } from "node:path";
 import { createMemoryNetwork } from "@corosync/totem";
 import { pino } from "pino";
 import { onTestFinished } from "vitest";
-import { openCluster } from "../src/index.ts";
-import type { startNode } from "../src/start-node.ts";
+import { type OpenClusterOptions, openCluster } from "../src/index.ts";
 
 /** It is removed after the test. */
 export function temporaryDirectory(): string {
@@ -24,7 +23,7 @@ export function memoryRing(count: number) {
   };
   const logger = pino({ level: "error" }, { write: (line) => errors.push(JSON.parse(line).msg) });
   /** The node is closed after the test, and what it logs as an error goes to `errors`. */
-  const open = async (nodeId: number, changes: Partial<Parameters<typeof startNode>[0]> = {}) => {
+  const open = async (nodeId: number, changes: Partial<OpenClusterOptions> = {}) => {
     const cluster = await openCluster({ ...options, nodeId, logger, ...changes });
     onTestFinished(() => cluster.close());
     return cluster;

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "@corosync/lab-process";
-import type { OpenTransport } from "@corosync/totem";
+import { type OpenTransport, udpu } from "@corosync/totem";
 import { pino } from "pino";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { memoryRing } from "./memory-ring.ts";
@@ -24,6 +24,25 @@ it("delivers a group's messages from one program to another", async () => {
       expect(new TextDecoder().decode(event.data)).toBe("hello");
       break;
     }
+});
+
+it("refuses to send clear text to other machines, unless insecure is set", async () => {
+  // No machine has this address, so a node that gets as far as its sockets fails in another way.
+  const exposed = { members: [{ nodeId: 1, addresses: ["192.0.2.1"] }], transport: udpu({ port: 5405 }) };
+  await expect(ring.open(1, exposed)).rejects.toThrow(/^secret: is missing.* 192\.0\.2\.1 /);
+  await expect(ring.open(1, { ...exposed, insecure: true })).rejects.toThrow("EADDRNOTAVAIL");
+  await expect(ring.open(1, { secret: undefined })).rejects.toThrow("is its environment variable set?");
+  await ring.open(1, { members: exposed.members });
+});
+
+it("gives the transport an envelope for the secret", async () => {
+  const overheads: (number | undefined)[] = [];
+  const transport: OpenTransport = (input) => {
+    overheads.push(input.envelope?.("corosync2").overheadBytes);
+    return ring.options.transport(input);
+  };
+  await ring.open(1, { transport, secret: "s".repeat(32) });
+  expect(overheads).toEqual([expect.any(Number)]);
 });
 
 it.each(["group", "cluster"] as const)("sends the waiting messages when the %s is closed", async (closed) => {

@@ -2,9 +2,10 @@
 export type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 export { warnWhileAlone } from "./create-ring/alone-warning.ts";
 export { LOGGER } from "./create-ring/option-schemas.ts";
+export { protectedTransport } from "./create-ring/protected-transport.ts";
 export { ringConfig } from "./create-ring/ring-settings.ts";
 export { withScaledWindow } from "./create-ring/scaled-window.ts";
-export { warningOfUnlisted } from "./create-ring/sender-warnings.ts";
+export { warningOfUnlisted, wrongSecretWarner } from "./create-ring/sender-warnings.ts";
 export { takeUnstartedRing, type UnstartedRing } from "./create-ring/unstarted-ring.ts";
 export { type EventLoop, SYSTEM_LOOP } from "./driver/event-loop.ts";
 export type { RingIdStore } from "./driver/ring-id-pause.ts";

@@ -1,7 +1,14 @@
 import { CRYPTO_LIBRARIES } from "@corosync/crypto/internal";
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { createRing, knet, type OpenTransport, udpu } from "../src/index.ts";
+import {
+  createMemoryNetwork,
+  createRing,
+  knet,
+  type Member,
+  type OpenTransport,
+  udpu,
+} from "../src/index.ts";
 import { envelope, freePort, LONG_TIMEOUTS, openTransport } from "./socket-ring.ts";
 
 const SECRET = "s".repeat(32);
@@ -108,6 +115,53 @@ describe("createRing without a secret", () => {
     ["an envelope", { transport: udpu({ port: 5405, envelope: envelope(1) }) }],
   ])("accepts that address with %s", async (_name, options) => {
     await expect(createRing({ nodeId: 1, members: exposed, ...options })).rejects.toThrow("EADDRNOTAVAIL");
+  });
+
+  /** A transport that ignores the ring's checks. Its packets stay in memory. */
+  const custom = (): OpenTransport => {
+    const { transport } = createMemoryNetwork();
+    return ({ nodeId, members, config, log }) => transport({ nodeId, members, config, log });
+  };
+  const listOf = (...addresses: (string | null)[][]) =>
+    addresses.map((addresses, index) => ({ nodeId: index + 1, addresses }));
+
+  it.each([
+    ["its own address", listOf(["192.0.2.1"])],
+    ["another member's address", listOf(["127.0.0.1"], ["192.0.2.2"])],
+    ["a second link", listOf(["127.0.0.1", "2001:db8::1"])],
+    ["a host name", listOf(["127.example.com"])],
+    ["no address at all", listOf([])],
+  ])("refuses a custom transport, and closes it, with %s", async (_name, members) => {
+    const transport = custom();
+    await expect(createRing({ nodeId: 1, members, transport })).rejects.toThrow(
+      /^secret: is missing.*declareProtected/,
+    );
+    await using ring = await createRing({ nodeId: 1, members, transport, insecure: true });
+    expect(ring.members).toEqual([1]);
+  });
+
+  it("accepts a custom transport on loopback, and any address if it declares itself protected", async () => {
+    const loopback = listOf(["127.0.0.1"], ["0::1"], ["::ffff:127.0.0.3"], ["localhost"], [null]);
+    await using local = await createRing({ nodeId: 1, members: loopback, transport: custom() });
+    const transport: OpenTransport = (input) => {
+      input.declareProtected?.();
+      return custom()(input);
+    };
+    await using own = await createRing({ nodeId: 1, members: exposed, transport });
+    await own.setMemberList(listOf(["192.0.2.1"], ["192.0.2.2"]));
+    expect([local.members, own.members]).toEqual([[1], [1]]);
+  });
+
+  it("refuses to add an address other than loopback, and keeps the former list", async () => {
+    const open = custom();
+    const lists: (readonly Member[])[] = [];
+    const transport: OpenTransport = async (input) =>
+      Object.assign(await open(input), { setMemberList: async (list: Member[]) => void lists.push(list) });
+    await using ring = await createRing({ nodeId: 1, members: listOf(["127.0.0.1"]), transport });
+    await expect(ring.setMemberList(listOf(["127.0.0.1"], ["192.0.2.2"]))).rejects.toThrow(
+      /^secret: is missing.* 192\.0\.2\.2 /,
+    );
+    expect(lists).toEqual([listOf(["127.0.0.1"])]);
   });
 
   it("refuses insecure together with a secret", async () => {

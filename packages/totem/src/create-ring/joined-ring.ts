@@ -257,7 +257,8 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    *
    * Explicit settings are kept. Default timeouts are recomputed for the length of the new list.
    * @throws RangeError if the list is invalid, omits this node, changes this node's address, or results in default
-   *   timeouts that conflict with the explicit settings
+   *   timeouts that conflict with the explicit settings; or if it adds a non-loopback address to a ring that has
+   *   neither a secret nor `insecure`
    * @throws RingError if this node has left the ring
    * @throws the transport's error if the transport cannot send to a new member. The new list and its timeouts are in
    *   effect nevertheless.

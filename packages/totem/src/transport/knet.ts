@@ -141,6 +141,7 @@ export class KnetTransport implements Transport {
     const envelope = settings.envelope ?? input.envelope?.("knet") ?? null;
     if (envelope === null)
       input.checkUnprotected?.(input.members.find(({ nodeId }) => nodeId === input.nodeId)?.addresses ?? []);
+    else input.declareProtected?.();
     const opened = await openKnet({
       log: input.log,
       ...settings,

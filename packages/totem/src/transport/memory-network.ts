@@ -40,6 +40,7 @@ export function createMemoryNetwork(): MemoryNetwork {
       if (ends.has(nodeId)) throw new RangeError(`memory network: node ${nodeId} is already open`);
       // Packets stay within the process, so the envelope is accepted and not used.
       input.envelope?.("corosync2");
+      input.declareProtected?.();
       return new MemoryEnd(input, ends);
     },
   };

@@ -41,12 +41,15 @@ export interface TransportInput {
    */
   readonly envelope?: (format: PacketFormat) => PacketEnvelope;
   /**
-   * Throws unless all of the given addresses are loopback addresses. This function is present only if the ring has no
-   * secret and `insecure` is not set. A transport without an envelope must then call it with its local addresses before
-   * opening its sockets.
-   *
-   * The ring cannot make this check itself, because only the transport knows which addresses it binds. Without the
-   * call, a user who has forgotten the secret would get a ring that sends clear text over the network.
+   * Tells the ring that the transport protects its packets itself, as with TLS, or keeps them within the process. Call
+   * this function while opening. It is present only if the ring has no secret and `insecure` is not set. Without the
+   * call, such a ring is refused unless all members have loopback addresses.
+   */
+  readonly declareProtected?: () => void;
+  /**
+   * Throws unless the given local addresses, and those of the members, are loopback addresses. This function is present
+   * whenever `declareProtected` is. The ring knows only the members' addresses, so a transport that sends clear text
+   * must call this function if it binds other addresses, such as 0.0.0.0.
    */
   readonly checkUnprotected?: (addresses: readonly (string | null)[]) => void;
   /**

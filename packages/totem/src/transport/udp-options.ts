@@ -154,6 +154,7 @@ export function udpOptions(settings: SocketSettings, input: TransportInput): Udp
   const own = bindAddress ?? self?.addresses[0] ?? "";
   const peers = peersOf(own, port, members);
   if (envelope === null) input.checkUnprotected?.([own]);
+  else input.declareProtected?.();
   const outerBytes = isIPv6(own) ? IP_UDP_BYTES.ipv6 : IP_UDP_BYTES.ipv4;
   // Without encryption, C leaves room only for IPv4 headers, so full IPv6 packets would be fragmented.
   const lostBytes = envelope ? envelope.overheadBytes + outerBytes : outerBytes - IP_UDP_BYTES.ipv4;

@@ -22,6 +22,7 @@ async function join(): Promise<Cluster> {
     nodeId: Number(id),
     members,
     transport: udpu({ port: PORT }),
+    insecure: true,
     settings: { tokenTimeoutMs: Number(tokenTimeout) },
     ringIdDirectory: "/var/lib/corosync",
   });
