@@ -3,7 +3,6 @@
 //   node examples/ring/ring.mjs 1     (then 2 and 3)
 //
 // All nodes print the same lines in the same order. Ctrl+D leaves the ring, and Ctrl+C is a crash.
-import { createInterface } from "node:readline";
 import { createRing, udpu } from "@corosync/totem";
 
 const ring = await createRing({
@@ -16,5 +15,12 @@ const ring = await createRing({
 ring.on("membership", ({ members }) => console.log(`members: ${members.join(", ")}`));
 ring.on("message", ({ nodeId, data }) => console.log(`node ${nodeId}: ${Buffer.from(data)}`));
 
-for await (const line of createInterface({ input: process.stdin })) await ring.multicast(Buffer.from(line));
+// node:readline would also end a line at U+2028, which pasted text may contain.
+let rest = "";
+for await (const text of process.stdin.setEncoding("utf8")) {
+  const lines = (rest + text).split(/\r?\n/);
+  rest = lines.pop() ?? "";
+  for (const line of lines) await ring.multicast(Buffer.from(line));
+}
+if (rest !== "") await ring.multicast(Buffer.from(rest));
 await ring.leave();

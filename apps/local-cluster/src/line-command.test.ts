@@ -19,6 +19,7 @@ describe("a typed line", () => {
   it.each<[string, ...unknown[]]>([
     ["hello world", "say", 1, "hello world"],
     ["  2: hello", "say", 2, "hello"],
+    ["2: one\u2028two", "say", 2, "one\u2028two"],
     ["3:kill 1", "say", 3, "kill 1"],
     ["heal the world", "say", 1, "heal the world"],
     ["note: see 2", "say", 1, "note: see 2"],

@@ -40,7 +40,7 @@ export async function runCommand(line: string, cluster: Controls): Promise<strin
   if (text === "members") return cluster.describe().join("\n");
   if (text === "help") return HELP;
   const [arg = "", ...rest] = text.split(/\s+/);
-  const [, speaker, message] = /^(\d+):\s*(.*)$/.exec(text) ?? [];
+  const [, speaker, message] = /^(\d+):\s*(.*)$/s.exec(text) ?? [];
   const [, change, link = ""] = /^(cut|heal) link(?: +(\S+))?$/.exec(text) ?? [];
   if (speaker !== undefined) {
     const node = nodeNumber(speaker, cluster);

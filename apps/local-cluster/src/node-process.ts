@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { createInterface } from "node:readline";
+import { forEachLine } from "@corosync/support/system";
 import { type NodeLayout, nodeName } from "./cluster-configuration.ts";
 
 /** How a daemon ended. */
@@ -28,6 +28,8 @@ export class NodeProcess {
   #child: ChildProcess | null = null;
   #expected = false;
   #overdue = false;
+  /** Resolves when the daemon has ended, and its log and its exit have been reported. */
+  #gone: Promise<void> | undefined;
 
   constructor(
     layout: NodeLayout,
@@ -65,7 +67,7 @@ export class NodeProcess {
     this.#expected = false;
     this.#overdue = false;
     const lastLines: string[] = [];
-    createInterface({ input: child.stderr! }).on("line", (line) => {
+    const logged = forEachLine(child.stderr!, (line) => {
       if (lastLines.push(line) > LAST_LINES) lastLines.shift();
       this.#logged(line);
     });
@@ -74,8 +76,10 @@ export class NodeProcess {
         if (typeof message === "object" && "ready" in message) resolve();
       });
       child.once("error", reject);
-      // After "close" its stderr has been read to the end.
-      child.once("close", (code, signal) => {
+      const closed = new Promise<[code: number | null, signal: NodeJS.Signals | null]>((resolve) =>
+        child.once("close", (code, signal) => resolve([code, signal])),
+      );
+      this.#gone = Promise.all([closed, logged]).then(([[code, signal]]) => {
         this.#child = null;
         this.#exited({ code, signal, expected: this.#expected, overdue: this.#overdue, lastLines });
         reject(
@@ -110,15 +114,12 @@ export class NodeProcess {
     const child = this.#child;
     if (child === null) return;
     this.#expected = true;
-    const gone = new Promise<void>((resolve) => {
-      child.once("close", () => resolve());
-    });
     child.kill(signal);
     const timer = setTimeout(() => {
       this.#overdue = true;
       child.kill("SIGKILL");
     }, STOP_DEADLINE_MS);
-    await gone;
+    await this.#gone;
     clearTimeout(timer);
   }
 }

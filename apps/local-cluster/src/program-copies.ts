@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
-import { createInterface } from "node:readline";
+import { forEachLine } from "@corosync/support/system";
 import type { NodeLayout } from "./cluster-configuration.ts";
 
 /** Receives each line that a copy prints, and a notice if the copy exits by itself. */
@@ -39,9 +39,10 @@ export class ProgramCopies {
     };
     const child = spawn(process.execPath, [this.#file], { env, stdio: ["ignore", "pipe", "pipe"] });
     this.#children.set(number, child);
-    createInterface({ input: child.stdout }).on("line", (line) => this.#report(number, "program", line));
-    createInterface({ input: child.stderr }).on("line", (line) => this.#report(number, "error", line));
-    child.once("close", (code, signal) => {
+    const printed = forEachLine(child.stdout, (line) => this.#report(number, "program", line));
+    const logged = forEachLine(child.stderr, (line) => this.#report(number, "error", line));
+    child.once("close", async (code, signal) => {
+      await Promise.all([printed, logged]);
       if (this.#children.get(number) !== child) return;
       this.#children.delete(number);
       this.#report(

@@ -1,4 +1,6 @@
 import { createInterface } from "node:readline";
+import { PassThrough } from "node:stream";
+import { forEachLine } from "@corosync/support/system";
 import { type Controls, runCommand } from "./line-command.ts";
 
 const PROMPT = "> ";
@@ -6,7 +8,11 @@ const PROMPT = "> ";
 /** The interactive terminal: a prompt at the bottom, with events printed above it. */
 export class Prompt {
   readonly #cluster: Controls;
-  readonly #lines = createInterface({ input: process.stdin, output: process.stdout, prompt: PROMPT });
+  readonly #lines = createInterface({
+    input: process.stdout.isTTY ? process.stdin : new PassThrough(),
+    output: process.stdout,
+    prompt: PROMPT,
+  });
   /** Commands and events can outlast the prompt, and readline throws if it is used after closing. */
   #state: "open" | "closed" = "open";
 
@@ -32,8 +38,8 @@ export class Prompt {
         process.stdout.write("\r\u001b[K");
         resolve();
       });
-      this.#lines.on("line", (line) => {
-        // readline still reports the remaining lines of pasted or piped input.
+      const handle = (line: string) => {
+        // The remaining lines of pasted or piped input still arrive.
         if (this.#state === "closed") return;
         if (["quit", "exit"].includes(line.trim())) {
           end();
@@ -44,9 +50,28 @@ export class Prompt {
           (answer) => answer === undefined || this.print(answer),
           (error: Error) => this.print(error.message),
         );
-      });
+      };
+      if (this.#lines.terminal) this.#onEditedLine(handle);
+      else {
+        void forEachLine(process.stdin, handle).then(end);
+        this.#lines.once("close", () => process.stdin.destroy());
+      }
       if (signal.aborted) end();
       else this.#lines.prompt();
+    });
+  }
+
+  /** readline, which edits the line in a terminal, also ends a line at U+2028 and U+2029. This joins the parts again. */
+  #onEditedLine(handle: (line: string) => void): void {
+    let lastKey: string | undefined;
+    let earlierParts = "";
+    process.stdin.prependListener("keypress", (key: string | undefined) => {
+      lastKey = key;
+    });
+    this.#lines.on("line", (part) => {
+      const line = earlierParts + part;
+      earlierParts = lastKey === "\u2028" || lastKey === "\u2029" ? line + lastKey : "";
+      if (earlierParts === "") handle(line);
     });
   }
 }

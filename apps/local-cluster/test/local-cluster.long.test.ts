@@ -110,7 +110,7 @@ describe("the cluster on this machine", () => {
     const run = start("--nodes", "1", "--run", "/dev/null");
     await waitFor(() => expect(run.output).toContain("Type a line"));
     // One write, so that the prompt is closed before the first command can answer.
-    run.write("start 1\nexit\nheal");
+    run.write("pasted\u2028heal\nstart 1\nexit\nheal");
     expect(await run.code, run.output).toBe(0);
     expect(run.output).toContain("node 1 is already running");
     expect(run.output).not.toContain("healed");

@@ -1,11 +1,13 @@
 /** The command `corosync-map`. It joins a map as a learner, so it never creates a store and holds no vote. */
 
 import { once } from "node:events";
-import { createInterface } from "node:readline";
+import { createReadStream } from "node:fs";
 import { inspect } from "node:util";
 import { connect } from "@corosync/client";
 import { disableDebugSignal } from "@corosync/support/system";
 import { Argument, Command } from "commander";
+import { CheckedDump } from "./api/checked-dump.ts";
+import type { Namespace } from "./api/namespace.ts";
 import { type ReplicatedMap, replicatedMap } from "./api/replicated-map.ts";
 import { inMib } from "./store/store-limits.ts";
 
@@ -19,7 +21,7 @@ Commands:
   delete KEY       deletes a key; exits with status 1 if the key did not exist
   watch [PREFIX]   prints changes until the command is interrupted
   dump             writes all entries to standard output
-  restore          reads a dump from standard input, and sets its entries
+  restore [FILE]   checks a dump from FILE or standard input, and then sets its entries
   drop             deletes the map and all its entries
   limit [MIB]      prints how full the map's store is, or changes the store's size limit for the whole cluster
 
@@ -33,7 +35,7 @@ interface MapCommand {
   run(
     map: ReplicatedMap<unknown>,
     args: string[],
-    options: { json?: boolean; ttl?: string },
+    options: { json?: boolean; ttl?: string; dump: CheckedDump | null },
   ): Promise<unknown>;
 }
 
@@ -84,7 +86,7 @@ const COMMANDS: Readonly<Record<string, MapCommand>> = {
       for await (const line of map.dump()) await print(line);
     },
   },
-  restore: { counts: [0, 0], run: (map) => map.restore(createInterface({ input: process.stdin })) },
+  restore: { counts: [0, 1], run: (map, _, { dump }) => dump!.writeTo(map.replicated as Namespace) },
   drop: { counts: [0, 0], run: (map) => map.drop() },
   limit: {
     counts: [0, 1],
@@ -123,6 +125,13 @@ async function main(): Promise<number> {
   const command = COMMANDS[verb]!;
   if (args.length < command.counts[0] || args.length > command.counts[1])
     program.error(`error: wrong number of arguments for '${verb}'`);
+  // An empty variable in a script would otherwise mean 0, and the key would expire at once.
+  if (values.ttl?.trim() === "") program.error("error: --ttl needs a number of milliseconds");
+  // The dump is checked first, so that a damaged one does not even create the map.
+  await using dump =
+    verb === "restore"
+      ? await CheckedDump.read(args[0] === undefined ? process.stdin : createReadStream(args[0]))
+      : null;
   // This program does not compute, so its own connection can serve the store.
   await using cluster = Object.assign(await connect(), { connectOptions: null });
   const map = await replicatedMap(cluster, name, {
@@ -132,7 +141,7 @@ async function main(): Promise<number> {
     recover: values.recover,
     waitMs: Number(values.wait),
   });
-  return (await command.run(map, args, values)) === false ? 1 : 0;
+  return (await command.run(map, args, { ...values, dump })) === false ? 1 : 0;
 }
 
 // A reader such as `head` may end first.

@@ -286,16 +286,13 @@ describe("a replicated map", () => {
 
   it("says of a restore that fails half-way that its outcome is unknown", async () => {
     const map = await mapOn(1, { nodes: [1], maxStoreBytes: 2 ** 20 });
-    const [small, large] = [1, 200_000].map((length) =>
-      JSON.stringify({ key: "a", value: "'".padEnd(length) }),
+    const lines = Array.from({ length: 12 }, (_, i) =>
+      JSON.stringify({ key: `${i}`, value: "'".padEnd(100_000) }),
     );
     const [start, end] = ['{"format":1}', '{"end":true}'];
-    await expect(map.restore([start, large!, end])).rejects.toMatchObject({
-      name: "TooLargeError",
-    });
-    await expect(map.restore([start, small!, large!, end])).rejects.toMatchObject({
+    await expect(map.restore([start, ...lines, end])).rejects.toMatchObject({
       name: "OutcomeUnknownError",
-      cause: { name: "TooLargeError" },
+      cause: { name: "StoreFullError" },
     });
   });
 
@@ -384,6 +381,8 @@ describe("a replicated map", () => {
     const dump = await run("map dump");
     await one.clear();
     expect(await run("map get date")).toBe("1 ");
+    expect(await run("new restore", dump.slice(2, -13))).toMatch(/^2 .*incomplete: it ends at line 3/);
+    await expect(replicatedMap(nodes[0]!.cluster, "new", { create: false })).rejects.toThrow("no such map");
     expect(await run("map restore", dump.slice(2))).toBe("0 ");
     expect(await one.read("date")).toEqual(new Date(0));
     expect(one.getEntry("date")!.expiresAtMs! - one.replicated.timeMs).toBeGreaterThan(500_000);

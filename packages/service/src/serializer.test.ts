@@ -63,6 +63,16 @@ it("keeps a key named __proto__ as a key", () => {
   expect(Object.getPrototypeOf(copy)).toBe(Object.prototype);
 });
 
+it("parses a value that is nested more deeply than the stack allows", () => {
+  const levels = 50_000;
+  const items = Array.from({ length: levels }, (_, i) => ({ next: i + 1 }));
+  let found = 0;
+  let value = VALUES.parse(JSON.stringify([...items, "leaf"]));
+  for (; typeof value === "object"; found++) value = (value as { next: unknown }).next;
+  expect([found, value]).toEqual([levels, "leaf"]);
+  expect(() => VALUES.parse(JSON.stringify([...items, [0]]))).toThrow("circular");
+});
+
 const selfContaining = JSON.parse('{"__proto__":0}');
 selfContaining.self = new Map([[1, selfContaining]]);
 

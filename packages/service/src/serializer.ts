@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { parse, stringify } from "devalue";
+import { parse, stringify, unflatten } from "devalue";
 
 /** Turns values into text and back. */
 interface Serializer {
@@ -87,6 +87,19 @@ const REVIVERS = {
 };
 
 /**
+ * Parses a value that is nested too deeply for the stack. devalue's text is a list of items, with the root first and
+ * each parent before its children, and devalue revives each item only once. So it need not recurse if it first gets a
+ * list of all items in reverse order. That list has two wrappers, which make devalue refuse a reference to the root.
+ */
+function parseFromLeaves(text: string): unknown {
+  const items: unknown[] = JSON.parse(text);
+  const append = (item: unknown) => items.push(item) - 1;
+  const order = [...[...items.keys()].slice(1).reverse(), append(items[0])];
+  items[0] = ["Root", append(["Last", append(order)])];
+  return unflatten(items, { ...REVIVERS, Root: (root) => root, Last: (list: unknown[]) => list.at(-1) });
+}
+
+/**
  * The stored format of a replicated map's values. It keeps what JSON keeps, and also undefined, all numbers, bigint,
  * bytes, dates, maps, sets, and cycles. Services use it only for values that contain no others.
  */
@@ -108,6 +121,11 @@ export const VALUES: Serializer = {
   parse: (text) => {
     if (text[0] === "'") return text.slice(1);
     if (text[0] === '"') return JSON.parse(text);
-    return parse(text, REVIVERS);
+    try {
+      return parse(text, REVIVERS);
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      return parseFromLeaves(text);
+    }
   },
 };

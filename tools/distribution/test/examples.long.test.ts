@@ -165,9 +165,9 @@ it(`${RING} delivers lines in one order, and reports a crash`, async () => {
   await using two = start(RING, ["2"], { PORT });
   const onBoth = (text: string) => Promise.all([one, two].map(({ log }) => log.waitForText(text)));
   await onBoth("members: 1, 2");
-  one.write("a");
+  one.write("a\u2028z");
   two.write("b");
-  await onBoth("node 1: a");
+  await onBoth("node 1: a\u2028z");
   await onBoth("node 2: b");
   expect(one.log.lines.slice(-2)).toEqual(two.log.lines.slice(-2));
 

@@ -1,8 +1,7 @@
 import { readFileSync } from "node:fs";
-import { createInterface, type Interface } from "node:readline";
 import { buffer } from "node:stream/consumers";
 import { connect } from "@corosync/client";
-import { disableDebugSignal } from "@corosync/support/system";
+import { disableDebugSignal, forEachLine } from "@corosync/support/system";
 import { toolStreams } from "../tool-streams.ts";
 import { connectWithRetries } from "./connect-with-retries.ts";
 import { runCmapctl } from "./corosync-cmapctl.ts";
@@ -10,8 +9,8 @@ import { runCmapctl } from "./corosync-cmapctl.ts";
 disableDebugSignal();
 
 const streams = toolStreams();
-/** Reads the user's input while changes are being tracked. */
-let typed: Interface | undefined;
+/** Whether the user's input is being read, which it is while changes are being tracked. */
+let readsInput = false;
 runCmapctl(process.argv.slice(2), {
   ...streams,
   connect: () => {
@@ -23,20 +22,14 @@ runCmapctl(process.argv.slice(2), {
   quit: () => {
     streams.waitFor(null);
     const asked = new AbortController();
-    const lines = createInterface({ input: process.stdin });
-    typed = lines;
-    lines.on("line", (line) => {
-      if (line.startsWith("q")) lines.close();
-    });
-    lines.once("close", () => {
-      asked.abort();
-      process.stdin.destroy();
-    });
+    readsInput = true;
+    void forEachLine(process.stdin, (line) => {
+      if (line.startsWith("q")) asked.abort();
+    }).then(() => asked.abort());
     return asked.signal;
   },
 }).then((exitCode) => {
   process.exitCode = exitCode;
   streams.waitFor(null);
-  // The daemon may have ended before anybody typed "q".
-  typed?.close();
+  if (readsInput) process.stdin.destroy();
 });

@@ -117,6 +117,11 @@ const WARNING_MS = 4000;
 const LEAVE_MS = 30_000;
 /** How long a program that has given up opening a map still waits for the others. */
 const SHUTDOWN_MS = 1000;
+/**
+ * Later commands for an entry can be longer than the one that has set it: `restore` and `touch` may have a time to live
+ * with more digits, and `increment` makes a longer number. Those commands must not exceed the limit for one write.
+ */
+const ENTRY_SPARE_BYTES = 64;
 
 /** A namespace of a store, as one call of `replicatedMap` has opened it. */
 export class Namespace implements Replication, StoreUser {
@@ -227,12 +232,16 @@ export class Namespace implements Replication, StoreUser {
     }
   }
 
-  /** @throws the errors that `ReplicatedMap` lists for writes */
+  /**
+   * @param spareBytes how far the write must stay below the limit for one write
+   * @throws the errors that `ReplicatedMap` lists for writes
+   */
   write<Result>(
     operation: Operation,
     values: string[],
     kind: CommandKind,
     options: WriteOptions = {},
+    spareBytes = kind === "grows" ? ENTRY_SPARE_BYTES : 0,
   ): Promise<Result> {
     const { lock } = options;
     const context = {
@@ -242,7 +251,8 @@ export class Namespace implements Replication, StoreUser {
     const head: CommandHead =
       this.#isCache || lock ? [this.name, operation, context] : [this.name, operation];
     const propose = (limit: WaitOptions) =>
-      this.#refusal() ?? this.#client.propose<Result>(this, [JSON.stringify(head), ...values], kind, limit);
+      this.#refusal() ??
+      this.#client.propose<Result>(this, [JSON.stringify(head), ...values], kind, limit, spareBytes);
     if (lock === undefined) return propose(options);
     const lost = () =>
       new LockLostError(

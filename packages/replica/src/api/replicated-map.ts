@@ -7,18 +7,18 @@ import { decodeKey, dumpLines, type Entry, encodeKey, hasExpired } from "../stor
 import { type Gap, type MapChange, sizeOfChange, WATCHERS } from "../store/store-messages.ts";
 import { STORE_OPTIONS, type StoreOptions } from "../store/store-settings.ts";
 import type { ClearResult, Operation, Ttl } from "../store/store-state.ts";
-import { DUMP_END, DUMP_START, entryLines } from "./dump-frame.ts";
+import { CheckedDump } from "./checked-dump.ts";
+import { DUMP_END, DUMP_START, TTL_MS } from "./dump-format.ts";
 import { Namespace, type Replication, type WriteOptions } from "./namespace.ts";
 import { StoreClient } from "./store-client.ts";
 import { ChangesLostError, OutcomeUnknownError, TooLargeError } from "./store-errors.ts";
+import { serialize } from "./value-text.ts";
 import { WAIT_OPTIONS, type WaitOptions } from "./wait-limit.ts";
 
 /** The most keys that one update may name. Every member applies it in one step. */
 const UPDATE_KEYS = 10_000;
 /** How much may wait for a reader of changes. */
 const UNREAD_BYTES = 16 * 1024 * 1024;
-/** `restore` waits for its writes after this many characters. */
-const RESTORE_CHARACTERS = 1024 * 1024;
 
 /** A value in a replicated map, together with its revision and expiry time. */
 export interface MapEntry<Value> {
@@ -91,10 +91,6 @@ export interface SetOptions extends WriteOptions {
   readonly ttlMs?: number | null;
 }
 
-const TTL = v.message(
-  v.nullable(v.pipe(v.number(), v.finite(), v.minValue(0))),
-  "a finite number that is not negative, or null",
-);
 const FINITE = v.message(v.pipe(v.number(), v.finite()), "a finite number");
 /** A Map or an array would pass for an object without keys. */
 const BY_KEY = v.custom((value) => Object.prototype.toString.call(value) === "[object Object]", "an object");
@@ -105,7 +101,7 @@ const WRITE_OPTIONS: OptionSchemas<WriteOptions> = {
     "a lock",
   ),
 };
-const SET_OPTIONS: OptionSchemas<SetOptions> = { ...WRITE_OPTIONS, ttlMs: TTL };
+const SET_OPTIONS: OptionSchemas<SetOptions> = { ...WRITE_OPTIONS, ttlMs: TTL_MS };
 export const MAP_OPTIONS: OptionSchemas<MapOptions> = {
   ...STORE_OPTIONS,
   ...WAIT_OPTIONS,
@@ -117,10 +113,9 @@ const UPDATE_FIELDS: OptionSchemas<MapUpdate<unknown>> = {
   expectRevision: BY_KEY,
   set: BY_KEY,
   delete: v.message(v.array(v.string()), "a list of keys"),
-  ttlMs: TTL,
+  ttlMs: TTL_MS,
 };
 
-type DumpEntry = [key: string, value: string, ttl: Ttl];
 type Watch = EventStream<MapChange<string>>;
 
 /**
@@ -269,12 +264,14 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    * Sets the value of a key, and resolves when a majority of the nodes has the write. Without `ttlMs`, the entry never
    * expires, even if the previous value had a time to live.
    * @returns the entry's new revision
-   * @throws TypeError if the value would not survive serialization, such as undefined or an instance of your own class
+   * @throws TypeError if the value would not survive serialization, such as undefined or an instance of your own
+   *   class, or if it is nested more than 1,000 levels deep
    */
   async set(key: string, value: Value, options?: SetOptions): Promise<number> {
     checkArgument("key", key, STRING);
     checkOptions(options, SET_OPTIONS);
-    return await this.#set(key, serialize(key, value), options?.ttlMs ?? null, options);
+    const values = [serialize(key, value)];
+    return await this.#namespace.write(["set", [key, options?.ttlMs ?? null]], values, "grows", options);
   }
 
   /**
@@ -339,7 +336,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    */
   async touch(key: string, ttlMs: number | null, options?: WriteOptions): Promise<boolean> {
     checkArgument("key", key, STRING);
-    checkArgument("ttlMs", ttlMs, TTL);
+    checkArgument("ttlMs", ttlMs, TTL_MS);
     checkOptions(options, WRITE_OPTIONS);
     return await this.#namespace.write(["touch", [key, ttlMs]], [], "shrinks", options);
   }
@@ -425,39 +422,25 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   /**
-   * Sets the entries from the lines of a dump. Each entry gets the time to live that it had left when it was dumped.
-   * Keys that are not in the dump are kept. The operation is not atomic: if a write fails after other writes have
-   * succeeded, the error is an `OutcomeUnknownError`.
+   * Sets the entries of a dump. Each entry gets the time to live that it had left when it was dumped. Keys that are not
+   * in the dump are kept.
+   *
+   * The whole dump is checked before the first write; meanwhile, a dump of more than 1 MiB is kept in a private
+   * temporary file. The writes are not atomic: if a write fails after other writes have succeeded, the error is an
+   * `OutcomeUnknownError`.
+   * @param dump the lines of the dump as strings, or a stream of its bytes, such as `createReadStream(file)`. For a
+   *   file, prefer the stream, because only bytes can be checked for a wrong encoding.
    * @returns the number of entries in the dump
-   * @throws SyntaxError if a line is invalid, the format is unknown, or the dump is truncated. Earlier entries may
-   *   already have been set.
+   * @throws SyntaxError if the dump is incomplete, malformed or not UTF-8, or has an unknown format; TooLargeError if an
+   *   entry is too large for this store. In these cases, nothing has been written.
    */
-  async restore(lines: Iterable<string> | AsyncIterable<string>, options?: WriteOptions): Promise<number> {
+  async restore(
+    dump: Iterable<string | Uint8Array> | AsyncIterable<string | Uint8Array>,
+    options?: WriteOptions,
+  ): Promise<number> {
     checkOptions(options, WRITE_OPTIONS);
-    const batch: DumpEntry[] = [];
-    let hasSet = false;
-    const send = async () => {
-      const results = await Promise.allSettled(batch.splice(0).map((entry) => this.#set(...entry, options)));
-      const errors = results.flatMap((result) => (result.status === "rejected" ? [result.reason] : []));
-      hasSet ||=
-        errors.length < results.length || errors.some((error) => error instanceof OutcomeUnknownError);
-      if (errors.length === 0) return;
-      const advice = `Only some of the entries were set: ${errors[0]?.message}`;
-      throw hasSet
-        ? new OutcomeUnknownError(`restore of ${this.#name}`, advice, { cause: errors[0] })
-        : errors[0];
-    };
-    let count = 0;
-    let characters = 0;
-    for await (const line of entryLines(lines)) {
-      batch.push(parseDumpLine(line, ++count));
-      characters += line.length;
-      if (characters < RESTORE_CHARACTERS) continue;
-      characters = 0;
-      await send();
-    }
-    await send();
-    return count;
+    await using checked = await CheckedDump.read(dump, options?.signal);
+    return await checked.writeTo(this.#namespace, options);
   }
 
   /**
@@ -500,10 +483,6 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   /** Closes the map at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  #set(key: string, value: string, ttl: Ttl, options: WriteOptions | undefined): Promise<number> {
-    return this.#namespace.write(["set", [key, ttl]], [value], "grows", options);
   }
 
   /** Returns a function that sends the next step of a large delete. */
@@ -605,27 +584,10 @@ export function replicatedMap<Value>(
   return ReplicatedMap.open(cluster, name, options);
 }
 
-function serialize(key: string, value: unknown): string {
-  if (value === undefined)
-    throw new TypeError(`set "${key}": the value must not be undefined; use delete to remove a key`);
-  return VALUES.stringify(value);
-}
-
 function parse<Value>(text: string | undefined): Value | undefined {
   return text === undefined ? undefined : (VALUES.parse(text) as Value);
 }
 
 function ttlOf(ttlMs: number | null | undefined): Ttl {
   return ttlMs === undefined ? "keep" : ttlMs;
-}
-
-function parseDumpLine(line: string, number: number): DumpEntry {
-  try {
-    const { key, value, ttlMs = null } = JSON.parse(line);
-    if (typeof key !== "string") throw new TypeError("the entry has no key");
-    checkArgument("ttlMs", ttlMs, TTL);
-    return [key, serialize(key, VALUES.parse(value)), ttlMs];
-  } catch (cause) {
-    throw new SyntaxError(`entry ${number} of the dump is not valid: ${(cause as Error).message}`, { cause });
-  }
 }

@@ -205,17 +205,21 @@ export class StoreClient {
     }
   }
 
-  /** @param command a `CommandHead` in JSON, and its values */
+  /**
+   * @param command a `CommandHead` in JSON, and its values
+   * @param spareBytes how far the command must stay below the limit for one write
+   */
   propose<Result>(
     user: StoreUser,
     command: string[],
     kind: CommandKind,
-    options?: WaitOptions,
+    options: WaitOptions,
+    spareBytes: number,
   ): Promise<Result> {
     const bytes = command.reduce((sum, text) => sum + Buffer.byteLength(text), 0);
     const { maxWriteBytes } = this.status!.usage;
-    if (bytes > maxWriteBytes) {
-      const advice = `The write has ${bytes} bytes, but the limit for one write is ${maxWriteBytes} bytes (${inMib(maxWriteBytes)}). Split the value, or keep it elsewhere.`;
+    if (bytes + spareBytes > maxWriteBytes) {
+      const advice = `The write has ${bytes + spareBytes} bytes, but the limit for one write is ${maxWriteBytes} bytes (${inMib(maxWriteBytes)}). Split the value, or keep it elsewhere.`;
       return Promise.reject(new TooLargeError(`write to ${user.name}`, advice));
     }
     if (this.#calls.queuedBytes + bytes > QUEUE_BYTES) {

@@ -99,11 +99,16 @@ export function entryBytes(key: Buffer, value: Buffer): number {
   return Math.ceil(shared) + rowOverflow + keyOverflow;
 }
 
-/** Yields a line of a dump for each entry that has not expired. */
+/**
+ * Yields a line of a dump for each entry that has not expired. U+2028 and U+2029 are escaped, because `node:readline`
+ * and some editors take them for line ends.
+ */
 export function* dumpLines(entries: Iterable<Entry>, nowMs: number): Generator<string, void, undefined> {
   for (const entry of entries) {
     const ttlMs = entry.expiresAtMs === null ? null : entry.expiresAtMs - nowMs;
     if (!hasExpired(entry, nowMs))
-      yield JSON.stringify({ key: decodeKey(entry.key), value: `${entry.value}`, ttlMs });
+      yield JSON.stringify({ key: decodeKey(entry.key), value: `${entry.value}`, ttlMs })
+        .replaceAll("\u2028", "\\u2028")
+        .replaceAll("\u2029", "\\u2029");
   }
 }

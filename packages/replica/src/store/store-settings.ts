@@ -1,4 +1,4 @@
-import { BOOLEAN, checkOptions, type OptionSchemas, STRING } from "@corosync/support";
+import { BOOLEAN, checkOptions, expecting, type OptionSchemas } from "@corosync/support";
 import * as v from "valibot";
 import { LIMIT_BYTES } from "./store-limits.ts";
 
@@ -69,7 +69,11 @@ const integerFrom = (least: number, most: number) =>
   v.pipe(v.number(), v.integer(), v.minValue(least), v.maxValue(most));
 
 export const STORE_OPTIONS: OptionSchemas<StoreOptions> = {
-  store: STRING,
+  // The name is sent as UTF-8, in which all lone surrogates are the same character.
+  store: expecting(
+    "a string without lone surrogates",
+    (name) => typeof name === "string" && name.isWellFormed(),
+  ),
   storage: v.message(
     v.union([v.pipe(v.string(), v.nonEmpty()), v.literal(false)]),
     "the path of a directory, or false for temporary data",

@@ -7,6 +7,7 @@ export { lockDirectory } from "./directory-lock.ts";
 export { type FileIdentity, fileIdentity, isSameFile, probeBirthTimes } from "./file-identity.ts";
 export { isListening } from "./listening.ts";
 export { processExists, processName } from "./processes.ts";
+export { forEachLine, LineTooLongError, readLines } from "./read-lines.ts";
 export { setRunningTimeout } from "./running-timeout.ts";
 export { childEnvironment, startThread, threadFile } from "./start-thread.ts";
 export { inVirtualTime, TimeSlice } from "./time-slice.ts";
