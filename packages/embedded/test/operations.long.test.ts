@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { randomInt } from "node:crypto";
-import { mkdirSync, readFileSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { waitFor } from "@corosync/lab-process";
 import { replicatedMap } from "@corosync/replica";
@@ -53,7 +53,10 @@ async function startService() {
         "npx corosync-map",
         `${process.execPath} ${ROOT}/packages/replica/bin/corosync-map.js --wait 600000`,
       );
-    const { stdout } = await promisify(execFile)("/bin/sh", ["-ec", script], { cwd });
+    const { stdout } = await promisify(execFile)("/bin/sh", ["-ec", `umask 022\n${script}`], {
+      cwd,
+      env: { ...process.env, TMPDIR: cwd },
+    });
     return stdout;
   };
 
@@ -64,11 +67,13 @@ async function startService() {
     const orders = await openOrders();
     await orders.set(key, value);
   };
-  return { peers, start, stop, emptyDirectories, runScript, openOrders, setOrder };
+  const modeOf = (path: string) => statSync(resolve(cwd, path)).mode & 0o777;
+  return { modeOf, peers, start, stop, emptyDirectories, runScript, openOrders, setOrder };
 }
 
 it("does what each command on the page about operations says", { timeout: 120_000 }, async () => {
-  const { peers, start, stop, emptyDirectories, runScript, openOrders, setOrder } = await startService();
+  const { modeOf, peers, start, stop, emptyDirectories, runScript, openOrders, setOrder } =
+    await startService();
   const notRun = namedScripts();
   const run = (name: string) => {
     const script = namedScripts().get(name) ?? expect.unreachable(`the page has no block "${name}"`);
@@ -78,12 +83,16 @@ it("does what each command on the page about operations says", { timeout: 120_00
 
   const orders = await openOrders();
   expect(await run("look")).toBe("paid\n42\t'paid'\n");
+  const copy = (await run("copy")).trim();
+  expect(await runScript(`sqlite3 ${copy} "SELECT value FROM entries"`)).toContain("'paid");
   await run("dump");
+  expect([modeOf(copy), modeOf("orders.dump")]).toEqual([0o600, 0o600]);
   expect(await orders.read("42")).toBe("paid");
   expect(await run("limit")).toBe("0.0 MiB of 512.0 MiB\n");
 
   await stop();
   await run("backup");
+  expect([modeOf("web.backup"), modeOf("web.backup/store.db")]).toEqual([0o700, 0o600]);
   await start();
   await setOrder("43", "after the backup");
 
