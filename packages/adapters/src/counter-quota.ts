@@ -19,6 +19,8 @@ type Counters = ReplicatedMap<number>;
 const KEY_LENGTH_MAX = 64;
 /** By default there may be one counter for this many bytes of the store's limit. */
 const LIMIT_BYTES_PER_COUNTER = 4 * 512;
+/** How long a count of the counters is used as an estimate. */
+const ESTIMATE_MS = 10;
 
 const quotas = new WeakMap<Cluster, CounterQuota>();
 
@@ -33,8 +35,11 @@ export function storedKey(map: Counters, key: string): string {
 
 /** The room that all limiters of one program share, whatever their `name`. */
 export class CounterQuota {
-  /** For each map of counters, the keys that this program is creating. */
+  /** For each map of counters, the keys that this program may be creating. */
   readonly #creating = new Map<Counters, Set<string>>();
+  /** The last count, plus the counters that may have been created since. */
+  #estimate = 0;
+  #countedMs = Number.NEGATIVE_INFINITY;
 
   static of(cluster: Cluster): CounterQuota {
     return quotas.getOrInsertComputed(cluster, () => new CounterQuota());
@@ -51,11 +56,17 @@ export class CounterQuota {
     limit: WaitOptions,
     write: () => Promise<Result>,
   ): Promise<Result> {
-    const creating = this.#creating.getOrInsertComputed(map, () => new Set());
-    for (let isCurrent = false; ; isCurrent = true) {
+    const creating = this.#creating.getOrInsertComputed(map, () => {
+      this.#countedMs = Number.NEGATIVE_INFINITY;
+      return new Set();
+    });
+    const max = maxCounters ?? Math.floor(map.replicated.usage.limitBytes / LIMIT_BYTES_PER_COUNTER);
+    const instances = Math.max(1, map.replicated.members.length);
+    if (performance.now() - this.#countedMs > ESTIMATE_MS) this.#count(instances);
+    // Far from the limit, a write needs no query of the database.
+    for (let isCurrent = false; this.#estimate >= max / 2; isCurrent = true) {
       if (creating.has(key) || map.has(key)) return await write();
-      const max = maxCounters ?? Math.floor(map.replicated.usage.limitBytes / LIMIT_BYTES_PER_COUNTER);
-      if (this.#usedCounters(map.replicated.members.length) < max) break;
+      if (this.#count(instances) < max) break;
       if (isCurrent)
         throw new StoreFullError(
           "rate limiter",
@@ -64,7 +75,9 @@ export class CounterQuota {
       // Another instance may just have created this counter, or deleted other counters.
       await map.sync(limit);
     }
+    if (creating.has(key)) return await write();
     creating.add(key);
+    this.#estimate += instances;
     try {
       return await write();
     } finally {
@@ -73,11 +86,13 @@ export class CounterQuota {
   }
 
   /** Assumes that every instance is creating as many counters as this instance. */
-  #usedCounters(instances: number): number {
+  #count(instances: number): number {
     let count = 0;
     for (const [map, creating] of this.#creating)
       if (map.replicated.readOnlyReason?.code === "stopped") this.#creating.delete(map);
-      else count += map.size + Math.max(1, instances) * creating.size;
+      else count += map.size + instances * creating.size;
+    this.#countedMs = performance.now();
+    this.#estimate = count;
     return count;
   }
 }
