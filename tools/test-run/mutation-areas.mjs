@@ -55,7 +55,7 @@ export const AREAS = {
   },
   leases: {
     files: ["packages/lock/src/{lock-leases,lock-session,locks}.ts"],
-    tests: ["packages/lock/test/{lease-table,leases,locks,session}.test.ts"],
+    tests: ["packages/lock/test/{lease-table,leases,locks,majority,session}.test.ts"],
   },
   protocol: {
     // The file that is left out only words messages.

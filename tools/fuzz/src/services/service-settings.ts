@@ -101,6 +101,7 @@ const LOCK_FIELDS = {
   ...{ nodeId: 1, client: 0, number: 1, waits: true, name: "a", position: 1n, token: 1n, askedAtMs: 1 },
   ...{ ring: 8, lastGrantingRing: 4, highestToken: 1n, isQuorate: true, isIntact: false },
   ...{ durationMs: 0, leftMs: 0, leaseLeftMs: 0, leaseMs: 0, knownForMs: 0 },
+  majority: { isForced: false, ofFormerLists: true, voters: [{ nodeId: 1, votes: 1 }] },
 };
 const votes = recordedRingMessages("votequorum", "exec-ring", "votequorum");
 
