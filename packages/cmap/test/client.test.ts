@@ -100,6 +100,13 @@ describe("values through the client", () => {
 });
 
 describe("errors through the client", () => {
+  it.each([
+    ["a\ud83d", "has a lone surrogate at index 1"],
+    ["a\0", "CS_ERR_INVALID_PARAM. A str value must not contain a NUL."],
+  ])("refuse the text %j, which the map would change", async (text, message) => {
+    await expect(client().cmap.set("a.b", "str", text)).rejects.toThrow(message);
+  });
+
   it("have Corosync's names", async () => {
     const { cmap, node } = client();
     await expect(cmap.get("no.such")).rejects.toEqual(code("CS_ERR_NOT_EXIST"));

@@ -159,6 +159,12 @@ describe("the cluster name", () => {
     ["a name that is not ASCII", "größe-東京", "größe-東京", '"größe-東京"'],
     ["no name", null, "", '""'],
     ["a name of two lines", "a\nb", "a\nb", '"a\\nb"'],
+    [
+      "a name that is cut within an emoji",
+      `${"x".repeat(254)}😀`,
+      `${"x".repeat(254)}\ufffd`,
+      `"${"x".repeat(254)}\ufffd"`,
+    ],
     ["a long name", "x".repeat(1000), "x".repeat(255), `"${"x".repeat(255)}"`],
   ])("is logged and kept for a node with %s", (_title, name, kept, logged) => {
     const node = named("shop");
@@ -167,6 +173,17 @@ describe("the cluster name", () => {
     expect(node.log).toEqual([
       `warning Node 2 has the cluster name ${logged}, and this node has "shop": do they belong to the same cluster?`,
     ]);
+  });
+
+  it("differs if only bytes differ that are not UTF-8", () => {
+    const [node, other] = [0xe8, 0xe9].map((byte) => {
+      const one = new CmapNode();
+      one.map.set("totem.cluster_name", { type: "str", bytes: Uint8Array.of(byte) });
+      return one;
+    });
+    other!.engine.sync!.process();
+    node!.receive(2, 0, other!.sent[0]!.bytes);
+    expect(node!.map.has(KEY)).toBe(true);
   });
 
   it("is removed when the node rejoins with our name, or as a C node that sends none", () => {

@@ -90,6 +90,11 @@ describe("a join", () => {
     expect(connection.closing).toBe(true);
   });
 
+  it("refuses a name with a lone surrogate, which would be confused with another name", async () => {
+    const joining = CpgGroup.join(soleConnection(new FakeConnection()), "a\ud83d", { pid: 5 });
+    await expect(joining).rejects.toThrow("the group name must be well-formed Unicode");
+  });
+
   it("refuses a name that is too long without asking the executive", async () => {
     const other = new FakeConnection();
     await expect(

@@ -42,6 +42,10 @@ describe("key from corosync.conf", () => {
     expect(bytesOf(authkeyFromConfig(counting(200)))).toEqual(Uint8Array.from([...counting(200), 0]));
   });
 
+  it("refuses a lone surrogate", () => {
+    expect(() => authkeyFromConfig(`${"k".repeat(200)}\ud83d`)).toThrow("key contains a lone surrogate");
+  });
+
   it("refuses other lengths", () => {
     expect(() => authkeyFromConfig("k".repeat(126))).toThrow(
       new AuthkeyError("key must have between 127 and 4095 bytes, but has 126"),

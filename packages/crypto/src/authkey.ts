@@ -95,9 +95,11 @@ export function authkeyFromBytes(bytes: Uint8Array, source = "the key file"): Au
  * The key given in corosync.conf as `totem.key`. Corosync takes the stored string with its
  * terminating NUL, so that 127 characters give a key of 128 bytes (spec config-and-tools 11).
  * @param value the value as text (UTF-8) or as the bytes of the file, without the NUL
- * @throws AuthkeyError when it is too short or too long
+ * @throws AuthkeyError when it is too short or too long, or has a lone surrogate
  */
 export function authkeyFromConfig(value: string | Uint8Array): Authkey {
+  if (typeof value === "string" && !value.isWellFormed())
+    throw new AuthkeyError("key contains a lone surrogate");
   const text = typeof value === "string" ? new TextEncoder().encode(value) : value;
   const [min, max] = [MIN_AUTHKEY_BYTES - 1, MAX_AUTHKEY_BYTES - 1];
   if (text.length < min || text.length > max)

@@ -55,6 +55,10 @@ describe("a list of secrets", () => {
     expect(() => checkSecrets([undefined, OLD], false)).toThrow("secret[0]: must be a string");
   });
 
+  it("must have no lone surrogate, because different secrets would give the same key", () => {
+    expect(() => checkSecrets([NEW, `${OLD}\ud83d`], false)).toThrow("secret[1]: contains a lone surrogate");
+  });
+
   it("must not be empty", () => {
     expect(() => checkSecrets([], false)).toThrow("secret: is missing");
   });

@@ -38,6 +38,8 @@ export function checkSecrets(secret: unknown, insecure: boolean | undefined): re
 
 function checkSecret(secret: unknown, option: string): string {
   if (typeof secret !== "string") throw new TypeError(`${option}: must be a string. ${ADVICE}`);
+  // UTF-8 would turn every lone surrogate into U+FFFD, so that different secrets gave the same key.
+  if (!secret.isWellFormed()) throw new TypeError(`${option}: contains a lone surrogate. ${ADVICE}`);
   const trimmed = secret.trim();
   if (trimmed.length >= SECRET_CHARACTERS_MIN) return trimmed;
   throw new RangeError(

@@ -20,7 +20,7 @@ export class Problems {
   /** Lists the problems in the map of the node, which has started now. */
   publishIn(map: Icmap): void {
     this.#map = map;
-    for (const [id, text] of this.#texts) map.setString(PROBLEM_PREFIX + id, text);
+    for (const [id, text] of this.#texts) map.setString(PROBLEM_PREFIX + id, text.toWellFormed());
   }
 
   /** Lists a problem that ends unless it is reported again within `forMs`. It warns only when the problem begins. */
@@ -49,7 +49,7 @@ export class Problems {
   #list(id: string, text: string): void {
     if (this.#texts.get(id) === text) return;
     this.#texts.set(id, text);
-    this.#map?.setString(PROBLEM_PREFIX + id, text);
+    this.#map?.setString(PROBLEM_PREFIX + id, text.toWellFormed());
   }
 
   #end(id: string): void {

@@ -81,9 +81,11 @@ export function bigValue(type: IcmapBigType, number: bigint): IcmapValue {
 
 /**
  * Creates a string value. Text is encoded as UTF-8; bytes are stored as they are.
- * @throws IcmapError CS_ERR_INVALID_PARAM if it contains a NUL
+ * @throws IcmapError CS_ERR_INVALID_PARAM if it contains a NUL, or a lone surrogate, which UTF-8 cannot represent
  */
 export function stringValue(text: string | Uint8Array): IcmapValue {
+  if (typeof text === "string" && !text.isWellFormed())
+    throw new IcmapError("CS_ERR_INVALID_PARAM", "a string must not contain a lone surrogate");
   const content = typeof text === "string" ? encoder.encode(text) : text;
   const nul = content.indexOf(0);
   if (nul !== -1) {

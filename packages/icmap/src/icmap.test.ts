@@ -48,6 +48,10 @@ describe("values (spec services-quorum-cmap-cfg 4.1)", () => {
     expect(set("bin", 16385)).toBe("CS_ERR_INVALID_PARAM");
   });
 
+  it("of strings must have no lone surrogate", () => {
+    expect(code(() => new Icmap().setString("key", "a\ud83d"))).toBe("CS_ERR_INVALID_PARAM");
+  });
+
   it("of strings end at their first NUL, which may be missing or last", () => {
     const set = (...bytes: number[]) => {
       const map = new Icmap();

@@ -60,7 +60,7 @@ export abstract class TypedMap {
     this.set(key, bigValue("u64", number));
   }
 
-  /** Stores a string as UTF-8. @throws IcmapError CS_ERR_INVALID_PARAM if it contains a NUL */
+  /** Stores a string as UTF-8. @throws IcmapError CS_ERR_INVALID_PARAM if it contains a NUL or a lone surrogate */
   setString(key: string, text: string): void {
     this.set(key, stringValue(text));
   }

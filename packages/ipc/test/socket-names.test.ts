@@ -21,6 +21,13 @@ it("a server listens on all 108 bytes of the name", async () => {
   expect(isReply(await client.request(shortRequest(1)), 1)).toBe(true);
 });
 
+it("a name is refused if another name would have the same address", () => {
+  expect(() => serviceAddress("a\ud83d")).toThrow("lone surrogate");
+  for (const name of ["./a", "b/../a", "/a", "b//a"])
+    expect(() => serviceAddress(name, "/run/app"), name).toThrow("is not a valid service name");
+  expect(serviceAddress("b/a.1", "/run/app")).toBe("/run/app/b/a.1");
+});
+
 it("a name is in use only while a server listens on it", async () => {
   const address = serviceAddress(randomUUID());
   expect(await isAddressServed(address)).toBe(false);

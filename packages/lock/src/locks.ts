@@ -1,7 +1,14 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { ClientConnection, ServiceConnector } from "@corosync/service";
 import { abortable, ask, CsError, SharedConnection, whenAborted } from "@corosync/service";
-import { checkArgument, checkOptions, NOT_NEGATIVE, SIGNAL, STRING } from "@corosync/support";
+import {
+  checkArgument,
+  checkOptions,
+  checkWellFormed,
+  NOT_NEGATIVE,
+  SIGNAL,
+  STRING,
+} from "@corosync/support";
 import { type Clock, SYSTEM_CLOCK } from "./clock.ts";
 import { EVENT, OBSTACLE, REQUEST } from "./protocol.ts";
 
@@ -105,7 +112,8 @@ export class Locks {
    * - CS_ERR_BUSY if the whole ring has too many lock requests.
    * - CS_ERR_INTERRUPT if the lock is lost as soon as it is granted.
    *
-   * @throws CsError as listed above; the signal's reason when it aborts; TypeError for an invalid argument
+   * @throws CsError as listed above; the signal's reason when it aborts; TypeError for an invalid argument, such as a name
+   *   with a lone surrogate or a leading byte order mark
    */
   acquire(name: string, options: AcquireOptions = {}): Promise<Lock> {
     return this.#request(name, true, options);
@@ -128,7 +136,7 @@ export class Locks {
    * no locks at all, `reason` says why, and what an administrator can do.
    */
   async status(name: string, signal?: AbortSignal) {
-    checkArgument("name", name, STRING);
+    checkName(name);
     if (signal !== undefined) checkArgument("signal", signal, SIGNAL);
     const request = REQUEST.status.encode({ name });
     const answer = await ask(await this.#connection.get(signal), request, `status of lock ${name}`, signal);
@@ -138,7 +146,7 @@ export class Locks {
   }
 
   async #request(name: string, waits: boolean, options: AcquireOptions): Promise<Lock> {
-    checkArgument("name", name, STRING);
+    checkName(name);
     checkOptions(options, { waitMs: NOT_NEGATIVE, signal: SIGNAL });
     const { signal, waitMs = Infinity } = options;
     signal?.throwIfAborted();
@@ -244,6 +252,16 @@ export class Locks {
     for (const { name, loss, isGranted } of this.#requests.values())
       if (isGranted) loss.abort(new CsError("CS_ERR_TIMEOUT", `lock ${name}`, { advice }));
   }
+}
+
+/** Refuses a name that would reach the other nodes as a different name. */
+function checkName(name: string): void {
+  checkArgument("name", name, STRING);
+  checkWellFormed("the lock name", name);
+  if (name.startsWith("\ufeff"))
+    throw new TypeError(
+      "the lock name must not begin with a byte order mark (U+FEFF). If the name is from a file, call trim() on it.",
+    );
 }
 
 /** A broken connection is reported on its own. */

@@ -14,8 +14,8 @@ const NAME_BYTES_MAX = 255;
  */
 export const LOCK_FORMATS = { oldest: 1, newest: 2 };
 
-/** A leading U+FEFF is part of a name. */
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+/** Drops a leading byte order mark, as members of format 1 do. */
+const decoder = new TextDecoder();
 
 /** One kind of message. */
 export interface Format<T> {
@@ -43,9 +43,12 @@ const token: Field<bigint> = {
 
 /** What a program asks of its node. It numbers its requests for locks, and must not use a number twice. */
 export const REQUEST = {
-  acquire: named(0, struct("lock acquire request", 24, { number: [16, u32], waits: [20, boolean] })),
+  acquire: requestWithName(
+    0,
+    struct("lock acquire request", 24, { number: [16, u32], waits: [20, boolean] }),
+  ),
   release: unnamed(1, struct("lock release request", 20, { number: [16, u32] })),
-  status: named(2, struct("lock status request", 16, {})),
+  status: requestWithName(2, struct("lock status request", 16, {})),
   /** The answer to the event `due`. The time is that of the program's clock, and identifies the renewal. */
   renew: unnamed(3, struct("lock renew request", 24, { askedAtMs: [16, u64] })),
 };
@@ -209,6 +212,20 @@ function encodeWithText<T>(layout: Struct<T>, value: T, text: string): Uint8Arra
   const bytes = layout.encode(value, tail.length);
   bytes.set(tail, layout.size);
   return bytes;
+}
+
+/** Refuses a name whose bytes the ring messages would not preserve, because it could be confused with another name. */
+function requestWithName<T>(id: number, layout: Struct<T>): Format<T & { name: string }> {
+  const format = named(id, layout);
+  return {
+    ...format,
+    decode(bytes) {
+      const request = format.decode(bytes);
+      const [sent, kept] = [bytes.subarray(layout.size), new TextEncoder().encode(request.name)];
+      if (kept.length === sent.length && kept.every((byte, at) => byte === sent[at])) return request;
+      throw new CodecError(layout.name, "name", "is not UTF-8, or begins with a byte order mark");
+    },
+  };
 }
 
 function named<T>(id: number, layout: Struct<T>): Format<T & { name: string }> {

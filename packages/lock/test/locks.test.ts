@@ -107,6 +107,21 @@ describe("Locks", () => {
     expect(await others.tryAcquire("a")).not.toBeNull();
   });
 
+  it.each([
+    ["a\ud83d", "has a lone surrogate at index 1"],
+    ["\ufeffa", "must not begin with a byte order mark"],
+  ])("refuses the name %j, which would be confused with another", async (name, message) => {
+    const locks = await connect();
+    for (const call of ["acquire", "tryAcquire", "status"] as const)
+      await expect(locks[call](name)).rejects.toThrow(message);
+  });
+
+  it("keeps names apart that differ only in unusual characters", async () => {
+    const locks = await connect();
+    for (const name of ["a", "a\0", "\0a", "a\ufeff", "a\ufffd", "a ", "A", "\u00e9", "e\u0301", "😀", "😁"])
+      expect(await locks.tryAcquire(name), name).not.toBeNull();
+  });
+
   it("explains why a name is invalid", async () => {
     const locks = await connect();
     for (const name of ["", "x".repeat(256)])

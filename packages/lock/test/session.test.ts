@@ -45,6 +45,15 @@ beforeEach(() => {
 });
 
 describe("the engine's session of a program", () => {
+  it.each([[[0xef, 0xbb, 0xbf, 0x61]], [[0xf0, 0x9f, 0x98, 0x61]]])(
+    "refuses the name with the bytes %j, which decoding would change",
+    (name) => {
+      const request = REQUEST.acquire.encode({ number: 2, waits: true, name: "name" });
+      request.set(name, request.length - name.length);
+      expect(client.request(request)).toBe(csErrorCode("CS_ERR_INVALID_PARAM"));
+    },
+  );
+
   it("counts a renewal when each member has confirmed that very one", () => {
     ask(REQUEST.renew, { askedAtMs: 7 });
     for (const [nodeId, askedAtMs] of [[1, 7] as const, [1, 7] as const, [2, 6] as const, [3, 7] as const])

@@ -1,4 +1,4 @@
-import { checkArgument, OBJECT } from "@corosync/support";
+import { checkArgument, checkWellFormed, OBJECT } from "@corosync/support";
 import { createDefinedClient, type DefinedClient } from "./client/defined-client.ts";
 import type { TypedEvent } from "./client/listeners.ts";
 import { DefinedEngine } from "./defined/defined-engine.ts";
@@ -157,6 +157,7 @@ function checkDefinition(definition: ServiceDefinition): void {
   // `then` would make the client look like a promise.
   const taken = new Set(["subscribe", "then"]);
   for (const [key] of withTimerCommands) {
+    checkWellFormed("the name of a command or query", key);
     if (taken.has(key) || key.includes(" "))
       throw new TypeError(
         `"${key}" cannot name a command or query: the name is reserved, is already in use, or contains a space`,

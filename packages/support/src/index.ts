@@ -22,6 +22,7 @@ export {
 } from "./check-options.ts";
 export { clockSteps } from "./clock-steps.ts";
 export { brandError } from "./error-brand.ts";
+export { checkWellFormed, exactUtf8 } from "./exact-text.ts";
 export { type CommandLine, type FoundOption, getopt, type OptionSyntax } from "./getopt.ts";
 export { InvariantError, invariantViolated } from "./invariant.ts";
 export { onceItLasts } from "./lasting-fault.ts";

@@ -83,8 +83,9 @@ export class CmapClient {
    * Creates a key or replaces its value, even if the old value has another type. Text is stored as UTF-8.
    *
    * @throws RangeError if `value` does not fit `type`
-   * @throws CsError CS_ERR_ACCESS for a key that only the daemon may change, or CS_ERR_NAME_TOO_LONG for a key name
-   *   that is not allowed
+   * @throws TypeError if the text has a lone surrogate
+   * @throws CsError CS_ERR_ACCESS for a key that only the daemon may change, CS_ERR_NAME_TOO_LONG for a key name that
+   *   is not allowed, or CS_ERR_INVALID_PARAM for text with a NUL
    */
   async set<T extends CmapType>(
     key: string,

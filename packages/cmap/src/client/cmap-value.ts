@@ -2,6 +2,7 @@ import type { IcmapType, IcmapValue } from "@corosync/icmap";
 import type { IcmapBigType, IcmapNumberType } from "@corosync/icmap/internal";
 import { bigOf, bigValue, numberOf, numberValue, sizeOfType, textOf } from "@corosync/icmap/internal";
 import { CsError } from "@corosync/service";
+import { exactUtf8 } from "@corosync/support";
 
 /**
  * The type of a value in the configuration map, named as in `corosync-cmapctl`: for example `u32`, `dbl`, `str` or
@@ -43,8 +44,6 @@ const BIG_RANGES: Readonly<Record<IcmapBigType, readonly [bigint, bigint]>> = {
   u64: [0n, 2n ** 64n - 1n],
 };
 
-const encoder = new TextEncoder();
-
 /** Converts a stored value for programs. @throws CsError CS_ERR_MESSAGE_ERROR if its bytes do not fit its type */
 export function cmapValue(value: IcmapValue, operation: string): CmapValue {
   const { type, bytes } = value;
@@ -59,7 +58,12 @@ export function cmapValue(value: IcmapValue, operation: string): CmapValue {
 /** Makes a value of the map from the input of a program. @throws RangeError when it does not fit the type */
 export function inputValue(type: CmapType, input: number | bigint | string | Uint8Array): IcmapValue {
   if (type === "str" || type === "bin") {
-    const bytes = typeof input === "string" ? encoder.encode(input) : input;
+    const bytes = typeof input === "string" ? exactUtf8("the value", input) : input;
+    // The daemon would take a final NUL for the string's terminator, and store a shorter text.
+    if (type === "str" && typeof input === "string" && input.includes("\0"))
+      throw new CsError("CS_ERR_INVALID_PARAM", "cmap set", {
+        advice: "A str value must not contain a NUL.",
+      });
     if (!(bytes instanceof Uint8Array))
       throw new RangeError(
         `a ${type} value must be ${type === "str" ? "a string or " : ""}a Uint8Array, but is ${input}`,

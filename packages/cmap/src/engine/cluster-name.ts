@@ -1,4 +1,5 @@
-import { textOf } from "@corosync/icmap/internal";
+import type { IcmapValue } from "@corosync/icmap";
+import { stringBytes, stringValue, textOf } from "@corosync/icmap/internal";
 import type { ServiceHost } from "@corosync/service";
 import type { MapItem } from "../protocol/ring-messages.ts";
 
@@ -18,14 +19,18 @@ export function clusterNameItem({ map }: ServiceHost): MapItem {
 export function compareClusterName(host: ServiceHost, nodeId: number, items: readonly MapItem[]): void {
   const key = `runtime.members.${nodeId}.other_cluster_name`;
   const item = items.find((one) => one.key === KEY);
-  const theirs = item?.value?.type === "str" ? textOf(item.value) : "";
-  const ours = host.map.string(KEY) ?? "";
-  if (item === undefined || theirs === ours) {
+  const [theirs, ours] = [nameOf(item?.value), nameOf(host.map.get(KEY))];
+  // Names that are not UTF-8 can differ although they decode to the same text.
+  if (item === undefined || stringBytes(theirs).join() === stringBytes(ours).join()) {
     host.map.delete(key);
     return;
   }
-  const shown = theirs.slice(0, SHOWN_MAX_CHARACTERS);
+  const shown = textOf(theirs).slice(0, SHOWN_MAX_CHARACTERS).toWellFormed();
   host.map.setString(key, shown);
-  const text = `Node ${nodeId} has the cluster name ${JSON.stringify(shown)}, and this node has ${JSON.stringify(ours)}: do they belong to the same cluster?`;
+  const text = `Node ${nodeId} has the cluster name ${JSON.stringify(shown)}, and this node has ${JSON.stringify(textOf(ours))}: do they belong to the same cluster?`;
   host.logRarely("warning", `cluster name ${nodeId}`, text);
+}
+
+function nameOf(value: IcmapValue | null | undefined): IcmapValue {
+  return value?.type === "str" ? value : stringValue("");
 }

@@ -1,7 +1,7 @@
 import type { ClientConnection } from "@corosync/ipc";
 import { abortable, ask, CsError, decodeResponse, encodeRequest } from "@corosync/service";
 import { encodeBareRequest, requireOk } from "@corosync/service/internal";
-import { abortableOpening, checkArgument, STRING_OR_BYTES } from "@corosync/support";
+import { abortableOpening, checkArgument, exactUtf8, STRING_OR_BYTES } from "@corosync/support";
 import { CPG_NAME_MAX_BYTES } from "../protocol/cpg-name.ts";
 import { ITERATION_TYPE, REQUEST_ID } from "../protocol/message-ids.ts";
 import {
@@ -18,13 +18,13 @@ import {
 } from "../protocol/responses.ts";
 import type { CpgMember } from "./cpg-event.ts";
 
-/** A group's name, at most 128 bytes long. A string is encoded as UTF-8. */
+/** A group's name, at most 128 bytes long. A string is encoded as UTF-8, and must have no lone surrogate. */
 export type GroupName = string | Uint8Array;
 
-/** @throws CsError CS_ERR_NAME_TOO_LONG */
+/** @throws CsError CS_ERR_NAME_TOO_LONG; TypeError for a lone surrogate */
 export function groupNameBytes(name: GroupName, operation: string): Uint8Array {
   checkArgument("the group name", name, STRING_OR_BYTES);
-  const bytes = typeof name === "string" ? new TextEncoder().encode(name) : name;
+  const bytes = typeof name === "string" ? exactUtf8("the group name", name) : name;
   if (bytes.length > CPG_NAME_MAX_BYTES) throw new CsError("CS_ERR_NAME_TOO_LONG", operation);
   return bytes;
 }

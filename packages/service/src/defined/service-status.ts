@@ -148,7 +148,10 @@ export class ServiceStatus {
       this.host.map.delete(this.#prefix + key);
       return;
     }
-    const printable = text.slice(0, TEXT_CHARACTERS_MAX).replace(/\p{Cc}/gu, " ");
+    const printable = text
+      .slice(0, TEXT_CHARACTERS_MAX)
+      .replace(/\p{Cc}/gu, " ")
+      .toWellFormed();
     this.host.map.setString(this.#prefix + key, printable);
   }
 }

@@ -1,4 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
+import { exactUtf8 } from "@corosync/support";
 
 /** The most groups that one message may name (spec totem 14.2). */
 const GROUPS_MAX = 32;
@@ -11,10 +12,10 @@ const SOLE_NAME_AT = COUNT_BYTES + LENGTH_BYTES;
 
 /**
  * The group list that starts a message to one group: count u16, length u16, name.
- * @throws RangeError if the name is empty or too long
+ * @throws RangeError if the name is empty or too long; TypeError if it has a lone surrogate
  */
 export function groupPrefix(name: string): Uint8Array {
-  const bytes = new TextEncoder().encode(name);
+  const bytes = exactUtf8("a group name", name);
   if (bytes.length === 0 || bytes.length > NAME_BYTES_MAX)
     throw new RangeError(
       `a group name must be between 1 and ${NAME_BYTES_MAX} bytes long, but is ${bytes.length}`,

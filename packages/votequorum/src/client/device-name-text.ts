@@ -1,9 +1,10 @@
 import { CsError } from "@corosync/service";
+import { exactUtf8 } from "@corosync/support";
 import { DEVICE_NAME_MAX_BYTES } from "../protocol/device-name.ts";
 
 /** Encodes a device name for requests: UTF-8, one character per byte. @throws CsError CS_ERR_INVALID_PARAM */
 export function deviceNameToWire(name: string, operation: string): string {
-  const bytes = new TextEncoder().encode(name);
+  const bytes = exactUtf8("the device name", name);
   if (bytes.length === 0 || bytes.length > DEVICE_NAME_MAX_BYTES || bytes.includes(0))
     throw new CsError("CS_ERR_INVALID_PARAM", operation);
   return String.fromCharCode(...bytes);
@@ -11,5 +12,7 @@ export function deviceNameToWire(name: string, operation: string): string {
 
 /** Decodes a device name from its wire form. */
 export function deviceNameFromWire(name: string): string {
-  return new TextDecoder().decode(Uint8Array.from(name, (character) => character.charCodeAt(0)));
+  return new TextDecoder("utf-8", { ignoreBOM: true }).decode(
+    Uint8Array.from(name, (character) => character.charCodeAt(0)),
+  );
 }

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { checkArgument, STRING } from "@corosync/support";
+import { checkArgument, checkWellFormed, STRING } from "@corosync/support";
 
 /** The size of a Unix socket's name, in bytes. */
 const SUN_PATH_BYTES = 108;
@@ -10,10 +10,13 @@ const SUN_PATH_BYTES = 108;
  *
  * An abstract name is padded with NUL bytes to its full length, because trailing NULs are part of the name, and Node's
  * handling of them changed in version 22.
- * @throws RangeError if the name is empty, contains a NUL, or does not fit in a Unix socket address
+ * @throws RangeError if the name is empty, contains a NUL, or does not fit in a Unix socket address. With
+ *   `directory`, also if a part of the name between slashes is empty, `.` or `..`.
+ * @throws TypeError if the name has a lone surrogate
  */
 export function serviceAddress(service: string, directory?: string): string {
   checkArgument("the service name", service, STRING);
+  checkWellFormed("the service name", service);
   const lengthBytes = Buffer.byteLength(service);
   if (lengthBytes === 0 || service.includes("\0"))
     throw new RangeError(`"${service}" is not a valid service name`);
@@ -24,6 +27,11 @@ export function serviceAddress(service: string, directory?: string): string {
       );
     return `\0${service}${"\0".repeat(SUN_PATH_BYTES - 1 - lengthBytes)}`;
   }
+  // Names such as "./a" and "b/../a" would get the socket file of the service "a".
+  if (service.split("/").some((part) => ["", ".", ".."].includes(part)))
+    throw new RangeError(
+      `"${service}" is not a valid service name, because it is not a plain path in the socket directory`,
+    );
   const path = join(directory, service);
   if (Buffer.byteLength(path) > SUN_PATH_BYTES - 1)
     throw new RangeError(`socket path ${path} exceeds ${SUN_PATH_BYTES - 1} bytes`);
