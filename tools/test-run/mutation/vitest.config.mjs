@@ -17,7 +17,12 @@ export default {
   test: {
     include: tests,
     tags: [{ name: "slow" }],
-    setupFiles: ["tools/test-run/setup.ts", ...(maxTurns ? ["tools/test-run/mutation/turn-limit.mjs"] : [])],
+    setupFiles: [
+      "tools/test-run/setup.ts",
+      "tools/test-run/mutation/no-shrinking.mjs",
+      ...(maxTurns ? ["tools/test-run/mutation/turn-limit.mjs"] : []),
+    ],
+    sequence: { setupFiles: "list" },
     // A test that a busy machine delays would count as having noticed its mutant. StrykerJS has its own limit.
     testTimeout: 0,
     hookTimeout: 0,
