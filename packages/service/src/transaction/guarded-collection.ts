@@ -251,18 +251,17 @@ function withDraft(this: Collection): Collection {
   return this instanceof Map ? new Map(this) : new Set(this);
 }
 
-/** Returns the overrides for the methods that this version of Node has. Getters take no memory in each instance. */
-function overridesFor(prototype: object, methods: object): Overrides {
+/** Returns the overrides for a collection with these further methods. Getters take no memory in each instance. */
+function overridesFor(methods: object): Overrides {
   const all: Record<PropertyKey, unknown> = { ...SHARED_METHODS, ...methods };
-  const names = Reflect.ownKeys(all).filter((name) => name in prototype);
   const getterOf = (method: unknown): PropertyDescriptor => ({ get: () => method });
-  return new Map(names.map((name) => [name, getterOf(all[name])]))
+  return new Map(Reflect.ownKeys(all).map((name) => [name, getterOf(all[name])]))
     .set("size", { get: size })
     .set(Symbol.for("nodejs.util.inspect.custom"), getterOf(withDraft));
 }
 
-const MAP_OVERRIDES = overridesFor(Map.prototype, MAP_METHODS);
-const SET_OVERRIDES = overridesFor(Set.prototype, SET_METHODS);
+const MAP_OVERRIDES = overridesFor(MAP_METHODS);
+const SET_OVERRIDES = overridesFor(SET_METHODS);
 
 export function guardCollection(collection: Collection): object {
   return new Mark(collection, collection instanceof Map ? MAP_OVERRIDES : SET_OVERRIDES);

@@ -52,11 +52,9 @@ export class Mark extends (existing as unknown as new (value: object) => object)
     return targetOf(value) === null && #overrides in value && value.#overrides === null;
   }
 
-  /** Returns the keys of an object's properties, without its overrides. */
+  /** Returns the keys of an object's properties. A guarded collection or date has none but its overrides. */
   static propertyKeysOf(value: object): PropertyKey[] {
-    const overrides = #overrides in value ? value.#overrides : null;
-    const keys = Reflect.ownKeys(value);
-    return keys.length === overrides?.size ? [] : keys.filter((key) => !overrides?.has(key));
+    return #overrides in value && value.#overrides !== null ? [] : Reflect.ownKeys(value);
   }
 }
 
