@@ -30,3 +30,10 @@ it.each([
   backOff.served();
   expect([nextDelays(), nextDelays()]).toEqual([[delayMs], [2 * delayMs]]);
 });
+
+it("after a reset, the next delay is the shortest one", () => {
+  const { backOff, nextDelays } = setUp();
+  const first = nextDelays();
+  backOff.reset();
+  expect(nextDelays()).toEqual(first);
+});

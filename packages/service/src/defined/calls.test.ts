@@ -2,7 +2,7 @@ import { csErrorCode } from "@corosync/ipc/internal";
 import { describe, expect, it } from "vitest";
 import { idleHost } from "../../test/idle-host.ts";
 import { responseHeader } from "../message-header.ts";
-import { Calls, refusalOf } from "./calls.ts";
+import { Calls, NOT_REPEATED, refusalOf } from "./calls.ts";
 import { decodeText, REPLY_CODES, REQUEST } from "./protocol.ts";
 
 const result = (text: string) => ({ kind: "result", text }) as const;
@@ -120,6 +120,72 @@ describe("open calls", () => {
       0,
       Array.from({ length: 4 }, () => "outcomeUnknown closed."),
     ]);
+  });
+});
+
+it.each([
+  [undefined, "stopped killed"],
+  [true, "deferred why"],
+])(
+  "a call whose schema is running when the process dies (the cause is known: %s) gets %s",
+  (isCauseKnown, response) => {
+    const { calls, client, responses } = setUp();
+    calls.add(client, REQUEST.command, 1).isValidating = true;
+    calls.failQueries("killed", isCauseKnown);
+    calls.abandon(() => true, "why");
+    expect(responses()).toEqual([response]);
+  },
+);
+
+describe("a command with an idempotency key that may have been applied", () => {
+  const requestOf = (name: string, key: string, options = {}) => ({
+    options: { key, ...options },
+    text: `${name} 1`,
+  });
+  const repeatOf = (name: string, key: string) => requestOf(name, key, { firstSentMs: 0 });
+
+  /** Abandons one command for each pair of a name and a key, after the command "hang" has hung. */
+  function afterHang(...commands: [name: string, key: string][]) {
+    const setting = setUp();
+    const { calls, client } = setting;
+    for (const command of commands)
+      calls.addCommand(calls.add(client, REQUEST.command, 1, true), requestOf(...command));
+    calls.abandon(() => true, "why", "hang");
+    return setting;
+  }
+
+  it("may be repeated, unless a command of its name has hung", () => {
+    const { responses } = afterHang(["add", "a"], ["hang", "a"]);
+    expect(responses()).toEqual(["repeatable why", "outcomeUnknown why"]);
+  });
+
+  it("is not overtaken by its client's later calls", () => {
+    expect(afterHang(["add", "a"]).client.isDeferred).toBe(true);
+  });
+
+  it("is a suspect only if it may have hung, and the client repeats it by itself", () => {
+    const { calls } = afterHang(["add", "a"], ["hang", "a"]);
+    const requests = [
+      repeatOf("hang", "a"),
+      requestOf("hang", "a"),
+      repeatOf("hang", "b"),
+      repeatOf("add", "a"),
+    ];
+    expect(requests.map((request) => calls.repeatsSuspect(request))).toEqual([true, false, false, false]);
+  });
+
+  it("has an unknown outcome if it is not repeated", () => {
+    const { calls, client, responses } = setUp();
+    calls.answer(calls.add(client, REQUEST.command, 1, true), NOT_REPEATED);
+    expect(responses()).toEqual(["outcomeUnknown process."]);
+  });
+
+  it("stays a suspect until as many newer suspects exist as calls can be open", () => {
+    const { calls, client } = setUp();
+    const call = calls.add(client, REQUEST.command, 1, true);
+    for (let key = 0; key <= 16_384; key++) calls.addCommand(call, requestOf("hang", `${key}`));
+    calls.abandon(() => false, "why", "hang");
+    expect(["0", "1"].map((key) => calls.repeatsSuspect(repeatOf("hang", key)))).toEqual([false, true]);
   });
 });
 

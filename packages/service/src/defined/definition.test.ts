@@ -35,3 +35,7 @@ it("an outline has the options of a definition, and the names of all its operati
     operations: ["add", "sweep", "count"],
   });
 });
+
+it('a service with onLoss: "continue" does not wait after a loss', () => {
+  expect(outlineOf({ ...least, requireQuorum: true, onLoss: "continue" }).waitsAfterLoss).toBe(false);
+});

@@ -38,6 +38,15 @@ it("is full at 64 MiB", () => {
   expect([63, 64].map((count) => isFull(tableOf(numbers(count), MEBIBYTE)))).toEqual([false, true]);
 });
 
+it("counts the keys as well as the replies", () => {
+  const longKeys = numbers(64).map((number) => number + MEBIBYTE.text);
+  expect(isFull(tableOf(longKeys, result("")))).toBe(true);
+});
+
+it("names its limit and the lifetime of a key when it is full", () => {
+  expect(TABLE_FULL.text).toMatch(/ 64 MiB .* within \d{1,2} minutes/);
+});
+
 it("when full, refuses only new keys, and only until the next generation", () => {
   const definition: ServiceDefinition = {
     name: "counter",

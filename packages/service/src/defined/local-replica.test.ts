@@ -20,10 +20,12 @@ function setUp(recordText?: string) {
   const host = { ...idle, storage: disk.storage() };
   if (recordText !== undefined) host.storage.save(recordText, ignore);
   const causes: string[] = [];
-  const tasks = new TaskQueue(host, { run: ignore } as unknown as Runner, ignore);
+  /** The type of each task that the state machine has received. */
+  const sent: string[] = [];
+  const tasks = new TaskQueue(host, { run: ({ type }) => void sent.push(type) } as Runner, ignore);
   const status = new ServiceStatus(OUTLINE, host);
   const replica = new LocalReplica(host, tasks, status, (cause) => causes.push(cause));
-  return { node, disk, replica, tasks, causes, saved: () => JSON.parse(disk.files.load() ?? "null") };
+  return { node, disk, replica, tasks, causes, sent, saved: () => JSON.parse(disk.files.load() ?? "null") };
 }
 
 describe("the record", () => {
@@ -69,6 +71,37 @@ describe("the record", () => {
     node.pass(250);
     expect(saved()).toEqual(record);
   });
+});
+
+it("a new replica has no journal, and so nothing to keep, to shorten or to compare", () => {
+  const { replica } = setUp();
+  const { journal, mustKeepJournal, hasEntries, isFromDisk } = replica;
+  expect([journal.exists, mustKeepJournal, hasEntries, isFromDisk]).toEqual([false, false, false, false]);
+});
+
+it("a copy that is accepted becomes the state of the state machine", () => {
+  const { replica, sent } = setUp();
+  replica.accept(copyOf("a"), 0);
+  expect(sent).toEqual(["accept"]);
+});
+
+it("a copy that a round has accepted no longer counts as read from disk", () => {
+  const { replica } = setUp();
+  replica.isFromDisk = true;
+  replica.accept(copyOf("a"), 0);
+  expect(replica.isFromDisk).toBe(false);
+});
+
+it("work that follows the tasks and the writes waits for both", () => {
+  const { disk, replica, tasks, sent } = setUp();
+  const work = vi.fn();
+  disk.stall();
+  tasks.run({ type: "reset" }, () => replica.saveRecord(fields));
+  replica.afterTasksAndWrites(work);
+  tasks.completed([null, null]);
+  expect([sent, work.mock.calls]).toEqual([["reset", "ping"], []]);
+  disk.resume();
+  expect(work).toHaveBeenCalledOnce();
 });
 
 it("the time is that of the day until there is a copy, and then only moves forward", () => {
@@ -147,6 +180,20 @@ describe("a snapshot", () => {
     tasks.completed([null, ...WRITTEN]);
     expect(text()).toMatch(/^.*\n.* first\n.* second\n.*"later".*\n$/);
     expect([done.mock.calls, replica.hasEntries]).toEqual([[[null]], false]);
+  });
+
+  it("asks the state machine for no further line once it is cancelled", () => {
+    const { replica, tasks, sent } = withEntry();
+    replica.saveSnapshot("optional", ignore, () => true);
+    tasks.completed([null, { line: "first" }]);
+    expect(sent).toEqual(["accept", "ping", "write"]);
+  });
+
+  it("is not written if the node has no copy", () => {
+    const { disk, replica, tasks } = setUp();
+    replica.saveSnapshot("optional");
+    tasks.completed(WRITTEN);
+    expect(disk.journal.bytes).toBeNull();
   });
 
   it.each([

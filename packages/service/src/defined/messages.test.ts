@@ -128,6 +128,7 @@ it.each([{ type: "other" }, { type: "tick", nowMs: -1, seed }, { type: "digest",
 );
 
 it.each([
+  [MESSAGE.command, 24],
   [MESSAGE.command, 75],
   [MESSAGE.piece, 23],
 ])("a message of kind %i with %i bytes is too short", (fn, length) => {
@@ -154,6 +155,10 @@ it.each(["stored", "question", "answer"] as const)(
     expect(decodeDatagram(Uint8Array.of(0, ...encodeDatagram(datagram)).subarray(1))).toEqual(datagram);
   },
 );
+
+it("a datagram keeps the order of the bytes of its incarnation", () => {
+  expect(decodeDatagram(encodeDatagram({ ...stored, incarnation: 1 }))?.incarnation).toBe(1);
+});
 
 it.each([
   ["too short", encodeDatagram(stored).subarray(1)],

@@ -11,8 +11,9 @@ import {
   votersOf,
   waiting,
 } from "../../test/announcements.ts";
+import { OUTLINE } from "../../test/idle-host.ts";
 import type { Copy } from "./messages.ts";
-import { NO_QUORUM } from "./newest-copy.ts";
+import { FORCE_PREFIX, NO_QUORUM } from "./newest-copy.ts";
 import { type Announced, LOSS_NOTICE, type RoundFacts } from "./round-facts.ts";
 
 const backup = (nodeId: number) => member(nodeId, {}, { record: recordOf({ isCopied: true }) });
@@ -61,6 +62,30 @@ describe("a round waits", () => {
     );
   });
 
+  it("with the command that forces a start without the absent node", () => {
+    expect(decision([member(1), blank(2)])).toMatchObject(
+      waiting(`corosync-cmapctl -s ${FORCE_PREFIX}${OUTLINE.name} str yes`),
+    );
+  });
+
+  it("with the advice to upgrade the absent nodes that have another format, and not to force a start", () => {
+    expect(decision([member(1)], { withOtherFormat: [3] })).toMatchObject({
+      reason: expect.stringMatching(/another format on node 3\. Continue the upgrade(?!.*cmapctl)/),
+    });
+  });
+
+  it("for the absent node if a member's only record is of another cluster, although in format 3", () => {
+    const stranger = member(2, null, { record: recordOf({ format: 3, clusterId: undefined }) });
+    expect(decision([member(1), stranger])).toMatchObject(waiting("is waiting for node 3,"));
+  });
+
+  it("for a copy of format 3 that was interrupted, unless all members of its round still have that round", () => {
+    const old = { record: recordOf({ format: 3 }) };
+    const interrupted = member(1, { members: [1, 2], divergedOn: 1 }, old);
+    expect(decision([interrupted, member(2, null, old)])).toMatchObject(waiting("is waiting for node 3,"));
+    expect(decision([interrupted, member(2, { applied: 4 }, old)]).type).toBe("serve");
+  });
+
   it("for an administrator after a loss, if one member's code says so", () => {
     const members = [member(1, null), member(2, null, { waitsAfterLoss: true }), member(3, null)];
     expect(decision(members)).toMatchObject(waiting("is waiting for an administrator"));
@@ -105,6 +130,10 @@ describe("a round waits", () => {
 
 describe("a loss", () => {
   const later = { record: recordOf({ epoch: epochOf(8) }) };
+  const withoutLists = { record: recordOf({ voterLists: [] }) };
+  const firstList = { record: recordOf({ voterLists: [votersOf(1)] }) };
+  const founder = (voterLists = [votersOf(1)]) =>
+    member(1, { members: [1] }, { record: recordOf({ voterLists }) });
 
   it.each<[string, Announced[], Partial<RoundFacts>?]>([
     [
@@ -121,6 +150,13 @@ describe("a loss", () => {
     ["files on nodes 1, 3 are missing", [blank(1), member(2, { history: [] }), blank(3)]],
     ["files on nodes 1, 2, 3 are missing", [blank(1), blank(2), member(3, {}, { record: null })]],
     ["files on nodes 2, 3 are missing", [member(1), ...[2, 3].map((id) => member(id, {}, { record: null }))]],
+    [
+      "files on nodes 1, 2, 3 are missing",
+      [member(1, null, { record: recordOf({ format: 3, clusterId: undefined }) }), blank(2), blank(3)],
+    ],
+    ["files on nodes 1, 2, 3 are missing", [member(1, null, withoutLists), blank(2), blank(3)]],
+    ["files on nodes 2, 3 are missing", [member(1, { members: [1, 2] }, withoutLists), blank(2), blank(3)]],
+    ["files on nodes 2, 3 are missing", [founder(), member(2, null, firstList), blank(3)]],
     ["the state directory of nodes 1, 2, 3 is a copy, such as a backup", [1, 2, 3].map(backup)],
     [
       "a majority of the former nodelist",
@@ -151,8 +187,6 @@ describe("a loss", () => {
   });
 
   const five = { voters: votersOf(1, 2, 3, 4, 5) };
-  const founder = (voterLists = [votersOf(1)]) =>
-    member(1, { members: [1] }, { record: recordOf({ voterLists }) });
 
   it.each<[string, Announced[]]>([
     ["a majority has intact files", [member(1), member(2, { epoch: epochOf(2) }), blank(3)]],
@@ -178,6 +212,12 @@ describe("a loss", () => {
     expect(plan([member(1), backup(2), blank(3)]).passedOver).toEqual([1, 2]);
     expect(plan([member(1), backup(2), member(3, { applied: 4 })]).passedOver).toEqual([2]);
   });
+});
+
+it("a member does not keep files without commands after a loss", () => {
+  expect(
+    plan([member(1, { applied: 6 }), member(2, { history: [] }, { record: null }), blank(3)]).passedOver,
+  ).toEqual([1]);
 });
 
 describe("the cluster id", () => {
@@ -211,6 +251,10 @@ describe("the cluster id", () => {
   it.each([false, true])("makes a round wait if two ids are recorded (forced: %s)", (isForced) => {
     const members = [member(1, {}, { isForced }), foreign(2), member(3)];
     expect(decision(members)).toMatchObject(waiting("data from different clusters: nodes 1, 3; node 2."));
+  });
+
+  it("makes a round wait if two ids are recorded, and a further member has no files", () => {
+    expect(decision([member(1), foreign(2), blank(3)])).toMatchObject(waiting("clusters: node 1; node 2."));
   });
 
   it.each([undefined, "proposed"])("outranks a later copy with the id %s", (clusterId) => {

@@ -12,8 +12,10 @@ import {
   sendersOf,
   votersOf,
 } from "../../test/announcements.ts";
-import type { Copy, EpochRecord } from "./messages.ts";
+import type { Copy, Culprit, EpochRecord } from "./messages.ts";
 import type { Announced } from "./round-facts.ts";
+
+const HUNG: Culprit = { type: "membersChanged", members: [] };
 
 describe("with requireQuorum, the state that continues", () => {
   it.each<[string, Partial<Copy>, Partial<Copy>]>([
@@ -76,6 +78,16 @@ describe("with requireQuorum, the state that continues", () => {
       plan([member(1, declaring("a"), declaring("a")), member(2, { applied: 4 }, declaring(...names))])
         .parts[0].needsSnapshot;
     expect([needsSnapshot("a", "b"), needsSnapshot("b")]).toEqual([false, true]);
+  });
+
+  it("is sent as a new snapshot if a member lacks only one of several commands", () => {
+    const both = { release: releaseOf(1, "a", "b") };
+    const members = [member(1, both, both), member(2, { applied: 4 }, { release: releaseOf(1, "a") })];
+    expect(plan(members).parts[0].needsSnapshot).toBe(true);
+  });
+
+  it("drops the culprits that any member names if it is the initial state", () => {
+    expect(plan([blank(1), blank(2, { culprits: [HUNG] }), blank(3)]).culprits).toEqual([HUNG]);
   });
 
   it("drops only the culprits that its own holders name", () => {
@@ -193,6 +205,13 @@ describe("the parts of a merge", () => {
     expect(plan([unused(1, false), unused(2, false)], MERGING).parts).toMatchObject([{ copy: null }]);
   });
 
+  it("drop a call of membersChanged only if it has hung in all of them, but other culprits always", () => {
+    const left: Culprit = { type: "callerLeft", caller: "1.1.1" };
+    const culpritsWith = (...culprits: Culprit[]) =>
+      plan([member(1, {}, { culprits: [HUNG, left] }), member(2, inRing(8), { culprits })], MERGING).culprits;
+    expect([culpritsWith(), culpritsWith(HUNG)]).toEqual([[left], [HUNG, left, HUNG]]);
+  });
+
   it("start at the latest time at which a command may have been answered", () => {
     const unused = member(3, inRing(16, { history: [] }), { nowMs: 900 });
     expect(plan([member(1, active), member(2, idle, { nowMs: 7 }), unused], MERGING).nowMs).toBe(7);
@@ -219,6 +238,25 @@ describe("without requireQuorum", () => {
     expect(plan([backup(1), current], MERGING).passedOver).toEqual([]);
   });
 
+  it("an outdated copy is not reported as passed over if one of several parts contains its commands", () => {
+    const current = member(2, { history: historyOf([2, 1], [4, 1]) });
+    expect(plan([backup(1), current, member(3, { epoch: epochOf(8) })], MERGING).passedOver).toEqual([]);
+  });
+
+  it("a new state counts as outdated while a node is absent, if a member has lost its journal", () => {
+    expect(plan([member(1, null), blank(2)], MERGING).copy.isOutdated).toBe(true);
+  });
+
+  const later = { record: recordOf({ epoch: epochOf(8) }) };
+
+  it.each<[string, Announced]>([
+    ["no journal", member(1, null, later)],
+    ["an outdated journal of an earlier round", member(1, { isOutdated: true }, later)],
+    ["an outdated journal without commands", member(1, { epoch: epochOf(8), isOutdated: true, history: [] })],
+  ])("a loss is reported if the only node of the latest round has %s", (_, damaged) => {
+    expect(plan([damaged, member(2), member(3)], MERGING).copy.loss?.text).toContain("the copy on node 2");
+  });
+
   it("a state that starts from an outdated copy stays outdated while a node is absent", () => {
     const result = plan([backup(1), blank(2)], MERGING);
     expect(result).toMatchObject({ parts: [{ sender: 1 }], copy: { loss: null, isOutdated: true } });
@@ -237,6 +275,10 @@ describe("without requireQuorum", () => {
     ["the service starts for the first time", [blank(1), blank(2), blank(3)]],
     ["an absent node may have the state", [member(1, null), member(2, null)]],
     ["a member has the state", [member(1, null), member(2, null), member(3)]],
+    [
+      "one of two parts has the lost round",
+      [member(1, null, later), member(2, { epoch: epochOf(8) }), member(3)],
+    ],
   ])("no loss is reported if %s", (_, members) => {
     expect(plan(members, MERGING).copy.loss).toBeNull();
   });

@@ -1,13 +1,18 @@
 import { expect, it } from "vitest";
 import {
+  argumentOf,
   describeThrown,
   describeWithStack,
   ENTRY_EVENT_BYTES_MAX,
   eventBytesOf,
+  formatRequest,
+  KEY_LIFETIME_MS,
   MAX_BYTES,
   operationOf,
+  parseRequest,
   REPLY_CODES,
   REQUEST,
+  RETRY_WINDOW_MS,
 } from "./protocol.ts";
 
 it.each([
@@ -16,6 +21,23 @@ it.each([
   [" add", ""],
 ])('the call "%s" names the operation "%s"', (text, name) => {
   expect(operationOf(text)).toBe(name);
+});
+
+it("the argument of a call is everything after the first space", () => {
+  expect(argumentOf('add [[0,"a b"]]')).toBe('[[0,"a b"]]');
+});
+
+it("a request without options begins with an empty line", () => {
+  expect(formatRequest({ options: {}, text: "add" })).toBe("\nadd");
+});
+
+it("a request without a line break is malformed, even if it begins with options", () => {
+  expect(parseRequest("{} ")).toBeNull();
+});
+
+it("a client repeats a command for minutes, and stops before its idempotency key can expire", () => {
+  expect(RETRY_WINDOW_MS).toBeGreaterThan(60_000);
+  expect(RETRY_WINDOW_MS).toBeLessThan(KEY_LIFETIME_MS);
 });
 
 it("each kind of request has the number of its position, by which a node finds its handler", () => {
@@ -52,6 +74,10 @@ it("the description of a huge error fits in a reply", () => {
   const text = "x".repeat(MAX_BYTES);
   const description = describeThrown(Object.assign(new Error(text), { code: text }));
   expect(JSON.stringify(description).length).toBeLessThan(MAX_BYTES);
+});
+
+it("the description of a huge string that was thrown fits in a reply", () => {
+  expect(describeThrown("x".repeat(MAX_BYTES)).message.length).toBeLessThan(MAX_BYTES);
 });
 
 it.each([

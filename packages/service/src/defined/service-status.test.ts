@@ -48,3 +48,29 @@ it.each([
   node.pass(1);
   expect(text("problem")).toBeNull();
 });
+
+it("names the service once in each log line", () => {
+  const { node, status } = setUp();
+  status.log("notice", ["Service jobs is starting.", "The disk is full."]);
+  expect(node.log).toEqual(["notice Service jobs is starting.", "notice Service jobs: The disk is full."]);
+});
+
+it("counts the mistakes of the service's code", () => {
+  const { node, status } = setUp();
+  for (const text of ["first", "second"]) status.reportMistake(text);
+  expect(node.map.number(`${PREFIX}errors`, "u32")).toBe(2);
+});
+
+it("lists only the first callback that has failed", () => {
+  const { status, text } = setUp();
+  for (const each of ["first", "second"]) status.reportFailedCallback(each);
+  expect(text("problem")).toMatch(/ first$/);
+});
+
+it("lists the commands that timers need, for as long as they are missing", () => {
+  const { status, text } = setUp();
+  status.setMissingCommands(["sweep", "remind"]);
+  expect(text("problem")).toContain("sweep, remind");
+  status.setMissingCommands([]);
+  expect(text("problem")).toBeNull();
+});

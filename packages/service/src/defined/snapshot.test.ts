@@ -47,6 +47,11 @@ it("a state is sent in pieces that are short, but not empty", () => {
   expect(linesOf(pieces.map(({ text }) => text))).toEqual([...writeLines(snapshot)]);
 });
 
+it("a line that exactly fills a piece is not followed by the empty piece that ends a state", () => {
+  const pieceLength = piecesOf("x".repeat(200_000))[0]!.text.length;
+  expect(piecesOf("x".repeat(pieceLength - 1))).toHaveLength(1);
+});
+
 it("a state that repeats itself takes little room", () => {
   const snapshot = snapshotOf(Array.from({ length: 8 }, () => "x".repeat(70_000)));
   const texts = Array.from(writePieces(snapshot), ({ text }) => text);

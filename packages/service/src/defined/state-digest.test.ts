@@ -69,6 +69,16 @@ it("has the digest that other releases compare with", () => {
   expect([...digestSteps(state)]).toEqual([{ digest: 2553755064, isLast: true }]);
 });
 
+it("ends its steps at the same values as other releases", () => {
+  expect([...digestSteps(new Array(150_000).fill(0))].map(({ digest }) => digest)).toMatchInlineSnapshot(`
+    [
+      4104434241,
+      3980481685,
+      4192489189,
+    ]
+  `);
+});
+
 it("walks an array as it was at the first step, and refuses what cannot be sent", () => {
   const state = ["x".repeat(300_000), "end"];
   const [digest, steps] = [digestOf(state), digestSteps(state)];

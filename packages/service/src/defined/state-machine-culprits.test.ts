@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { schemaOf } from "../../test/bank-ring.ts";
 import { ABSENT, type Lines, Machine, ONE } from "../../test/list-machine.ts";
 import { Transaction } from "../transaction/transaction.ts";
 import type { Culprit } from "./messages.ts";
@@ -45,6 +46,14 @@ it("each function is announced before it runs, and the end of each timer and cal
     { type: "callerLeft", caller: ABSENT },
     null,
   ]);
+});
+
+it("a schema is announced as a query, because it runs on one node only", () => {
+  const activities: unknown[] = [];
+  const schemas = { add: schemaOf((value) => ({ value })) };
+  const machine = new Machine({ schemas }, (activity) => activities.push(activity));
+  machine.run({ type: "validate", id: 1, text: `add ${serialize(1)}` });
+  expect(activities).toEqual([{ type: "query", name: "add" }]);
 });
 
 describe("a timer that is a culprit", () => {

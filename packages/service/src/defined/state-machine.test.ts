@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { schemaOf } from "../../test/bank-ring.ts";
 import {
   ABSENT,
   type Context,
@@ -73,6 +74,30 @@ describe("a command", () => {
     ],
   ])("tells its caller of %s that it throws", (_, work, thrown) => {
     expect(thrownBy(new Machine().do(work))).toMatchObject(thrown);
+  });
+
+  it("sends no data with an error that has none", () => {
+    const withoutValue = () => {
+      throw Object.assign(new Error(), { data: undefined });
+    };
+    for (const work of [refuse, withoutValue])
+      expect(thrownBy(new Machine().do(work))).not.toHaveProperty("data");
+  });
+
+  it("may throw an error whose data has exactly 64 KiB", () => {
+    const data = "x".repeat(64 * 1024 - serialize("").length);
+    const effects = new Machine().do(() => {
+      throw Object.assign(new Error(), { data });
+    });
+    expect(thrownBy(effects)).toHaveProperty("data", serialize(data));
+  });
+
+  it("keeps a new value shared that it stores in two containers", () => {
+    const machine = new Machine({ initial: () => [new Map()] });
+    const seat = {};
+    machine.do((lines) => [lines.push(seat), (lines[0] as Map<string, object>).set("a", seat)]);
+    const [seats, stored] = machine.lines as [Map<string, object>, object];
+    expect(seats.get("a")).toBe(stored);
   });
 
   it("has a result of at most 1 MiB", () => {
@@ -233,6 +258,12 @@ describe("membersChanged", () => {
     expect(events?.map(deserialize)).toMatchObject([{ type: "changed" }]);
   });
 
+  it("is noted in the effects of the entry only if it has run", () => {
+    const machine = new Machine({ membersChanged: () => undefined });
+    expect(machine.startWith([1]).hasRunMembersChanged).toBe(true);
+    expect(machine.startWith([1]).hasRunMembersChanged).toBeUndefined();
+  });
+
   it.each([
     [refuse, "membersChanged failed: refused at "],
     [() => Promise.resolve(), "must be synchronous"],
@@ -334,6 +365,24 @@ it("an entry of format 4 keeps the changes of a command that throws, as it did w
   expect(Object.fromEntries(seats(machine.lines as Lines))).toEqual({ a: 1, b: 2 });
 });
 
+it.each<[string, Work]>([
+  ["emit an event with one of the library's types", (_, { emit }) => emit({ type: "disconnected" } as never)],
+  ["store a function", (lines) => lines.push(refuse)],
+])("an entry of format 4 may %s, as it could when it first ran", (_, work) => {
+  expect(new Machine().doInFormat4(work).reply?.kind).toBe("result");
+});
+
+it("the clock is the real one again once a task counts as interrupted", () => {
+  const machine = new Machine();
+  const times: number[] = [];
+  machine.do(() => {
+    times.push(Date.now());
+    machine.inner.interrupted();
+    times.push(Date.now());
+  });
+  expect(times.map(Math.sign)).toEqual([0, 1]);
+});
+
 it("a timer that a command has set or cancelled counts as such later in that command", () => {
   const machine = new Machine();
   machine.do((lines, { timers }) => {
@@ -350,4 +399,31 @@ it("the stored reply of a command that has thrown has no stack, which would diff
     machine.run({ type: "command", text, key: "a", caller: ONE, nowMs: 0, seed: SEED, needsReply: true });
   expect(JSON.stringify([call().reply])).toContain("list-machine");
   expect(call().reply).toMatchObject({ kind: "thrown", text: expect.not.stringContaining("list-machine") });
+});
+
+describe("an idempotency key", () => {
+  const text = `add ${serialize("a")}`;
+  const call = (machine: Machine, key = "key") =>
+    machine.run({ type: "command", text, key, caller: ONE, nowMs: 0, seed: SEED, needsReply: true }).reply;
+
+  it("returns the first result while a node lacks the command", () => {
+    const machine = new Machine();
+    const first = call(machine);
+    machine.start(["work"]);
+    expect(call(machine)).toEqual(first);
+  });
+
+  it("returns the first result after an upgrade has reserved the command for timers", () => {
+    const old = new Machine();
+    const first = call(old);
+    const machine = new Machine({ commands: {}, timerCommands: { add: refuse } });
+    machine.accept([old.pieces()]);
+    expect(call(machine)).toEqual(first);
+  });
+
+  it('that is the text "undefined" does not let a call without a key skip its schema', () => {
+    const machine = new Machine({ schemas: { add: schemaOf((value) => ({ value })) } });
+    call(machine, "undefined");
+    expect(machine.run({ type: "validate", id: 1, text })).toEqual({ text });
+  });
 });

@@ -1,6 +1,8 @@
 import { inspect } from "node:util";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
+import { plainCopyOf } from "../transaction/copy.ts";
+import { isGuarded } from "../transaction/marks.ts";
 import { deserialize, SliceReader, serialize } from "./state-slices.ts";
 
 function copy<Value>(value: Value): Value {
@@ -94,6 +96,14 @@ it.each(["freeze", "seal", "preventExtensions"] as const)("keeps the effect of O
   expect(copy(values).map(describe)).toEqual(values.map(describe));
 });
 
+it("keeps the length of an empty, sealed array writable", () => {
+  expect(Object.getOwnPropertyDescriptor(copy(Object.seal([])), "length")?.writable).toBe(true);
+});
+
+it("does not restrict the copy of an extensible value", () => {
+  for (const map of [copy(new Map()), plainCopyOf(new Map())]) expect(Object.isExtensible(map)).toBe(true);
+});
+
 const withProperty = (property: PropertyDescriptor) =>
   Object.defineProperty({}, "a", { enumerable: true, configurable: true, ...property });
 
@@ -127,6 +137,25 @@ it.each(['[["__proto__", 1]]', '[[0, ["length"]]]', "[[7, 1]]", "{}"])(
     expect(() => new SliceReader().read(slice)).toThrow();
   },
 );
+
+it.each([
+  ["an unknown kind of container", '[[0,["list"]]]', "has not defined"],
+  ["contents for a date", `${serialize(new Date(0))}\n[[1,"a",1]]`, "not a container"],
+])("says what is wrong with a slice that has %s", (_, text, reason) => {
+  expect(() => deserialize(text)).toThrow(reason);
+});
+
+it("writes undefined in the same form alone as in a container", () => {
+  expect(JSON.parse(serialize(undefined))).toEqual([[0, JSON.parse(serialize(new Set([undefined])))[1][1]]]);
+});
+
+it("guards all objects under the given key of the value, and no others", () => {
+  const reader = new SliceReader("state");
+  reader.read(serialize({ timers: { state: {} }, state: { list: [] } }));
+  const value = reader.finish() as { timers: { state: object }; state: { list: object } };
+  expect([value.state, value.state.list].map(isGuarded)).toEqual([true, true]);
+  expect([value, value.timers, value.timers.state].map(isGuarded)).toEqual([false, false, false]);
+});
 
 it("never ends a slice between a key and its value", () => {
   const map = new Map([

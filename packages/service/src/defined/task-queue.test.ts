@@ -1,3 +1,5 @@
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { describe, expect, it } from "vitest";
 import { idleHost } from "../../test/idle-host.ts";
 import { backlogBytesOf, TaskQueue } from "./task-queue.ts";
@@ -29,6 +31,18 @@ describe("tasks", () => {
     ask("f");
     answer("456");
     expect([sent.join(""), results]).toEqual(["abcdef", ["a1", "b2", "c3", "d4", "e5", "f6"]]);
+  });
+
+  it("are freed when they are done", { tags: "slow" }, async () => {
+    const { tasks } = setUp();
+    const task = new WeakRef<Task>({ type: "ping" });
+    tasks.run(task.deref()!);
+    tasks.completed([null]);
+    // The target of a new WeakRef stays alive until the end of the turn.
+    await new Promise(setImmediate);
+    setFlagsFromString("--expose-gc");
+    runInNewContext("gc")();
+    expect([task.deref(), tasks.isBacklogFull]).toEqual([undefined, false]);
   });
 
   it("tell the runner whether they can wait", () => {
@@ -133,4 +147,11 @@ it("busyMs counts only the time during which a task is unfinished", () => {
     else if (step === null) answer("1");
     else ask(step);
   expect(tasks.busyMs).toBe(15);
+});
+
+it("busyMs does not count the time before a report that has no results", () => {
+  const { node, tasks } = setUp();
+  node.pass(100);
+  tasks.completed([]);
+  expect(tasks.busyMs).toBe(0);
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { idleHost } from "../../test/idle-host.ts";
 import { type Effects, InlineRunner } from "./tasks.ts";
 
@@ -6,11 +6,15 @@ import { type Effects, InlineRunner } from "./tasks.ts";
 function setUp(delayMs?: () => number) {
   const { node, host } = idleHost();
   const heard: unknown[] = [];
+  const machineRuns = vi.fn();
   let machines = 0;
   const runner = new InlineRunner(() => {
     const number = ++machines;
     return {
-      run: (task) => ({ reply: { kind: "result", text: `${number} ${"text" in task && task.text}` } }),
+      run(task) {
+        machineRuns();
+        return { reply: { kind: "result", text: `${number} ${"text" in task && task.text}` } };
+      },
     };
   }, delayMs);
   runner.start(
@@ -24,7 +28,7 @@ function setUp(delayMs?: () => number) {
     host,
   );
   const run = (text: string) => runner.run({ type: "query", text });
-  return { node, runner, heard, run };
+  return { node, runner, heard, run, machineRuns };
 }
 
 describe("a runner in the ring's thread", () => {
@@ -58,6 +62,15 @@ describe("a runner in the ring's thread", () => {
     run("new");
     node.pass(0);
     expect(heard).toEqual(["killed", "restarted", "2 new"]);
+  });
+
+  it("neither runs nor reports the rest of a batch in which it fails", () => {
+    const { node, runner, heard, run, machineRuns } = setUp();
+    machineRuns.mockImplementation(() => runner.fail("killed"));
+    run("a");
+    run("b");
+    node.pass(0);
+    expect([heard, machineRuns.mock.calls.length]).toEqual([["killed"], 1]);
   });
 
   it("reports nothing after its stop", () => {

@@ -22,6 +22,16 @@ it("an issue whose path is too long to send keeps its message", () => {
   expect(issuesOf([{ message: "a", path }, { message: "b" }])).toEqual([{ message: "a" }]);
 });
 
+it("a huge list of issues is not read beyond the limit on their length", () => {
+  const unread = {
+    get message(): string {
+      throw new Error("The issue was read.");
+    },
+  };
+  const long = Array.from({ length: 20 }, () => ({ message: "x".repeat(5000) }));
+  expect(() => invalid([...long, unread])).not.toThrow();
+});
+
 it("a schema's output that is too large is refused", () => {
   const validators = new Validators({ add: schemaOf(() => ({ value: "x".repeat(MAX_BYTES) })) });
   expect(validators.validate(1, CALL)).toEqual({ reply: TOO_LARGE_ARGUMENT });

@@ -1,4 +1,5 @@
 import nodeCrypto, {
+  encapsulate,
   generateKeyPairSync,
   getRandomValues,
   randomBytes,
@@ -51,6 +52,11 @@ it("the values of a seed are pinned, because journals are replayed with them", (
       "8dde2e5e",
     ]
   `);
+});
+
+it("small requests use every byte of the keystream, because journals are replayed with them", () => {
+  const pieces = agreed(() => Array.from({ length: 64 }, () => randomBytes(8)));
+  expect(Buffer.concat(pieces)).toEqual(agreed(() => randomBytes(512)));
 });
 
 it("random values have the form that Node documents", () => {
@@ -125,6 +131,12 @@ it.each<[string, () => unknown]>([
 ])("%s throws, except in a query", (name, call) => {
   expect(() => agreed(call)).toThrow(`${name}() cannot be called here`);
   expect(() => runIn(null, call)).not.toThrow();
+});
+
+it("crypto.encapsulate throws, except in a query", () => {
+  const { publicKey } = generateKeyPairSync("x25519");
+  expect(() => agreed(() => encapsulate(publicKey))).toThrow("crypto.encapsulate() cannot be called here");
+  expect(runIn(null, () => encapsulate(publicKey))).toHaveProperty("sharedKey");
 });
 
 it("a logger may defer its work, which then sees the real clock", async () => {

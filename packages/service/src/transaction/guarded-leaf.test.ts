@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { failAfter, guarded } from "../../test/guarded-state.ts";
+import { failAfter, guarded, run } from "../../test/guarded-state.ts";
 
 /** Each container has its own buffer, so that only the way under test can report that buffer. */
 function sample() {
@@ -38,6 +38,7 @@ const ways: Record<string, (state: Sample, change: Change) => unknown> = {
   "a value in forEach": ({ values }, change) => values.forEach(change),
   "a key in forEach": ({ keys }, change) => keys.forEach((_, bytes) => void change(bytes)),
   "a loop over a Set": ({ set }, change) => Array.from(set, change),
+  "the union of a Set": ({ set }, change) => Array.from(set.union(new Set<Buffer>()), change),
 };
 
 describe.each(Object.entries(ways))("a change of a buffer that was reached through %s", (_, reach) => {
@@ -52,4 +53,13 @@ describe.each(Object.entries(ways))("a change of a buffer that was reached throu
     expect(changes).toBeGreaterThan(0);
     expect(holder.state).toEqual(sample());
   });
+});
+
+it("a command can read null from a state that has binary data", () => {
+  run(guarded({ bytes: Buffer.of(1), next: null }), ({ next }) => expect(next).toBeNull());
+});
+
+it("an object with a property that is named lastIndex is not mistaken for a RegExp", () => {
+  const holder = guarded({ bytes: Buffer.of(1), lastIndex: Object.create(null) });
+  expect(() => run(holder, () => undefined)).not.toThrow();
 });

@@ -2,7 +2,7 @@ import { inspect, isDeepStrictEqual } from "node:util";
 import { describe, expect, it } from "vitest";
 import { failAfter, guarded, run } from "../../test/guarded-state.ts";
 import { deserialize, serialize } from "../defined/state-slices.ts";
-import { readOnly } from "./transaction.ts";
+import { endReading, readOnly, Transaction } from "./transaction.ts";
 
 function sample() {
   return {
@@ -58,6 +58,33 @@ it.each<[string, (list: object[]) => unknown]>([
   expect(holder.state.list).toEqual([{ count: 0 }, { count: 0 }]);
 });
 
+it("a new value that a command has frozen into the state stays shared with its other places", () => {
+  const holder = guarded({ frozen: [] as object[], open: [] as object[] });
+  const seat = {};
+  run(holder, ({ frozen, open }) => [frozen.push(seat), open.push(seat), Object.freeze(frozen)]);
+  expect(holder.state.frozen[0]).toBe(holder.state.open[0]);
+});
+
+it("a command that stores a new value keeps the objects of the state, instead of copying them", () => {
+  const holder = guarded(sample());
+  const { state } = holder;
+  run(holder, ({ list }) => list.push({}));
+  expect(holder.state).toBe(state);
+});
+
+it("the rollback of Object.freeze keeps a value of format 4 that cannot be replicated", () => {
+  const holder = guarded(sample());
+  const transaction = new Transaction(holder);
+  holder.state.list.push(Math.max);
+  transaction.commit(false);
+  failAfter(holder, ({ object }) => Object.freeze(object));
+  expect(holder.state.list.at(-1)).toBe(Math.max);
+});
+
+it("endReading does nothing while no function is running", () => {
+  expect(endReading()).toBe(false);
+});
+
 it("a loop over a Map continues at its position after the first change", () => {
   const seen: unknown[] = [];
   run(guarded(sample()), ({ map }) => {
@@ -79,7 +106,7 @@ it("a loop that keeps deleting the first key of a Map sees each key once", () =>
 });
 
 it("a change of more elements than a call can take as arguments is undone", () => {
-  const list = Array.from({ length: 200_000 }, (_, index) => index);
+  const list = Array.from({ length: 600_000 }, (_, index) => index);
   const holder = guarded({ list });
   failAfter(holder, (state) => state.list.splice(1));
   expect(isDeepStrictEqual(holder.state.list.slice(), list)).toBe(true);
