@@ -77,12 +77,12 @@ describe("a change of corosync.conf", () => {
     (options) => {
       const cluster = new RolloutCluster();
       const node = Object.assign(cluster.node(3), { acceptsFiles: false });
-      const calls = [vi.spyOn(node.store, "check"), vi.spyOn(node.store, "stage")];
+      const calls = (["check", "stage", "discard"] as const).map((name) => vi.spyOn(node.store, name));
       const outcome = cluster.node(1).propose(NEW, options);
       cluster.run(LONG_MS);
       expect(outcome()).toMatchObject({ result: "refused", votes: [{}, {}, { error: NOT_ACCEPTED }] });
       expect([calls.map(({ mock }) => mock.calls.length), cluster.files]).toEqual([
-        [0, 0],
+        [0, 0, 0],
         [OLD, OLD, OLD],
       ]);
     },

@@ -1,7 +1,7 @@
 import type { ServiceHost } from "@corosync/service";
 import { invariantViolated } from "@corosync/support";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
-import { type RolloutEnvironment, refusalToTransfer } from "./environment.ts";
+import { NOT_ACCEPTED, type RolloutEnvironment, refusalToTransfer } from "./environment.ts";
 import {
   boundedCheck,
   type MemberStatus,
@@ -371,7 +371,8 @@ export class Rollout {
         `The new corosync.conf was not installed, because ${describeRolloutReasons(reasons)}`,
       );
       // The staged file is this node's consent to take the file from a node that has committed it.
-      if (result !== "unknown") this.#environment.store.discard();
+      // A node that accepts no files has staged none, and lets no other node delete anything.
+      if (result !== "unknown" && change.ownVote?.error !== NOT_ACCEPTED) this.#environment.store.discard();
     }
     if (change.isLoaded) this.#restore(RESTORE_ATTEMPTS, () => this.#release(change, result, reasons));
     else this.#release(change, result, reasons);
