@@ -112,6 +112,11 @@ describe("Next.js", { timeout: LIMIT_MS }, () => {
     ]);
     expect(JSON.parse(await two("GET", "/ready"))).toMatchObject({ ready: true });
 
+    const { SELF: _self, ...incomplete } = envs[0]!;
+    const production = { ...incomplete, PORT: `${await freeTcpPort()}` };
+    const refused = start([next, "start", "--hostname", "127.0.0.1"], production);
+    await refused.waitForLog(/self: /);
+
     const idsIn = (text: string) => /rendering (\S+) of ([\w-]+)/.exec(text)!.slice(1);
     let page = idsIn(await one("GET", "/page"));
     expect(idsIn(await two("GET", "/page"))).toEqual(page);
