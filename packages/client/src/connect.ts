@@ -8,6 +8,7 @@ import type { EventOf, EventType } from "@corosync/service/internal";
 import {
   BOOLEAN,
   checkArgument,
+  checkNestedOptions,
   checkOptions,
   expecting,
   FUNCTION,
@@ -297,7 +298,7 @@ function createCluster(
 function reconnectOptions(reconnect: boolean | ReconnectOptions): ReconnectOptions | null {
   if (reconnect === false) return null;
   if (reconnect === true) return {};
-  checkOptions(reconnect, { initialMs: NUMBER, maxMs: NUMBER });
+  checkNestedOptions("reconnect", reconnect, { initialMs: NUMBER, maxMs: NUMBER });
   return reconnect;
 }
 

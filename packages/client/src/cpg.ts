@@ -1,6 +1,7 @@
 import { CpgGroup, type CpgGroupOptions, type CpgMember, type GroupName } from "@corosync/cpg";
 import { type GroupEntry, iterateGroups, readLocalNodeId, readMembership } from "@corosync/cpg/internal";
 import type { ServiceConnector } from "@corosync/service";
+import { BOOLEAN, checkOptions, SIGNAL, STRING_OR_BYTES } from "@corosync/support";
 
 /** Options of `join`. */
 export interface CpgJoinOptions extends CpgGroupOptions {
@@ -46,6 +47,7 @@ export class Cpg {
 
   /** Iterates over all process groups in the cluster, and yields one entry for each member of each group. */
   async *groups(options: GroupListOptions = {}): AsyncGenerator<GroupEntry, void, undefined> {
+    checkOptions(options, { group: STRING_OR_BYTES, namesOnly: BOOLEAN, signal: SIGNAL });
     yield* iterateGroups(await this.#connector.shared(options.signal), options);
   }
 

@@ -1,4 +1,5 @@
 import { type LoadOptions, startLoad } from "@corosync/pload/internal";
+import { checkOptions, NUMBER, SIGNAL } from "@corosync/support";
 import type { Cmap } from "./cmap.ts";
 
 /**
@@ -22,7 +23,8 @@ export class Pload {
    *
    * @throws CsError if the request fails, or the signal's reason if the signal aborts
    */
-  start(options?: LoadOptions): Promise<void> {
-    return startLoad(this.#map, options);
+  async start(options?: LoadOptions): Promise<void> {
+    checkOptions(options, { count: NUMBER, bytes: NUMBER, signal: SIGNAL });
+    await startLoad(this.#map, options);
   }
 }

@@ -3,6 +3,7 @@ import { pathToFileURL } from "node:url";
 import { CsError, type ServiceEngine, type ServicePackage } from "@corosync/service";
 import { createEngineOf } from "@corosync/service/internal";
 import { loadServiceModule } from "@corosync/service/internal/load";
+import { CHECKED_LATER, checkNestedOptions, OBJECT } from "@corosync/support";
 
 /** The URL or absolute path of a module that exports `service`, such as `import.meta.resolve("./votes.js")`. */
 export type ServiceModule = string | URL;
@@ -31,6 +32,8 @@ export function checkServices(
   if (!Array.isArray(services)) throw new TypeError("services: must be an array.");
   return services.map((option: ServiceOption, index) => {
     const hasSettings = typeof option === "object" && option !== null && "settings" in option;
+    if (hasSettings)
+      checkNestedOptions(`services[${index}]`, option, { service: CHECKED_LATER, settings: OBJECT });
     const source = hasSettings ? option.service : option;
     const settings = hasSettings ? option.settings : {};
     return { service: checkSource(source, thread, index), settings };

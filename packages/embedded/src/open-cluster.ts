@@ -320,7 +320,10 @@ async function openInThisThread(
 ): Promise<EmbeddedCluster> {
   // Imported on demand, so that a program whose node has its own thread does not load the engine in both threads.
   const { startNode } = await import("./start-node.ts");
-  const { protectedTransport, warnWhileAlone, wrongSecretWarner } = await import("@corosync/totem/internal");
+  const { checkMembers, protectedTransport, warnWhileAlone, wrongSecretWarner } = await import(
+    "@corosync/totem/internal"
+  );
+  checkMembers(options.members);
   const transport = protectedTransport(
     options,
     wrongSecretWarner(() => options.members),

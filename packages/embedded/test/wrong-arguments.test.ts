@@ -1,6 +1,6 @@
 import { connect } from "@corosync/client";
 import { authkeyFromBytes, createEnvelope, generateAuthkey } from "@corosync/crypto";
-import { startExecutive } from "@corosync/executive";
+import { createExecutive, startExecutive } from "@corosync/executive";
 import * as ipc from "@corosync/ipc";
 import { defineService } from "@corosync/service";
 import { createMemoryNetwork, createRing, knet, udp, udpu } from "@corosync/totem";
@@ -34,7 +34,32 @@ it.each<[message: string, entry: (...args: never) => unknown, args: unknown[]]>(
   ["the service name must be a string", ipc.connect, [{ name: "name" }]],
   ["onEvent must be a function", ipc.connect, ["name", { onEvent: true }]],
   ["open must be a function", connect, [{ open: true }]],
-  ['"delayMs" is not an option', connect, [{ reconnect: { delayMs: 5 } }]],
+  ['"reconnect.delayMs" is not an option', connect, [{ reconnect: { delayMs: 5 } }]],
+  [
+    '"limits.helloTimeoutMs" is not an option; the options of limits are',
+    ipc.listen,
+    ["name", { request() {}, limits: { helloTimeoutMs: 1 } }],
+  ],
+  ["limits.lingerMs must be a number", ipc.connect, ["name", { limits: { lingerMs: "1" } }]],
+  ['"limits.held" is not', ipc.connect, ["name", { limits: { held: 1 } }]],
+  ['"timeoutMs" is not', ipc.connectStream, [{ address: "name", timeoutMs: 1 }]],
+  ['"accept" is not', ipc.listenStream, [{ service: "name", accept() {} }]],
+  ['"clientLimits.held" is not', ipc.memoryTransport, [{}, { clientLimits: { held: 1 } }]],
+  ['"members[0].ports" is not', createRing, [{ ...ring, members: [{ ...self, ports: [1] }] }]],
+  ['"members[0].votes" is not', openCluster, [{ ...ring, members: [{ ...self, votes: 2 }] }]],
+  ['"services[0].name" is not', openCluster, [{ services: [{ service: "/a.js", settings: {}, name: "a" }] }]],
+  [
+    '"links[0].pingMs" is not',
+    createRing,
+    [{ ...ring, transport: knet({ links: [{ port: 5405, pingMs: 1 } as never] }) }],
+  ],
+  [
+    '"compression.threshold" is not',
+    createRing,
+    [{ ...ring, transport: knet({ links: [{ port: 5405 }], compression: { threshold: 1 } as never }) }],
+  ],
+  ['"formats" is not', createEnvelope, [{ ...suite, formats: "knet" }]],
+  ['"accept" is not', createExecutive, [{ accept() {} }]],
   ["the definition must be an object", defineService, []],
 ])("an entry point says: %s", async (message, entry, args) => {
   await expect(async () => Reflect.apply(entry, undefined, args)).rejects.toThrow(message);
@@ -50,6 +75,40 @@ it.each<[message: string, call: (cluster: EmbeddedCluster) => unknown]>([
 ])("a cluster says: %s", async (message, call) => {
   await using cluster = await openCluster();
   await expect(async () => call(cluster)).rejects.toThrow(message);
+});
+
+it("every method of a cluster and of a group refuses an unknown option", async () => {
+  await using cluster = await openCluster();
+  const { cpg, cmap, quorum, votequorum, pload } = cluster;
+  const group = await cpg.join("orders");
+  const wrong = { timeout: 1 } as never;
+  const message = new Uint8Array(1);
+  const calls = [
+    () => cluster.health(wrong),
+    () => cluster.on("disconnected", () => undefined, wrong),
+    () => cpg.groups(wrong).next(),
+    () => cmap.keys("", wrong).next(),
+    () => cmap.entries("", wrong).next(),
+    () => cmap.track("key", wrong),
+    () => quorum.track(wrong),
+    () => votequorum.track(wrong),
+    () => pload.start(wrong),
+    () => group.multicast(message, wrong),
+    () => group.multicastBatch([message], wrong),
+    () => group.events(wrong).next(),
+    () => group.batches(wrong).next(),
+    () => group.leave(wrong),
+  ];
+  for (const call of calls)
+    await expect(async () => call(), `${call}`).rejects.toThrow('"timeout" is not an option');
+});
+
+it("every method of a ring refuses an unknown option", async () => {
+  await using joined = await createRing({ ...ring, transport: createMemoryNetwork().transport });
+  const wrong = { timeout: 1 } as never;
+  await expect(joined.multicast(new Uint8Array(1), wrong)).rejects.toThrow('"timeout" is not an option');
+  expect(() => joined.events(wrong)).toThrow('"timeout" is not an option');
+  await expect(joined.setMemberList([{ ...self, timeout: 1 } as never])).rejects.toThrow("is not an option");
 });
 
 it("a ring refuses to block anything but a list of node ids", async () => {

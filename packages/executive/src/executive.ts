@@ -10,7 +10,17 @@ import {
   type SyncCallbacks,
 } from "@corosync/service";
 import { memoryStorage } from "@corosync/service/internal";
-import { abortable, invariantViolated, LogLimiter, whenAborted } from "@corosync/support";
+import {
+  abortable,
+  checkOptions,
+  expecting,
+  FUNCTION,
+  invariantViolated,
+  LogLimiter,
+  OBJECT,
+  type OptionSchemas,
+  whenAborted,
+} from "@corosync/support";
 import type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import type { AccessPolicy } from "./access-policy.ts";
 import { ClientFlow } from "./client-flow.ts";
@@ -65,6 +75,22 @@ export interface ExecutiveOptions {
     onReceive(handler: (nodeId: number, bytes: Uint8Array) => void): void;
   };
 }
+
+const OPTIONS: OptionSchemas<ExecutiveOptions> = {
+  totem: OBJECT,
+  services: expecting("a list of engines", Array.isArray),
+  log: FUNCTION,
+  random: FUNCTION,
+  nowMs: FUNCTION,
+  setTimer: FUNCTION,
+  timeOfDayMs: FUNCTION,
+  storage: FUNCTION,
+  map: OBJECT,
+  access: FUNCTION,
+  interfaces: FUNCTION,
+  clients: OBJECT,
+  datagrams: OBJECT,
+};
 
 /**
  * A function that starts a server for the clients of one service. `service` is the name that clients connect to, such
@@ -133,6 +159,7 @@ export interface Executive {
  * @throws ServiceLoadError if a service refuses to start
  */
 export function createExecutive(options: ExecutiveOptions): Executive {
+  checkOptions(options, OPTIONS, ["totem", "services", "log", "random", "nowMs", "setTimer"]);
   return new RunningExecutive(options);
 }
 

@@ -1,3 +1,4 @@
+import { checkOptions, FUNCTION, NUMBER } from "@corosync/support";
 import { MemoryGroups } from "@corosync/virtual-synchrony";
 
 /** The sequence number of the only ring. It is that of a first Totem ring, since Totem counts in steps of four. */
@@ -28,7 +29,9 @@ export class LocalRing extends MemoryGroups {
   /** The ring forms in its first turn. */
   #state: "forming" | "formed" | "left" = "forming";
 
-  constructor({ nodeId, schedule, queueBytes = 4 * 1024 * 1024 }: LocalRingOptions) {
+  constructor(options: LocalRingOptions) {
+    checkOptions(options, { nodeId: NUMBER, schedule: FUNCTION, queueBytes: NUMBER }, ["nodeId", "schedule"]);
+    const { nodeId, schedule, queueBytes = 4 * 1024 * 1024 } = options;
     super(nodeId);
     this.#schedule = schedule;
     this.#queueBytes = queueBytes;

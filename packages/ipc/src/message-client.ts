@@ -1,15 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import {
-  abortable,
-  checkOptions,
-  FUNCTION,
-  NOT_NEGATIVE,
-  OBJECT,
-  type OptionSchemas,
-  POSITIVE,
-  SIGNAL,
-  STRING,
-} from "@corosync/support";
+import { abortable, checkOptions, FUNCTION, type OptionSchemas, SIGNAL, STRING } from "@corosync/support";
 import type { ClientConnection } from "./protocol/connection.ts";
 import { CS_OK, CsError } from "./protocol/cs-error.ts";
 import {
@@ -22,7 +12,7 @@ import {
   writeMessage,
 } from "./protocol/message.ts";
 import { serviceAddress } from "./transports/stream/address.ts";
-import { type ConnectStreamOptions, connectStream } from "./transports/stream/connect.ts";
+import { CONNECTION_OPTIONS, type ConnectStreamOptions, connectStream } from "./transports/stream/connect.ts";
 
 /** Options of `connect`. */
 export interface MessageClientOptions extends Omit<ConnectStreamOptions, "address" | "operation"> {
@@ -59,11 +49,7 @@ export interface MessageClient
 const OPTIONS: OptionSchemas<MessageClientOptions> = {
   socketDirectory: STRING,
   onEvent: FUNCTION,
-  signal: SIGNAL,
-  maxMessageBytes: POSITIVE,
-  limits: OBJECT,
-  startAdvice: STRING,
-  serverUid: NOT_NEGATIVE,
+  ...CONNECTION_OPTIONS,
 };
 const REQUEST_OPTIONS = { signal: SIGNAL };
 

@@ -116,8 +116,9 @@ export async function listen(service: string, options: MessageServerOptions): Pr
   const isUnguarded = options.socketDirectory === undefined && options.accept === undefined;
   const settings = isUnguarded ? forRootAndOwnUser(options) : options;
   const handler = new RequestDispatcher(settings, log, () => server.resume());
-  const address = serviceAddress(service, options.socketDirectory);
-  const server = await listenStream({ ...settings, service, address, handler, log });
+  const { socketDirectory, request: _request, accept: _accept, ...streamOptions } = settings;
+  const address = serviceAddress(service, socketDirectory);
+  const server = await listenStream({ ...streamOptions, service, address, handler, log });
   return {
     get clients() {
       return [...handler.sessions.values()].map(({ client }) => client);

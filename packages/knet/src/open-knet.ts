@@ -4,7 +4,7 @@ import type { PacketEnvelope } from "@corosync/crypto";
 import { BARE_ENVELOPE, fillSystemRandom } from "@corosync/crypto/internal";
 import { findLocalAddress } from "@corosync/host-network";
 import type { LogLevel } from "@corosync/support";
-import { checkArgument, expecting, FUNCTION_OR_NULL, OBJECT } from "@corosync/support";
+import { checkOptions, type OptionSchemas } from "@corosync/support";
 import {
   defaultPingIntervalMs,
   defaultPingTimeoutMs,
@@ -17,6 +17,7 @@ import { KnetCore } from "./knet-core.ts";
 import type { HostEvents, KnetEnvironment, KnetHost, KnetTopology } from "./knet-environment.ts";
 import { type LinkTimes, TICK_MS } from "./link.ts";
 import { type CompressionSettings, createCompression, type FindCodec } from "./message-compression.ts";
+import { checkCompression, checkNetwork, KNET_OPTIONS } from "./option-checks.ts";
 import { AddressBinding, whyUnbound } from "./sockets/address-binding.ts";
 import type { OpenDatagramSocket } from "./sockets/native-peer-socket.ts";
 import { openPeerSocket } from "./sockets/open-peer-socket.ts";
@@ -115,8 +116,6 @@ const DEFAULT_TIMES: LinkTimes = {
 };
 const NO_COMPRESSION: CompressionSettings = { model: "none", level: 0, thresholdBytes: 0 };
 
-const LIST = expecting("a list", Array.isArray);
-
 /**
  * Opens the local host's end of a kronosnet (knet) network, which carries messages of up to 64 KiB between known hosts
  * over redundant UDP links. Delivery is unreliable: lost messages are not retransmitted.
@@ -152,11 +151,8 @@ const LIST = expecting("a list", Array.isArray);
  * @throws the system's error if a port is in use
  */
 export async function openKnet(options: KnetOptions): Promise<Knet> {
-  checkArgument("options", options, OBJECT);
-  checkArgument("hosts", options.hosts, LIST);
-  checkArgument("links", options.links, LIST);
-  for (const name of ["received", "reachable", "oneWay", "log"] as const)
-    checkArgument(name, options[name] ?? null, FUNCTION_OR_NULL);
+  checkOptions(options, KNET_OPTIONS satisfies OptionSchemas<KnetOptions>, ["hostId", "hosts", "links"]);
+  checkCompression(options.compression);
   const knet = new Knet(options);
   try {
     await knet.setNetwork(options);
@@ -305,6 +301,7 @@ export class Knet implements AsyncDisposable {
    * @throws CompressionError if the compression format is not available
    */
   prepareCompression(settings: CompressionSettings): () => void {
+    checkCompression(settings);
     const compression = createCompression(settings, this.#options.findCodec);
     return () => this.core.setCompression(compression);
   }
@@ -329,6 +326,7 @@ export class Knet implements AsyncDisposable {
    * @throws the system's error if a port is in use
    */
   async setNetwork(network: KnetNetwork): Promise<void> {
+    checkNetwork(network);
     const { hostId } = this.#options;
     const hosts = checkedHosts(network, hostId);
     this.#network = { ...network, hosts };

@@ -1,5 +1,6 @@
 // For the other packages of this project. Any release may change these.
 
+export { signalOf } from "@corosync/support";
 export { createDefinedClient } from "./client/defined-client.ts";
 export { EVENT_BYTES, EventStream } from "./client/event-stream.ts";
 export { type EventOf, type EventType, Listeners } from "./client/listeners.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { BOOLEAN, checkOptions, POSITIVE, SIGNAL } from "./check-options.ts";
+import { BOOLEAN, checkNestedOptions, checkOptions, POSITIVE, SIGNAL, signalOf } from "./check-options.ts";
 
 const SCHEMAS = { waitMs: POSITIVE, signal: SIGNAL, evict: BOOLEAN };
 const { signal } = new AbortController();
@@ -23,4 +23,18 @@ it.each([
   [signal, "options must be an object with waitMs, signal, evict, but is an instance of AbortSignal"],
 ])("refuses %o", (options, message) => {
   expect(() => checkOptions(options, SCHEMAS)).toThrow(new TypeError(message));
+});
+
+it.each([
+  [{ wait: 1 }, '"limits.wait" is not an option; the options of limits are waitMs, signal, evict'],
+  [{ waitMs: 0 }, "limits.waitMs must be a positive number, but is 0"],
+  [5, "limits must be an object with waitMs, signal, evict, but is 5"],
+])("names the path when it refuses the nested options %o", (options, message) => {
+  expect(() => checkNestedOptions("limits", options, SCHEMAS)).toThrow(new TypeError(message));
+});
+
+it("takes the signal from options, and refuses other options and a bare signal", () => {
+  expect([signalOf(undefined), signalOf({}), signalOf({ signal })]).toEqual([undefined, undefined, signal]);
+  expect(() => signalOf({ signal, waitMs: 1 } as never)).toThrow('"waitMs" is not an option');
+  expect(() => signalOf(signal as never)).toThrow("but is an instance of AbortSignal");
 });

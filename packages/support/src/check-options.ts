@@ -57,16 +57,58 @@ export function checkOptions(
   required: readonly string[] = [],
 ): void {
   if (options === undefined && required.length === 0) return;
+  checkObject(null, options, schemas, required);
+}
+
+/**
+ * Validates an option that is itself an options object, as `checkOptions` does.
+ * @param path the name of the object in messages, such as `limits` or `links[0]`
+ */
+export function checkNestedOptions(
+  path: string,
+  options: unknown,
+  schemas: Readonly<Record<string, v.GenericSchema>>,
+  required: readonly string[] = [],
+): void {
+  if (options === undefined && required.length === 0) return;
+  checkObject(path, options, schemas, required);
+}
+
+const SIGNAL_ONLY = { signal: SIGNAL };
+
+/**
+ * Returns the signal of options that may have nothing else. Valid options cost almost nothing, so a hot path can use
+ * this function.
+ * @throws TypeError if there is another option
+ */
+export function signalOf(
+  options: { readonly signal?: AbortSignal | undefined } | undefined,
+): AbortSignal | undefined {
+  for (const name in options) if (name !== "signal") checkOptions(options, SIGNAL_ONLY);
+  return options?.signal;
+}
+
+function checkObject(
+  path: string | null,
+  options: unknown,
+  schemas: Readonly<Record<string, v.GenericSchema>>,
+  required: readonly string[],
+): void {
+  const prefix = path === null ? "" : `${path}.`;
   if (kindOf(options) !== "Object")
-    throw new TypeError(`options must be an object with ${namesOf(schemas)}, but is ${show(options)}`);
+    throw new TypeError(
+      `${path ?? "options"} must be an object with ${namesOf(schemas)}, but is ${show(options)}`,
+    );
   for (const [name, value] of Object.entries(options as object)) {
     const schema = Object.hasOwn(schemas, name) ? schemas[name] : undefined;
     if (schema === undefined)
-      throw new TypeError(`"${name}" is not an option; the options are ${namesOf(schemas)}`);
-    if (value !== undefined) checkArgument(name, value, schema);
+      throw new TypeError(
+        `"${prefix}${name}" is not an option; the options${path === null ? "" : ` of ${path}`} are ${namesOf(schemas)}`,
+      );
+    if (value !== undefined) checkArgument(prefix + name, value, schema);
   }
   for (const name of required)
-    checkArgument(name, (options as Record<string, unknown>)[name], schemas[name]!);
+    checkArgument(prefix + name, (options as Record<string, unknown>)[name], schemas[name]!);
 }
 
 function namesOf(schemas: object): string {

@@ -5,6 +5,7 @@ export {
   BYTES,
   CHECKED_LATER,
   checkArgument,
+  checkNestedOptions,
   checkOptions,
   expecting,
   FUNCTION,
@@ -19,6 +20,7 @@ export {
   STRING,
   STRING_OR_BYTES,
   STRINGS,
+  signalOf,
 } from "./check-options.ts";
 export { clockSteps } from "./clock-steps.ts";
 export { brandError } from "./error-brand.ts";

@@ -1,5 +1,6 @@
 import type { ServiceStatus } from "@corosync/cmap/internal";
 import { abortable, whenAborted } from "@corosync/service";
+import { checkOptions, NOT_NEGATIVE } from "@corosync/support";
 import {
   type CheckedServices,
   isQuorate,
@@ -107,7 +108,9 @@ export class HealthMonitor {
     return () => void this.#checks.delete(check);
   }
 
-  async check({ timeoutMs = TIMEOUT_MS }: HealthOptions = {}): Promise<Health> {
+  async check(options: HealthOptions = {}): Promise<Health> {
+    checkOptions(options, { timeoutMs: NOT_NEGATIVE });
+    const { timeoutMs = TIMEOUT_MS } = options;
     let running = this.#running.get(timeoutMs);
     if (running === undefined) {
       running = this.#run(timeoutMs).finally(() => this.#running.delete(timeoutMs));

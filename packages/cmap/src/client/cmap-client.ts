@@ -3,6 +3,7 @@ import type { ClientConnection } from "@corosync/ipc";
 import { csErrorCode } from "@corosync/ipc/internal";
 import { abortable, ask, CsError, encodeRequest, type ServiceConnector } from "@corosync/service";
 import { responseError } from "@corosync/service/internal";
+import { signalOf } from "@corosync/support";
 import { REQUEST_ID } from "../protocol/message-ids.ts";
 import { adjustRequest, deleteRequest, encodeSetRequest, getRequest } from "../protocol/requests.ts";
 import { decodeValue, getResponse } from "../protocol/responses.ts";
@@ -131,7 +132,7 @@ export class CmapClient {
 
   /** Yields all keys that begin with `prefix`, sorted bytewise by name. By default, all keys of the map are yielded. */
   async *keys(prefix = "", options: CmapListOptions = {}): AsyncGenerator<CmapKey, void, undefined> {
-    const connection = await this.#access.connection(options.signal);
+    const connection = await this.#access.connection(signalOf(options));
     for await (const batch of iterateKeys(connection, prefix, options.signal)) yield* batch;
   }
 
@@ -140,7 +141,7 @@ export class CmapClient {
     prefix = "",
     options: CmapListOptions = {},
   ): AsyncGenerator<readonly [key: string, value: CmapValue], void, undefined> {
-    const connection = await this.#access.connection(options.signal);
+    const connection = await this.#access.connection(signalOf(options));
     for await (const batch of iterateKeys(connection, prefix, options.signal)) {
       const values = await Promise.all(batch.map(({ key }) => this.find(key, options.signal)));
       // A key may be gone by the time it is asked for.
@@ -155,8 +156,8 @@ export class CmapClient {
    *
    * Tracking resumes after a reconnect, but changes that were made while the client was disconnected are not reported.
    */
-  track(keys: string | readonly string[], options: CmapTrackOptions = {}): Promise<CmapTracking> {
-    return trackKeys(this.#connector, this.#map, typeof keys === "string" ? [keys] : keys, options);
+  async track(keys: string | readonly string[], options: CmapTrackOptions = {}): Promise<CmapTracking> {
+    return await trackKeys(this.#connector, this.#map, typeof keys === "string" ? [keys] : keys, options);
   }
 
   async #length(connection: ClientConnection, key: string, signal: AbortSignal | undefined): Promise<number> {

@@ -9,6 +9,7 @@ import {
   subscribe,
 } from "@corosync/service";
 import { requireOk } from "@corosync/service/internal";
+import { BOOLEAN, checkOptions, expecting, type OptionSchemas, SIGNAL } from "@corosync/support";
 import { decodeNotification } from "../protocol/events.ts";
 import { EVENT_ID, REQUEST_ID, TRACK } from "../protocol/message-ids.ts";
 import { trackAddRequest } from "../protocol/requests.ts";
@@ -45,6 +46,15 @@ export interface CmapTrackOptions {
  */
 export type CmapTracking = Subscription<SubscriptionEvent<CmapChange>>;
 
+const OPTIONS: OptionSchemas<CmapTrackOptions> = {
+  prefix: BOOLEAN,
+  events: expecting(
+    'a list of "add", "modify" and "delete"',
+    (value) => Array.isArray(value) && value.every((name) => [...EVENT_NAMES.values()].includes(name)),
+  ),
+  signal: SIGNAL,
+};
+
 const EVENT_NAMES = new Map<number, CmapChange["type"]>([
   [TRACK.add, "add"],
   [TRACK.modify, "modify"],
@@ -61,6 +71,7 @@ export function trackKeys(
   keys: readonly string[],
   options: CmapTrackOptions,
 ): Promise<CmapTracking> {
+  checkOptions(options, OPTIONS);
   const { prefix = false, events = ["add", "modify", "delete"], signal } = options;
   const type = events.reduce((bits, event) => bits | TRACK[event], prefix ? TRACK.prefix : 0);
   const requests = keys.map((key, index) =>

@@ -20,7 +20,15 @@ import {
   type EventType,
   encodeBareRequest,
 } from "@corosync/service/internal";
-import { BOOLEAN, checkOptions, expecting, NUMBER, type OptionSchemas, SIGNAL } from "@corosync/support";
+import {
+  BOOLEAN,
+  checkOptions,
+  expecting,
+  NUMBER,
+  type OptionSchemas,
+  SIGNAL,
+  signalOf,
+} from "@corosync/support";
 import { MAX_MESSAGE_BYTES, REQUEST_ID } from "../protocol/message-ids.ts";
 import { leaveRequest } from "../protocol/requests.ts";
 import type { CpgEvent } from "./cpg-event.ts";
@@ -171,7 +179,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    */
   multicast(bytes: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<void> {
     if (this.#sender === null) return this.#refuse();
-    return this.#sender.send(bytes, options?.signal);
+    return this.#sender.send(bytes, options);
   }
 
   /**
@@ -180,7 +188,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    */
   multicastBatch(list: readonly Uint8Array[], options?: { readonly signal?: AbortSignal }): Promise<void> {
     if (this.#sender === null) return this.#refuse();
-    return this.#sender.sendAll(list, options?.signal);
+    return this.#sender.sendAll(list, options);
   }
 
   /**
@@ -246,7 +254,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    * leaves the group.
    */
   async leave(options?: { readonly signal?: AbortSignal }): Promise<void> {
-    options?.signal?.throwIfAborted();
+    signalOf(options)?.throwIfAborted();
     this.#leaving = true;
     const sender = this.#sender;
     const connection = this.#connection;

@@ -1,5 +1,6 @@
 import type { ClientConnection } from "@corosync/ipc";
 import { abortable, CsError, requestHeader } from "@corosync/service";
+import { signalOf } from "@corosync/support";
 import { TimeSlice } from "@corosync/support/system";
 import {
   GUARANTEE_AGREED,
@@ -19,6 +20,8 @@ const UNCONFIRMED =
   "The last messages of a closed group may be lost, because the ring has stalled or the node has stopped.";
 
 const DONE = Promise.resolve();
+
+type CallOptions = { readonly signal?: AbortSignal } | undefined;
 
 export interface SenderOptions {
   /** Bytes that may be on their way to the executive before calls wait. */
@@ -116,8 +119,9 @@ export class Sender {
   }
 
   /** This is not async, so that a message of a burst costs no promise. */
-  send(bytes: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
+  send(bytes: Uint8Array, options: CallOptions): Promise<void> {
     try {
+      const signal = signalOf(options);
       signal?.throwIfAborted();
       requireBytes(bytes);
       if (bytes.length <= MAX_ATOMIC_MESSAGE_BYTES) {
@@ -131,7 +135,8 @@ export class Sender {
     }
   }
 
-  async sendAll(list: readonly Uint8Array[], signal: AbortSignal | undefined): Promise<void> {
+  async sendAll(list: readonly Uint8Array[], options: CallOptions): Promise<void> {
+    const signal = signalOf(options);
     for (const bytes of list) {
       requireBytes(bytes);
       requirePossibleLength(bytes);

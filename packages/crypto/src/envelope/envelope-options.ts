@@ -36,6 +36,16 @@ export interface EnvelopeOptions {
   readonly openssl?: OpensslCalls | null;
 }
 
+/** This package is in the same layer as `@corosync/support`, and so cannot use its `checkOptions`. */
+const OPTION_NAMES: readonly string[] = [
+  "cipher",
+  "hash",
+  "key",
+  "fillRandom",
+  "format",
+  "openssl",
+] satisfies (keyof EnvelopeOptions)[];
+
 /** Envelope options whose hash is not "none". With these options, `createEnvelope` never returns null. */
 export interface AuthenticatedOptions extends EnvelopeOptions {
   readonly hash: Exclude<HashName, "none">;
@@ -55,6 +65,9 @@ interface CipherSuite {
 export function suiteOf(options: EnvelopeOptions): CipherSuite | null {
   // A caller in JavaScript may pass anything, so this also checks what the types rule out.
   const { cipher, hash, key, fillRandom, format = "corosync2" } = options ?? {};
+  const unknown = Object.keys(Object(options)).find((name) => !OPTION_NAMES.includes(name));
+  if (unknown !== undefined)
+    throw new TypeError(`"${unknown}" is not an option; the options are ${OPTION_NAMES.join(", ")}`);
   if (!CIPHER_NAMES.includes(cipher))
     throw new CipherSuiteError(
       `unknown cipher "${cipher}"; cipher must be one of ${CIPHER_NAMES.join(", ")}`,

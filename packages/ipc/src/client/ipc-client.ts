@@ -1,4 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
+import { NOT_NEGATIVE, type OptionSchemas, POSITIVE } from "@corosync/support";
 import type { ByteChannel, ByteSink, TaskScheduler } from "../protocol/byte-channel.ts";
 import { type ClientConnection, FlowControl } from "../protocol/connection.ts";
 import { CsError } from "../protocol/cs-error.ts";
@@ -47,6 +48,15 @@ export interface ClientLimits {
    */
   readonly stallTimeoutMs: number;
 }
+
+export const CLIENT_LIMITS: OptionSchemas<ClientLimits> = {
+  lowWaterBytes: NOT_NEGATIVE,
+  pendingBytes: POSITIVE,
+  outstandingRequests: POSITIVE,
+  heldBytes: NOT_NEGATIVE,
+  lingerMs: NOT_NEGATIVE,
+  stallTimeoutMs: NOT_NEGATIVE,
+};
 
 const DEFAULT_CLIENT_LIMITS: ClientLimits = {
   lowWaterBytes: 256 * 1024,

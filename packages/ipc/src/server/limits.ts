@@ -1,3 +1,5 @@
+import { NOT_NEGATIVE, type OptionSchemas, POSITIVE } from "@corosync/support";
+
 /** Limits on the resources that the clients of one service may use. */
 export interface ServerLimits {
   /**
@@ -32,6 +34,16 @@ export interface ServerLimits {
   /** How long a closed connection may take to send its remaining data, in milliseconds. Defaults to 1000. */
   readonly lingerMs: number;
 }
+
+export const SERVER_LIMITS: OptionSchemas<ServerLimits> = {
+  maxMessageBytes: POSITIVE,
+  connections: NOT_NEGATIVE,
+  queuedBytes: POSITIVE,
+  requestsPerTurn: POSITIVE,
+  bytesPerTurn: POSITIVE,
+  handshakeTimeoutMs: NOT_NEGATIVE,
+  lingerMs: NOT_NEGATIVE,
+};
 
 export const DEFAULT_SERVER_LIMITS: ServerLimits = {
   maxMessageBytes: 1024 * 1024,

@@ -9,7 +9,7 @@ import {
   type SubscriptionEvent,
   subscribe,
 } from "@corosync/service";
-import { encodeBareRequest } from "@corosync/service/internal";
+import { encodeBareRequest, signalOf } from "@corosync/service/internal";
 import type { MembershipReason, RingId } from "@corosync/virtual-synchrony";
 import { decodeModelOne, decodeNodeList } from "../protocol/events.ts";
 import {
@@ -110,11 +110,12 @@ export class Quorum {
    *
    * @throws CsError if the request fails, or the signal's reason if the signal aborts before tracking has begun
    */
-  track(
+  async track(
     options: { readonly signal?: AbortSignal } = {},
   ): Promise<Subscription<SubscriptionEvent<QuorumEvent>>> {
-    return subscribe<QuorumEvent>(this.#connector, {
-      ...options,
+    const signal = signalOf(options);
+    return await subscribe<QuorumEvent>(this.#connector, {
+      ...(signal && { signal }),
       start: async (connection, signal) => {
         const model = encodeRequest(REQUEST_ID.modelGetType, modelGetTypeRequest, { model: MODEL.v1 });
         await ask(connection, model, "quorum model_gettype", signal);

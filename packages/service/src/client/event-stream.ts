@@ -1,4 +1,5 @@
 import { CsError } from "@corosync/ipc";
+import { signalOf } from "@corosync/support";
 import { TimeSlice } from "@corosync/support/system";
 import { EventBuffer, type EventFlow } from "./event-buffer.ts";
 import { type EventOf, type EventType, Listeners, type ListenOptions, type TypedEvent } from "./listeners.ts";
@@ -148,11 +149,11 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
   }
 
   events(options?: IterationOptions): AsyncGenerator<E, void, undefined> {
-    return this.#iterate(() => this.#buffer.take()!, options?.signal);
+    return this.#iterate(() => this.#buffer.take()!, signalOf(options));
   }
 
   batches(options?: IterationOptions): AsyncGenerator<E[], void, undefined> {
-    return this.#iterate(() => this.#buffer.takeAll(), options?.signal);
+    return this.#iterate(() => this.#buffer.takeAll(), signalOf(options));
   }
 
   async *#iterate<T>(take: () => T, signal: AbortSignal | undefined): AsyncGenerator<T, void, undefined> {

@@ -1,4 +1,4 @@
-import { checkArgument, FUNCTION, whenAborted } from "@corosync/support";
+import { checkArgument, FUNCTION, signalOf, whenAborted } from "@corosync/support";
 
 /** An event with a discriminating `type`. */
 export interface TypedEvent {
@@ -38,7 +38,7 @@ export class Listeners<E extends TypedEvent> {
     options?: ListenOptions,
   ): () => void {
     checkArgument("listener", listener, FUNCTION);
-    const signal = options?.signal;
+    const signal = signalOf(options);
     if (signal?.aborted === true) return () => undefined;
     // A listener that is added twice is called twice, and each registration is removed separately.
     const own = (event: EventOf<E, T>) => listener(event);

@@ -23,7 +23,7 @@ import type { Member, OpenTransport, Transport } from "../transport/transport.ts
 import { warnWhileAlone } from "./alone-warning.ts";
 import { checkQueuedBytes } from "./event-queue.ts";
 import { JoinedRing } from "./joined-ring.ts";
-import { LOGGER, MEMBERS, TRANSPORT } from "./option-schemas.ts";
+import { checkMembers, LOGGER, MEMBERS, TRANSPORT } from "./option-schemas.ts";
 import { protectedTransport } from "./protected-transport.ts";
 import { RingError } from "./ring-error.ts";
 import type { RingNotices } from "./ring-notices.ts";
@@ -168,6 +168,7 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
   const { nodeId, members, settings = {}, signal, ringIdDirectory, forExecutive = false } = options;
   signal?.throwIfAborted();
   if (options.maxQueuedBytes !== undefined) checkQueuedBytes(options.maxQueuedBytes);
+  checkMembers(members);
   requireDistinctAddresses(members);
   const notices: RingNotices = new EventEmitter();
   const open = warningOfUnlisted(

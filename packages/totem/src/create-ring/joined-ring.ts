@@ -7,6 +7,7 @@ import {
   NUMBER,
   OBJECT,
   SIGNAL,
+  signalOf,
   Waiters,
 } from "@corosync/support";
 import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";
@@ -20,7 +21,7 @@ import { sameRing } from "../wire/ring-id-field.ts";
 import { EventDispatcher } from "./event-dispatcher.ts";
 import type { RingEvent, RingEvents } from "./event-queue.ts";
 import { MulticastQueue } from "./multicast-queue.ts";
-import { MEMBERS, NODE_IDS } from "./option-schemas.ts";
+import { checkMembers, NODE_IDS } from "./option-schemas.ts";
 import { RingError } from "./ring-error.ts";
 import { changedSettings, ringConfig, type SettingChanges } from "./ring-settings.ts";
 import { withScaledWindow } from "./scaled-window.ts";
@@ -180,7 +181,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    * @throws the signal's reason if the signal aborts; the message is then not sent
    */
   multicast(bytes: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<void> {
-    return this.#multicasts.send(bytes, options?.signal);
+    return this.#multicasts.send(bytes, options);
   }
 
   /**
@@ -239,7 +240,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    *   iterator is already waiting for the next event.
    */
   events(options?: { readonly signal?: AbortSignal }): AsyncGenerator<RingEvent, void, undefined> {
-    return this.#dispatcher.events(options?.signal);
+    return this.#dispatcher.events(signalOf(options));
   }
 
   /** Returns an async iterator over the ring's events, as `events()` does. */
@@ -265,7 +266,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    */
   async setMemberList(members: readonly Member[]): Promise<void> {
     if (this.#ended !== null) throw wasClosed();
-    checkArgument("members", members, MEMBERS);
+    checkMembers(members);
     requireDistinctAddresses(members);
     // The settings must suit the new length, and a refusal must come before any change.
     this.#configOf(this.#settings, members.length);

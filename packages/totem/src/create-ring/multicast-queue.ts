@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import { whenAborted } from "@corosync/support";
+import { signalOf, whenAborted } from "@corosync/support";
 import { TimeSlice } from "@corosync/support/system";
 import type { ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import { RingError } from "./ring-error.ts";
@@ -44,7 +44,8 @@ export class MulticastQueue {
     return this.#push(bytes);
   }
 
-  async send(bytes: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
+  async send(bytes: Uint8Array, options: { readonly signal?: AbortSignal } | undefined): Promise<void> {
+    const signal = signalOf(options);
     signal?.throwIfAborted();
     if (this.#closed !== null) throw this.#closed;
     const isQueued = this.trySend(bytes);

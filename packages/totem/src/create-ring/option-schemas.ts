@@ -1,4 +1,13 @@
-import { expecting, type Schema } from "@corosync/support";
+import {
+  CHECKED_LATER,
+  checkArgument,
+  checkNestedOptions,
+  expecting,
+  NUMBER,
+  type OptionSchemas,
+  type Schema,
+} from "@corosync/support";
+import type { Member } from "../transport/transport.ts";
 
 export const MEMBERS: Schema = expecting(
   "a list of { nodeId, addresses }",
@@ -16,6 +25,19 @@ export const LOGGER: Schema = expecting(
   "a pino logger",
   (value) => typeof Object(value).child === "function",
 );
+
+const MEMBER: OptionSchemas<Member> = {
+  nodeId: NUMBER,
+  addresses: CHECKED_LATER,
+  port: CHECKED_LATER,
+  names: expecting("a list of host names", Array.isArray),
+};
+
+/** @throws TypeError unless the value is a list of members without unknown fields */
+export function checkMembers(members: readonly Member[]): void {
+  checkArgument("members", members, MEMBERS);
+  for (const [index, member] of members.entries()) checkNestedOptions(`members[${index}]`, member, MEMBER);
+}
 
 function isMember(value: unknown): boolean {
   const { nodeId, addresses } = Object(value);

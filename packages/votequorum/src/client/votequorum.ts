@@ -8,6 +8,7 @@ import {
   type SubscriptionEvent,
   subscribe,
 } from "@corosync/service";
+import { signalOf } from "@corosync/support";
 import { REQUEST_ID } from "../protocol/message-ids.ts";
 import {
   deviceNameRequest,
@@ -83,11 +84,12 @@ export class Votequorum {
    *
    * @throws CsError if the request fails, or the signal's reason if the signal aborts before tracking has begun
    */
-  track(
+  async track(
     options: { readonly signal?: AbortSignal } = {},
   ): Promise<Subscription<SubscriptionEvent<VotequorumEvent>>> {
-    return subscribe<VotequorumEvent>(this.#connector, {
-      ...options,
+    const signal = signalOf(options);
+    return await subscribe<VotequorumEvent>(this.#connector, {
+      ...(signal && { signal }),
       start: startTracking,
       decode: decodeEvent,
     });

@@ -1,5 +1,14 @@
+import {
+  checkNestedOptions,
+  checkOptions,
+  expecting,
+  FUNCTION,
+  OBJECT,
+  type OptionSchemas,
+  STRING,
+} from "@corosync/support";
 import { connectChannel } from "../../client/connect-channel.ts";
-import type { ClientLimits } from "../../client/ipc-client.ts";
+import { CLIENT_LIMITS, type ClientLimits } from "../../client/ipc-client.ts";
 import { type ByteChannel, type ByteSink, NO_SINK, type TaskScheduler } from "../../protocol/byte-channel.ts";
 import type {
   ClientConnection,
@@ -10,7 +19,7 @@ import type {
 import { CsError } from "../../protocol/cs-error.ts";
 import { CoalescedTask } from "../../protocol/scheduling.ts";
 import { IpcServer } from "../../server/ipc-server.ts";
-import { DEFAULT_SERVER_LIMITS, type ServerLimits } from "../../server/limits.ts";
+import { DEFAULT_SERVER_LIMITS, SERVER_LIMITS, type ServerLimits } from "../../server/limits.ts";
 import type { TransportLog } from "../../server/transport-log.ts";
 import { nodeLoop } from "../node-loop.ts";
 
@@ -32,6 +41,16 @@ export interface MemoryTransportOptions {
   readonly nextConnectionId?: () => number;
 }
 
+const OPTIONS: OptionSchemas<MemoryTransportOptions> = {
+  service: STRING,
+  loop: OBJECT,
+  log: FUNCTION,
+  limits: OBJECT,
+  clientLimits: OBJECT,
+  credentials: expecting("an object or null", (value) => typeof value === "object"),
+  nextConnectionId: FUNCTION,
+};
+
 /** An in-process transport: its server, and a function that connects clients to that server. */
 export interface MemoryTransport {
   readonly server: TransportServer;
@@ -51,6 +70,9 @@ export function memoryTransport(
   handler: ConnectionHandler,
   options: MemoryTransportOptions = {},
 ): MemoryTransport {
+  checkOptions(options, OPTIONS);
+  checkNestedOptions("limits", options.limits, SERVER_LIMITS);
+  checkNestedOptions("clientLimits", options.clientLimits, CLIENT_LIMITS);
   const { service = "memory", loop = nodeLoop, credentials = null } = options;
   const server = new IpcServer({
     service,

@@ -1,7 +1,17 @@
 import type { Socket } from "node:net";
-import { whenAborted } from "@corosync/support";
+import {
+  checkNestedOptions,
+  checkOptions,
+  NOT_NEGATIVE,
+  OBJECT,
+  type OptionSchemas,
+  POSITIVE,
+  SIGNAL,
+  STRING,
+  whenAborted,
+} from "@corosync/support";
 import { ClientHandshake, type HandshakeResult } from "../../client/client-handshake.ts";
-import { type ClientLimits, IpcClient } from "../../client/ipc-client.ts";
+import { CLIENT_LIMITS, type ClientLimits, IpcClient } from "../../client/ipc-client.ts";
 import type { ByteChannel } from "../../protocol/byte-channel.ts";
 import type { ClientConnection } from "../../protocol/connection.ts";
 import { CsError } from "../../protocol/cs-error.ts";
@@ -48,6 +58,15 @@ export interface ConnectStreamOptions {
   readonly limits?: Partial<ClientLimits>;
 }
 
+/** The options that `connectStream` shares with `connect`. */
+export const CONNECTION_OPTIONS: OptionSchemas<Omit<ConnectStreamOptions, "address" | "operation">> = {
+  signal: SIGNAL,
+  maxMessageBytes: POSITIVE,
+  limits: OBJECT,
+  startAdvice: STRING,
+  serverUid: NOT_NEGATIVE,
+};
+
 /**
  * Connects to a service of the daemon, or to another server on a Unix socket, and performs the handshake. Unlike with
  * `connect`, the caller reads and writes whole messages, including their headers. If `options.signal` aborts, the
@@ -57,6 +76,8 @@ export interface ConnectStreamOptions {
  *   runs as a user that the client does not trust; see `serverUid`.
  */
 export async function connectStream(options: ConnectStreamOptions): Promise<ClientConnection> {
+  checkOptions(options, { address: STRING, operation: STRING, ...CONNECTION_OPTIONS }, ["address"]);
+  checkNestedOptions("limits", options.limits, CLIENT_LIMITS);
   const { address, signal } = options;
   const operation = options.operation ?? `connect to ${describeAddress(address)}`;
   signal?.throwIfAborted();

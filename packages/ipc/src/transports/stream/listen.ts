@@ -1,10 +1,20 @@
 import { chmodSync, lstatSync, unlinkSync } from "node:fs";
 import { createServer, type Server } from "node:net";
+import {
+  checkNestedOptions,
+  checkOptions,
+  FUNCTION,
+  FUNCTION_OR_NULL,
+  OBJECT,
+  type OptionSchemas,
+  POSITIVE,
+  STRING,
+} from "@corosync/support";
 import type { ConnectionHandler, FlowControlWord, TransportServer } from "../../protocol/connection.ts";
 import type { BacklogLimit } from "../../server/backlog-limit.ts";
 import type { ConnectionLimit } from "../../server/connection-limit.ts";
 import { IpcServer } from "../../server/ipc-server.ts";
-import type { ServerLimits } from "../../server/limits.ts";
+import { SERVER_LIMITS, type ServerLimits } from "../../server/limits.ts";
 import type { TransportLog } from "../../server/transport-log.ts";
 import { libqbAcceptor } from "../libqb/acceptor.ts";
 import type { SharedMemory } from "../libqb/shared-memory.ts";
@@ -48,6 +58,19 @@ export interface ListenStreamOptions {
   readonly backlogLimit?: BacklogLimit;
 }
 
+const OPTIONS: OptionSchemas<ListenStreamOptions> = {
+  service: STRING,
+  address: STRING,
+  handler: OBJECT,
+  log: FUNCTION,
+  getPeerCredentials: FUNCTION_OR_NULL,
+  sharedMemory: FUNCTION_OR_NULL,
+  maxMessageBytes: POSITIVE,
+  limits: OBJECT,
+  connectionLimit: OBJECT,
+  backlogLimit: OBJECT,
+};
+
 /**
  * Thrown when another process is already listening on a service's address, for example because another daemon is
  * running on this host.
@@ -66,6 +89,8 @@ export class AddressInUseError extends Error {
  * @throws AddressInUseError when another process already listens on the address
  */
 export async function listenStream(options: ListenStreamOptions): Promise<TransportServer> {
+  checkOptions(options, OPTIONS, ["service", "address", "handler"]);
+  checkNestedOptions("limits", options.limits, SERVER_LIMITS);
   const log = options.log ?? (() => undefined);
   const getPeerCredentials = options.getPeerCredentials ?? null;
   const identity = canProveIdentity() ? shmIdentityCheck(options.address) : null;
