@@ -103,6 +103,13 @@ it("every method of a cluster and of a group refuses an unknown option", async (
     await expect(async () => call(), `${call}`).rejects.toThrow('"timeout" is not an option');
 });
 
+it("a service's client refuses a misspelled idempotencyKey", async () => {
+  const service = defineService({ name: "count", id: 21, initial: () => ({}), commands: { add: () => 1 } });
+  await using cluster = await openCluster({ services: [service] });
+  const call = cluster.service(service).add(undefined, { idempotencykey: "a" } as never);
+  await expect(call).rejects.toThrow('"idempotencykey" is not an option');
+});
+
 it("every method of a ring refuses an unknown option", async () => {
   await using joined = await createRing({ ...ring, transport: createMemoryNetwork().transport });
   const wrong = { timeout: 1 } as never;

@@ -1,4 +1,4 @@
-import { NOT_NEGATIVE, type OptionSchemas, POSITIVE } from "@corosync/support";
+import { NOT_NEGATIVE, NUMBER, type OptionSchemas, POSITIVE } from "@corosync/support";
 
 /** Limits on the resources that the clients of one service may use. */
 export interface ServerLimits {
@@ -37,7 +37,7 @@ export interface ServerLimits {
 
 export const SERVER_LIMITS: OptionSchemas<ServerLimits> = {
   maxMessageBytes: POSITIVE,
-  connections: NOT_NEGATIVE,
+  connections: NUMBER,
   queuedBytes: POSITIVE,
   requestsPerTurn: POSITIVE,
   bytesPerTurn: POSITIVE,

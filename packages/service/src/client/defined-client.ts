@@ -1,5 +1,5 @@
 import { CsError } from "@corosync/ipc";
-import { abortable } from "@corosync/support";
+import { abortable, BOOLEAN, CHECKED_LATER, checkOptions, SIGNAL, signalOf } from "@corosync/support";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type {
   ArgumentOf,
@@ -115,6 +115,7 @@ export function createDefinedClient(
     const operation = `${definition.name} ${name}`;
     return (argument: unknown, callOptions?: CallOptions) =>
       new Promise((resolve, reject) => {
+        checkOptions(callOptions, { signal: SIGNAL, idempotencyKey: CHECKED_LATER, local: BOOLEAN });
         const text = callText(name, argument, operation);
         const options = optionsOf(id, callOptions ?? {}, operation);
         const isRepeatable = requireQuorum && options.key !== undefined;
@@ -160,11 +161,12 @@ function optionsOf(
   throw new CsError("CS_ERR_INVALID_PARAM", operation, { advice });
 }
 
-function subscribeToEvents(connector: ServiceConnector, operation: string, options?: CallOptions) {
+async function subscribeToEvents(connector: ServiceConnector, operation: string, options?: CallOptions) {
   const sizes = new WeakMap<object, number>();
   const losses = new LossTracker();
-  return subscribe<TypedEvent>(connector, {
-    ...(options?.signal && { signal: options.signal }),
+  const signal = signalOf(options);
+  return await subscribe<TypedEvent>(connector, {
+    ...(signal && { signal }),
     start: async (connection, signal) => {
       losses.connected();
       const response = connection.request(encodeCall(REQUEST.subscribe, "", operation));
