@@ -104,7 +104,13 @@ it("every method of a cluster and of a group refuses an unknown option", async (
 });
 
 it("a service's client refuses a misspelled idempotencyKey", async () => {
-  const service = defineService({ name: "count", id: 21, initial: () => ({}), commands: { add: () => 1 } });
+  const service = defineService({
+    name: "count",
+    id: 21,
+    requireQuorum: true,
+    initial: () => ({}),
+    commands: { add: () => 1 },
+  });
   await using cluster = await openCluster({ services: [service] });
   const call = cluster.service(service).add(undefined, { idempotencykey: "a" } as never);
   await expect(call).rejects.toThrow('"idempotencykey" is not an option');
