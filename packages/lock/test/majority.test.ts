@@ -253,17 +253,22 @@ describe("a reload", () => {
     expect(await granting()).toEqual([2]);
   });
 
-  it("that a node has missed does not cost the others their locks when that node returns", async () => {
-    start(5);
-    await form([1, 2, 3, 4], [5]);
-    for (const node of cluster.nodes.values()) node.reload({ 4: 1, 5: 1 });
-    await exchange();
-    await form([1], [2], [3], [4]);
-    const holder = await holderOn(4);
-    await form([4, 5]);
-    cluster.node(5).reportQuorum(true);
-    expect([await granting(), holder.held]).toEqual([[4, 5], ["a"]]);
-  });
+  it.each([true, false])(
+    "that a node has missed is no obstacle when it returns (quorate at once: %s)",
+    async (isQuorate) => {
+      start(5);
+      await form([1, 2, 3, 4], [5]);
+      for (const node of cluster.nodes.values()) node.reload({ 4: 1, 5: 1 });
+      await exchange();
+      await form([1], [2], [3], [4]);
+      const holder = await holderOn(4);
+      cluster.form([4, 5]);
+      cluster.node(5).reportQuorum(isQuorate);
+      await exchange();
+      cluster.node(5).reportQuorum(true);
+      expect([await granting(), holder.held]).toEqual([[4, 5], isQuorate ? ["a"] : []]);
+    },
+  );
 });
 
 describe("a member without the lock service", () => {
@@ -312,10 +317,11 @@ describe("a member without the lock service", () => {
     await form([1, 2], [3]);
     const late = new Program(1);
     await exchange();
-    hanging.add(cluster.node(1));
+    // Node 1 is cut off, and has yet to notice.
+    cluster.node(1).confirmsSafe = false;
     await form([2, 3]);
     await expectGrantAfter(new Program(3), LEASE_MS);
-    hanging.clear();
+    cluster.node(1).confirmsSafe = true;
     await form([1, 2], [3]);
     await pass(LEASE_MS);
     expect([late.granted, late.errors]).toMatchObject([[], [{ code: "CS_ERR_INTERRUPT" }]]);
