@@ -39,7 +39,11 @@ system {\nstate_dir: ${folder}\nsched_rr: no\n${sockets === "files" ? `ipc_socke
     rmSync(folder, { recursive: true });
   });
   await daemon.errors.waitForText("ready to provide service");
-  const doctor = async (args: string[] = [], COROSYNC_SOCKET_DIR = sockets === "files" ? folder : "") => {
+  const doctor = async (
+    args: string[] = [],
+    COROSYNC_SOCKET_DIR = sockets === "files" ? folder : "",
+    COROSYNC_SERVER_UID = `${uid}`,
+  ) => {
     const command = [
       "nsenter",
       "--net",
@@ -49,7 +53,9 @@ system {\nstate_dir: ${folder}\nsched_rr: no\n${sockets === "files" ? `ipc_socke
       "--json",
       ...args,
     ];
-    const run = new LabProcess(command, { env: { ...process.env, COROSYNC_SOCKET_DIR } });
+    const run = new LabProcess(command, {
+      env: { ...process.env, COROSYNC_SOCKET_DIR, COROSYNC_SERVER_UID },
+    });
     await run.exited;
     return JSON.parse(run.log.text);
   };
@@ -64,7 +70,12 @@ describe.concurrent("root's doctor", () => {
 
   it.for(["names", "files"])("asks for that of another user's, with socket %s", async (sockets, context) => {
     const { path, doctor } = await startDaemon(context, NOBODY, sockets);
-    const [asking, told] = await Promise.all([doctor(), doctor(["-c", path])]);
+    const [asking, told, untold] = await Promise.all([
+      doctor(),
+      doctor(["-c", path]),
+      doctor([], undefined, ""),
+    ]);
+    expect(JSON.stringify(untold.causes).includes(`COROSYNC_SERVER_UID=${NOBODY}`)).toBe(sockets === "names");
     expect(asking.evidence.file).toBeNull();
     expect(asking.unknown).toContainEqual(expect.stringContaining("specify the configuration file with -c"));
     expect(told.evidence.file.path).toBe(path);
