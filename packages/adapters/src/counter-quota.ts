@@ -7,7 +7,7 @@
  * Each instance counts the counters in its own copy, which lacks the writes that are still on their way. An instance
  * therefore has at most its share of the free room on the way. For example, with room for 90 more counters and three
  * instances, an instance creates at most 30 counters at once. Even if the writes of some instances are delayed while
- * other instances fill the room, the total stays below twice the maximum.
+ * other instances fill the room, the total is at most about twice the maximum.
  */
 import { hash } from "node:crypto";
 import type { Cluster } from "@corosync/client";
