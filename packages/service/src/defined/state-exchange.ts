@@ -35,7 +35,7 @@ export interface ExchangeListener {
  * held commands.
  */
 export class StateExchange {
-  /** The parts whose last piece has not arrived yet. */
+  /** The parts whose last piece has not arrived yet. In a merge these are all parts, because no member holds two. */
   readonly #awaited: Part[];
   readonly #sender: PartSender | null;
   /** The agreed time minus this node's monotonic clock. */
@@ -52,9 +52,7 @@ export class StateExchange {
     readonly listener: ExchangeListener,
   ) {
     const { host, beganAtMs, members, self } = round;
-    this.#awaited = plan.parts.filter(
-      ({ holders }) => holders.length < members.size || plan.parts.length > 1,
-    );
+    this.#awaited = plan.parts.filter(({ holders }) => holders.length < members.size);
     const agreedMs = estimateTimeMs(plan.nowMs, host.nowMs() - beganAtMs, host.timeOfDayMs());
     this.#clockOffsetMs = agreedMs - host.nowMs();
     const own = this.#awaited.find(({ sender }) => sender === self.nodeId);
