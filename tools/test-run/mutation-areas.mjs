@@ -152,14 +152,18 @@ export const AREAS = {
   "service-rounds": {
     files: [
       "packages/service/src/defined/{state-exchange,part-sender,serving,copy-updater,commit,state-comparison}.ts",
-      "packages/service/src/defined/{confirmations,copy-updater,ticker,validation-queue,seed}.ts",
+      "packages/service/src/defined/{confirmations,ticker,validation-queue,seed}.ts",
     ],
-    tests: ["packages/service/test/!(*.long).test.ts"],
+    tests: [
+      "packages/service/src/defined/{state-exchange,part-sender,serving,copy-updater,commit,state-comparison}.test.ts",
+      "packages/service/src/defined/{confirmations,validation-queue,seed}.test.ts",
+      "packages/service/test/!(*.long).test.ts",
+    ],
     maxTurns: 1000,
   },
   "service-member": {
     files: ["packages/service/src/defined/{service-member,phase,ring-view,local-files,defined-engine}.ts"],
-    tests: ["packages/service/test/!(*.long).test.ts"],
+    tests: ["packages/service/src/defined/local-files.test.ts", "packages/service/test/!(*.long).test.ts"],
     maxTurns: 1000,
   },
   "failure-detector": {

@@ -4,6 +4,7 @@ import { decodeMessage } from "../src/defined/messages.ts";
 import type { RunnerListener } from "../src/defined/tasks.ts";
 import { DefinedEngine } from "../src/internal.ts";
 import { type RingMessage, TestNode, TestRing } from "../src/testing/index.ts";
+import { command, resumeDisk } from "./direct-calls.ts";
 import { OUTLINE } from "./idle-host.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 import { force } from "./recovery-steps.ts";
@@ -39,6 +40,10 @@ describe("the engine of a service", () => {
     expect(engine.subsystem).toBe("SCHEDU");
   });
 
+  it("tells the executive that a stop which cannot wait loses nothing", () => {
+    expect(withProcess().engine.isDurable).toBe(true);
+  });
+
   it("cannot be stopped before its start", () => {
     expect(() => withProcess().engine.stop()).toThrow("the service jobs is used before its start");
   });
@@ -56,6 +61,15 @@ describe("the engine of a service", () => {
     expect([orders, node.timers]).toEqual([["stop"], []]);
   });
 
+  it("withdraws once, although its stop outlasts the wait for open calls", () => {
+    const ring = JournalRing.formed();
+    ring.disk(1).stall();
+    void ring.node(1).engines[0]!.prepareStop!();
+    ring.settle();
+    ring.pass(5000);
+    expect(ring.messages(2, "withdrawal")).toHaveLength(1);
+  });
+
   it("takes no part in a later ring after its stop", async () => {
     const ring = JournalRing.formed();
     ring.node(1).engines[0]!.stop?.();
@@ -70,6 +84,23 @@ describe("the process of a service", () => {
     const { node, start } = withProcess();
     start().uncaught("no such file");
     expect(node.log).toEqual([expect.stringMatching(/^error .*no such file/)]);
+  });
+
+  it("is not reported as behind while its node is in no round", () => {
+    const { node, start } = withProcess();
+    start().stalled();
+    expect(node.log).toEqual([]);
+  });
+
+  it("is restarted although the disk stalls meanwhile", () => {
+    const ring = JournalRing.formed();
+    ring.disk(3).stall();
+    command(ring, 1, "add", "line");
+    ring.killProcess(3);
+    ring.pass(20_000);
+    expect(ring.status(3, "state")).toBe("joining");
+    resumeDisk(ring, 3);
+    expect(ring.status(3, "state")).toBe("serving");
   });
 
   it("is not restarted if it ends while its node shuts down", async () => {
@@ -130,6 +161,12 @@ describe("an administrator's request to continue", () => {
     for (const nodeId of [2, 3]) ring.node(nodeId).quorum.report([2, 3], true, ring.ringOf(nodeId).id);
     ring.settle();
     expect(ring.status(2, "reason")).toContain("is waiting for node 1");
+  });
+
+  it("is not implied by the withdrawal of a member", () => {
+    const ring = waiting();
+    ring.killProcess(3);
+    expect(ring.status(2, "state")).toBe("waiting");
   });
 
   it("is suggested by a warning, but a ring without quorum logs none", () => {

@@ -17,13 +17,14 @@ const wait = (reason: string) => encodeCall(REQUEST.wait, reason, "wait");
 const backlogReports = (ring: JournalRing) => ring.messages(1, "backlog").map(({ message }) => message);
 
 /** Makes 4 MiB fill a backlog, which keeps the tests short. joining.test.ts checks the real limit. */
-function lowerBacklogLimit(): void {
+function lowerBacklogLimit() {
   const { addBacklog } = TaskQueue.prototype;
   const spy = vi.spyOn(TaskQueue.prototype, "addBacklog");
   spy.mockImplementation(function (this: TaskQueue, bytes) {
     addBacklog.call(this, 16 * bytes);
   });
   onTestFinished(() => spy.mockRestore());
+  return spy;
 }
 
 describe("while a member is far behind", () => {
@@ -40,6 +41,19 @@ describe("while a member is far behind", () => {
     client.ask(count());
     ring.settle();
     expect(deserialize(responseText(client.responses[0]!.copy(), "count"))).toBe(0);
+  });
+
+  it("a command with a schema waits in its connection too", () => {
+    expect(command(congested(), 1, "addLength", { text: "a" })()).toBe(POSTPONED);
+  });
+
+  it("a command that was being validated is not multicast", () => {
+    const ring = JournalRing.formed();
+    ring.stall(1, "validate");
+    command(ring, 1, "addLength", { text: "a" });
+    ring.forge(3, { type: "backlog", isFull: true });
+    ring.resume(1);
+    expect(ring.messages(1, "command")).toEqual([]);
   });
 
   it.each<[string, (ring: JournalRing) => void]>([
@@ -194,6 +208,17 @@ describe("a node reports its backlog", () => {
     lowerBacklogLimit();
     await ring.on(1).announce(new Array(5).fill([MEGABYTE]));
     expect(backlogReports(ring)).toMatchObject([{ isFull: true }, { isFull: false }]);
+  });
+
+  it("of events until the last of them is written", () => {
+    const ring = JournalRing.formed(journal(), [1]);
+    const subscriber = connect(ring, 1);
+    subscriber.ask(encodeCall(REQUEST.subscribe, "", "subscribe"));
+    const { contexts } = lowerBacklogLimit().mock;
+    const wasFull: boolean[] = [];
+    subscriber.onEvent = () => wasFull.push((contexts[0] as TaskQueue).isBacklogFull);
+    command(ring, 1, "announce", new Array(5).fill([MEGABYTE]));
+    expect(wasFull).toEqual(new Array(5).fill(true));
   });
 
   it("of events that wait for the disks", () => {

@@ -1,0 +1,91 @@
+/** A round on node 1 alone, for the tests of one component. The test plays the other members and the state machine. */
+import { Calls } from "../src/defined/calls.ts";
+import type { ServiceOutline } from "../src/defined/definition.ts";
+import { LocalReplica } from "../src/defined/local-replica.ts";
+import type { ProtocolMessage } from "../src/defined/messages.ts";
+import type { Plan } from "../src/defined/plan.ts";
+import type { Round } from "../src/defined/round.ts";
+import { ServiceStatus } from "../src/defined/service-status.ts";
+import { Subscribers } from "../src/defined/subscribers.ts";
+import { TaskQueue } from "../src/defined/task-queue.ts";
+import type { Runner, Task, TaskResult } from "../src/defined/tasks.ts";
+import { votersOf } from "./announcements.ts";
+import { idleHost, OUTLINE } from "./idle-host.ts";
+import { sampleCopy } from "./sample-copy.ts";
+import { TestDisk } from "./test-disk.ts";
+
+export const INCARNATION = 7;
+export const ignore = () => undefined;
+
+export interface RoundOptions extends Partial<ServiceOutline> {
+  /** The members. Defaults to all three nodes of the cluster. */
+  readonly nodeIds?: readonly number[];
+  readonly disk?: TestDisk;
+}
+
+export function idleRound({ nodeIds = [1, 2, 3], disk = new TestDisk(), ...fields }: RoundOptions = {}) {
+  const { node, host: idle, connect } = idleHost();
+  const host = { ...idle, storage: disk.storage() };
+  const outline = { ...OUTLINE, ...fields };
+  /** The tasks that the state machine has received, and has not answered. */
+  const pending: Task[] = [];
+  /** The reasons for which the state machine was killed. */
+  const failures: string[] = [];
+  /** The messages of the protocol that the node has multicast. */
+  const sent: ProtocolMessage[] = [];
+  /** The receiver of each datagram. */
+  const datagrams: number[] = [];
+  node.sendDatagram = (nodeId) => datagrams.push(nodeId) > 0;
+  const runner: Runner = {
+    commandTimeoutMs: 10_000,
+    start: ignore,
+    run: (task) => void pending.push(task),
+    fail: (reason) => void failures.push(reason),
+    restart: ignore,
+    stop: ignore,
+  };
+  const status = new ServiceStatus(outline, host);
+  const tasks = new TaskQueue(host, runner, ignore);
+  const replica = new LocalReplica(host, tasks, status, ignore);
+  const round: Round = {
+    ...{ outline, host, tasks, replica, status },
+    self: { nodeId: 1, incarnation: INCARNATION },
+    calls: new Calls(ignore),
+    subscribers: new Subscribers(status, ignore),
+    tag: { ring: 4, round: 1 },
+    beganAtMs: 0,
+    members: new Map(nodeIds.map((nodeId) => [nodeId, { nodeId, incarnation: INCARNATION }])),
+    send: (message) => void sent.push(message),
+  };
+
+  /** Answers tasks until none is left, and returns their types. A type that is missing in `results` gets null. */
+  function answer(results: { [Type in Task["type"]]?: TaskResult } = {}): string[] {
+    const types: string[] = [];
+    for (let task = pending.shift(); task !== undefined; task = pending.shift()) {
+      types.push(task.type);
+      tasks.completed([results[task.type] ?? null]);
+      replica.journal.flush();
+    }
+    return types;
+  }
+
+  const problem = () => node.map.string(`runtime.defined_services.${outline.name}.problem`) ?? null;
+  return { ...round, round, node, disk, connect, pending, failures, sent, datagrams, answer, problem };
+}
+
+/** Returns a plan in which all three nodes continue with the state that they have. */
+export function samplePlan(fields: Partial<Plan> = {}): Plan {
+  return {
+    type: "serve",
+    parts: [{ copy: sampleCopy(), holders: [1, 2, 3], sender: 1, needsSnapshot: false }],
+    copy: sampleCopy({ members: [1, 2, 3] }),
+    nowMs: 0,
+    seed: "",
+    voters: votersOf(1, 2, 3),
+    formerVoters: [],
+    isIdRecorded: true,
+    culprits: [],
+    passedOver: [],
+    ...fields,
+  };
+}
