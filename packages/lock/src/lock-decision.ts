@@ -16,7 +16,7 @@ export interface RingFacts {
 }
 
 /** The reason why a ring grants no locks. */
-export interface Obstacle {
+export interface Refusal {
   /** A message for the administrator and for waiting programs. */
   readonly text: string;
   readonly level: "notice" | "warning";
@@ -27,9 +27,9 @@ export interface Obstacle {
  * Returns null if the ring grants locks. Whether the result is null depends only on `facts`, so all members agree. This
  * node's `majority` only chooses the explanation.
  */
-export function obstacleOf({ members, states, unreadable }: RingFacts, majority: Majority): Obstacle | null {
+export function refusalOf({ members, states, unreadable }: RingFacts, majority: Majority): Refusal | null {
   if (unreadable.size > 0)
-    return obstacle(
+    return refusal(
       `the lock service has an incompatible format on ${describeNodes([...unreadable])}. Upgrade or stop the nodes that have the older release.`,
     );
   const having = (test: (state: Message<"state">) => boolean) =>
@@ -39,7 +39,7 @@ export function obstacleOf({ members, states, unreadable }: RingFacts, majority:
   const older = having((state) => state.majority === undefined);
   const absent = members.filter((nodeId) => !states.has(nodeId));
   if (older.length > 0 && absent.length > 0)
-    return obstacle(
+    return refusal(
       `the lock service is not loaded on ${describeNodes(absent)}, and the older release on ${describeNodes(older)} needs it on all nodes. Load the service, or finish the upgrade.`,
     );
 
@@ -48,15 +48,15 @@ export function obstacleOf({ members, states, unreadable }: RingFacts, majority:
   const lacksFormer = (state: Message<"state">) =>
     older.length === 0 && state.lastGrantingRing === lastRing && !state.majority?.ofFormerLists;
   const refusing = having((state) => !state.isQuorate || lacksFormer(state));
-  return refusing.length === 0 ? null : refusal(refusing, majority);
+  return refusing.length === 0 ? null : lackOfMajority(refusing, majority);
 }
 
-function refusal(refusing: readonly number[], majority: Majority): Obstacle {
+function lackOfMajority(refusing: readonly number[], majority: Majority): Refusal {
   if (!majority.host.quorum.quorate)
-    return { ...obstacle("this node has no quorum. Start or reconnect the absent nodes."), level: "notice" };
+    return { ...refusal("this node has no quorum. Start or reconnect the absent nodes."), level: "notice" };
   if (majority.ofOwnList && majority.ofFormerLists) {
     const cause = `this ring has no quorum or no majority according to ${describeNodes(refusing)}. See the log there.`;
-    return { ...obstacle(cause), level: "notice", canBeForced: true };
+    return { ...refusal(cause), level: "notice", canBeForced: true };
   }
   const command = `corosync-cmapctl -s ${FORCE_KEY} str yes`;
   const { awaited } = majority;
@@ -66,9 +66,9 @@ function refusal(refusing: readonly number[], majority: Majority): Obstacle {
     awaited.length === 0
       ? `the nodes of the cluster and their votes are not known. Configure a nodelist or quorum.expected_votes. To continue without that, make sure that no node outside this ring is running, and run: ${command}`
       : `this ring is not a majority of ${list} without ${nodes}. Start or reconnect ${nodes}. If that is impossible, power off ${nodes}, and then run: ${command}`;
-  return { ...obstacle(cause), canBeForced: true };
+  return { ...refusal(cause), canBeForced: true };
 }
 
-function obstacle(cause: string): Obstacle {
+function refusal(cause: string): Refusal {
   return { text: `No locks are granted, because ${cause}`, level: "warning", canBeForced: false };
 }

@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import type { RequestResult, ServerConnection, ServiceEngine, ServiceHost } from "@corosync/service";
 import { messageHandler, Outbox, requestHandler } from "@corosync/service";
-import { FORCE_KEY, type Obstacle } from "./lock-decision.ts";
+import { FORCE_KEY, type Refusal } from "./lock-decision.ts";
 import { LeaseTable } from "./lock-leases.ts";
 import { Majority } from "./lock-majority.ts";
 import { Session } from "./lock-session.ts";
@@ -13,7 +13,7 @@ import {
   LOCK_FORMATS,
   MESSAGE,
   type Message,
-  OBSTACLE,
+  REFUSAL,
   REQUEST,
 } from "./protocol.ts";
 
@@ -53,7 +53,7 @@ export class LockEngine implements ServiceEngine {
   leases!: LeaseTable;
   majority!: Majority;
   /** Why the ring grants no locks. It is null while the ring grants them, and before the first ring. */
-  #obstacle: Obstacle | null = null;
+  #refusal: Refusal | null = null;
   #stopWatching: readonly (() => void)[] = [];
   #outbox!: Outbox;
   readonly #sessions = new Map<number, Session>();
@@ -96,11 +96,11 @@ export class LockEngine implements ServiceEngine {
     for (const session of this.#sessions.values()) session.revokePending();
   }
 
-  decided(obstacle: Obstacle | null): void {
-    if (obstacle?.text === this.#obstacle?.text) return;
-    this.#obstacle = obstacle;
-    this.host.log(obstacle?.level ?? "notice", obstacle?.text ?? "This ring is granting locks.");
-    for (const session of this.#sessions.values()) session.explain(obstacle?.text ?? "");
+  decided(refusal: Refusal | null): void {
+    if (refusal?.text === this.#refusal?.text) return;
+    this.#refusal = refusal;
+    this.host.log(refusal?.level ?? "notice", refusal?.text ?? "This ring is granting locks.");
+    for (const session of this.#sessions.values()) session.explain(refusal?.text ?? "");
   }
 
   synchronized(): void {
@@ -136,7 +136,7 @@ export class LockEngine implements ServiceEngine {
     const isRequested = host.map.string(FORCE_KEY) === "yes";
     host.map.delete(FORCE_KEY);
     if (!isRequested) return;
-    if (this.#obstacle?.canBeForced && !host.synchronizing) this.#continueWithoutMajority();
+    if (this.#refusal?.canBeForced && !host.synchronizing) this.#continueWithoutMajority();
     else
       host.log(
         "warning",
@@ -167,7 +167,7 @@ export class LockEngine implements ServiceEngine {
     const message = new ByteSpan(MESSAGE.acquire.encode({ client, number, waits, name }));
     if (!this.host.multicast(MESSAGE.acquire.id, message)) return "later";
     requests.set(number, null);
-    session.explain(this.#obstacle?.text ?? "");
+    session.explain(this.#refusal?.text ?? "");
     return "CS_OK";
   }
 
@@ -200,6 +200,6 @@ export class LockEngine implements ServiceEngine {
       first === undefined || first.token === 0n
         ? { nodeId: 0, token: 0n, waiting: queue.size }
         : { nodeId: first.nodeId, token: first.token, waiting: queue.size - 1 };
-    return OBSTACLE.statusAnswer.encode({ ...status, obstacle: this.#obstacle?.text ?? "" });
+    return REFUSAL.statusAnswer.encode({ ...status, refusal: this.#refusal?.text ?? "" });
   }
 }

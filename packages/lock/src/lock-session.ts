@@ -1,6 +1,6 @@
 import { type RequestResult, type ServerConnection, sendEvent } from "@corosync/service";
 import type { LeaseTable } from "./lock-leases.ts";
-import { type Claim, EVENT, type Format, MESSAGE, type Message, OBSTACLE } from "./protocol.ts";
+import { type Claim, EVENT, type Format, MESSAGE, type Message, REFUSAL } from "./protocol.ts";
 
 /** The share of a lease after which it is renewed. */
 const RENEWAL_SHARE = 0.2;
@@ -32,7 +32,7 @@ export class Session {
   #renewal = IDLE;
   #stopTimer?: () => void;
   /** The last explanation that the program was sent. */
-  #obstacle = "";
+  #refusal = "";
 
   /** @param post queues a message for the ring */
   constructor(
@@ -59,10 +59,10 @@ export class Session {
   }
 
   /** Tells a program that has requests why the ring grants no locks. The text is empty if the ring grants them. */
-  explain(obstacle: string): void {
-    if (obstacle === this.#obstacle || this.requests.size === 0) return;
-    this.#obstacle = obstacle;
-    this.#send(OBSTACLE.event, { obstacle });
+  explain(refusal: string): void {
+    if (refusal === this.#refusal || this.requests.size === 0) return;
+    this.#refusal = refusal;
+    this.#send(REFUSAL.event, { refusal });
   }
 
   release(number: number): RequestResult {

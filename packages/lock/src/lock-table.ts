@@ -3,7 +3,7 @@ import { nodeKey } from "@corosync/icmap";
 import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/service";
 import { multicastAll, type OutgoingMessage } from "@corosync/service";
 import { clockSteps, invariantViolated } from "@corosync/support";
-import { type Obstacle, obstacleOf } from "./lock-decision.ts";
+import { type Refusal, refusalOf } from "./lock-decision.ts";
 import type { LeaseTable } from "./lock-leases.ts";
 import type { Majority } from "./lock-majority.ts";
 import { CLAIMS_MAX, type Claim, MESSAGE, type Message } from "./protocol.ts";
@@ -26,7 +26,7 @@ interface TableOwner {
   /** Called before the first grant in a ring that may know nothing of the previous ring that granted locks. */
   grantsMissed(): void;
   /** Called after each decision on whether the ring grants locks. */
-  decided(obstacle: Obstacle | null): void;
+  decided(refusal: Refusal | null): void;
 }
 
 function keyOf(nodeId: number, { client, number }: { client: number; number: number }): string {
@@ -148,9 +148,9 @@ export class LockTable implements SyncCallbacks {
   decide(): void {
     const { leases, majority } = this.engine;
     const facts = { members: leases.members, states: this.#states, unreadable: this.#unreadable };
-    const obstacle = obstacleOf(facts, majority);
-    this.engine.decided(obstacle);
-    this.#granting = obstacle === null;
+    const refusal = refusalOf(facts, majority);
+    this.engine.decided(refusal);
+    this.#granting = refusal === null;
     if (this.#granting) {
       if (!this.#isIntact && this.#mayHaveMissedGrants()) this.engine.grantsMissed();
       this.#lastGrantingRing = this.#ring;

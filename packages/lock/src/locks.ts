@@ -10,7 +10,7 @@ import {
   STRING,
 } from "@corosync/support";
 import { type Clock, SYSTEM_CLOCK } from "./clock.ts";
-import { EVENT, OBSTACLE, REQUEST } from "./protocol.ts";
+import { EVENT, REFUSAL, REQUEST } from "./protocol.ts";
 
 /** The longest delay of a Node timer, about 24 days. A timer with a longer one expires at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
@@ -81,7 +81,7 @@ export class Locks {
   #lease = { durationMs: 0, endMs: 0, stopTimer: () => {} };
   #lastNumber = 0;
   /** Why the ring grants no locks, as the node last said. It is empty while the ring grants them. */
-  #obstacle = "";
+  #refusal = "";
 
   /**
    * @param clock the clock that measures leases and timeouts. Defaults to the system's monotonic clock; only
@@ -95,7 +95,7 @@ export class Locks {
       },
       lost: (reason) => {
         this.#lease.stopTimer();
-        this.#obstacle = "";
+        this.#refusal = "";
         for (const { loss } of this.#requests.values()) loss.abort(reason);
       },
     });
@@ -140,9 +140,9 @@ export class Locks {
     if (signal !== undefined) checkArgument("signal", signal, SIGNAL);
     const request = REQUEST.status.encode({ name });
     const answer = await ask(await this.#connection.get(signal), request, `status of lock ${name}`, signal);
-    const { nodeId, token, waiting, obstacle } = OBSTACLE.statusAnswer.decode(answer);
+    const { nodeId, token, waiting, refusal } = REFUSAL.statusAnswer.decode(answer);
     const holder = token === 0n ? null : { nodeId, token };
-    return { holder, waiting, ...(obstacle !== "" && { reason: obstacle }) };
+    return { holder, waiting, ...(refusal !== "" && { reason: refusal }) };
   }
 
   async #request(name: string, waits: boolean, options: AcquireOptions): Promise<Lock> {
@@ -188,7 +188,7 @@ export class Locks {
   }
 
   get #advice(): { advice?: string } {
-    return this.#obstacle === "" ? {} : { advice: this.#obstacle };
+    return this.#refusal === "" ? {} : { advice: this.#refusal };
   }
 
   get #hasLease(): boolean {
@@ -215,8 +215,8 @@ export class Locks {
       case EVENT.granted.id:
         this.#granted(EVENT.granted.decode(bytes));
         break;
-      case OBSTACLE.event.id:
-        this.#obstacle = OBSTACLE.event.decode(bytes).obstacle;
+      case REFUSAL.event.id:
+        this.#refusal = REFUSAL.event.decode(bytes).refusal;
         break;
       case EVENT.lost.id:
         this.#lost(EVENT.lost.decode(bytes));

@@ -66,9 +66,9 @@ export const STATUS_ANSWER = unnamed(REQUEST.status.id, statusAnswer);
  * Why the ring grants no locks, as UTF-8 that follows a header or an answer. The text is empty while locks are granted.
  * Programs of earlier releases ignore both forms.
  */
-export const OBSTACLE = {
+export const REFUSAL = {
   /** Sent to a program that has asked for a lock, whenever the text changes. */
-  event: explained(4, struct("lock obstacle event", 24, {})),
+  event: explained(4, struct("lock refusal event", 24, {})),
   statusAnswer: explained(STATUS_ANSWER.id, statusAnswer),
 };
 
@@ -199,11 +199,11 @@ function withMajority<T>(id: number, layout: Struct<T>): Format<T & { majority?:
   };
 }
 
-function explained<T>(id: number, layout: Struct<T>): Format<T & { obstacle: string }> {
+function explained<T>(id: number, layout: Struct<T>): Format<T & { refusal: string }> {
   return {
     id,
-    encode: (value) => withHeader(id, encodeWithText(layout, value, value.obstacle)),
-    decode: (bytes) => ({ ...layout.decode(bytes), obstacle: decoder.decode(bytes.subarray(layout.size)) }),
+    encode: (value) => withHeader(id, encodeWithText(layout, value, value.refusal)),
+    decode: (bytes) => ({ ...layout.decode(bytes), refusal: decoder.decode(bytes.subarray(layout.size)) }),
   };
 }
 

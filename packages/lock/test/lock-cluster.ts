@@ -1,6 +1,6 @@
 import { service } from "@corosync/lock";
 import { type RingMessage, TestClient, TestNode, TotalOrder } from "@corosync/service/testing";
-import { EVENT, MESSAGE, type Message, OBSTACLE, REQUEST, STATUS_ANSWER } from "../src/protocol.ts";
+import { EVENT, MESSAGE, type Message, REFUSAL, REQUEST, STATUS_ANSWER } from "../src/protocol.ts";
 
 /** The message with which a member announces that it has sent all of its state. */
 const BARRIER: RingMessage = { fn: -1, bytes: new Uint8Array(0) };
@@ -77,7 +77,7 @@ export class LockClient extends TestClient {
     for (const event of this.takeEvents()) {
       const [id] = event;
       if (id === EVENT.due.id) super.ask(REQUEST.renew.encode({ askedAtMs: ++this.#renewals }));
-      if (id === EVENT.due.id || id === EVENT.renewed.id || id === OBSTACLE.event.id) continue;
+      if (id === EVENT.due.id || id === EVENT.renewed.id || id === REFUSAL.event.id) continue;
       const { number, token } = (id === EVENT.granted.id ? EVENT.granted : EVENT.lost).decode(event);
       const one = this.wanted.find((wanted) => wanted.number === number)!;
       if (one === undefined || one.state === "lost") throw new Error(`event ${id} about nothing`);

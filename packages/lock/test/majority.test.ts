@@ -254,7 +254,7 @@ describe("a reload", () => {
   });
 
   it.each([true, false])(
-    "that a node has missed is no obstacle when it returns (quorate at once: %s)",
+    "that a node has missed does not prevent grants when it returns (quorate at once: %s)",
     async (isQuorate) => {
       start(5);
       await form([1, 2, 3, 4], [5]);

@@ -5,7 +5,7 @@ import { EVENT, type Format, MESSAGE, REQUEST } from "../src/protocol.ts";
 import { LEASE_MS, LockCluster, type LockNode, stateMessage } from "./lock-cluster.ts";
 
 const [OK, UNKNOWN] = [1, csErrorCode("CS_ERR_NOT_EXIST")];
-const NAMES = [...Object.keys(EVENT), "obstacle"];
+const NAMES = [...Object.keys(EVENT), "refusal"];
 
 let cluster: LockCluster;
 let node: LockNode;
@@ -86,7 +86,7 @@ describe("the engine's session of a program", () => {
     expect([1, 1].map((number) => ask(REQUEST.release, { number }))).toEqual([OK, UNKNOWN]);
     node.receive(2, MESSAGE.state.id, stateMessage({ ring: node.ring!.id.sequence, isQuorate: false }));
     for (const nodeId of [1, 2]) confirm(nodeId, 7);
-    expect(events()).toEqual(["obstacle", "lost", "renewed"]);
+    expect(events()).toEqual(["refusal", "lost", "renewed"]);
   });
 
   it("asks again in a new ring, and sends no renewal for it before it is synchronized", () => {

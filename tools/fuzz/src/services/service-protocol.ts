@@ -199,17 +199,17 @@ function votequorumProtocol(): ServiceProtocol {
 }
 
 function lockServiceProtocol(): ServiceProtocol {
-  const { EVENT, MESSAGE, OBSTACLE, REQUEST, STATUS_ANSWER } = lockProtocol;
+  const { EVENT, MESSAGE, REFUSAL, REQUEST, STATUS_ANSWER } = lockProtocol;
   return {
     responses: [
       bare(REQUEST.acquire.id),
       bare(REQUEST.release.id),
-      { id: STATUS_ANSWER.id, maxBytes: 16_384, read: OBSTACLE.statusAnswer.decode },
+      { id: STATUS_ANSWER.id, maxBytes: 16_384, read: REFUSAL.statusAnswer.decode },
       bare(REQUEST.renew.id),
     ],
     messages: Object.values(MESSAGE).map(({ decode }) => decode),
     readEvent: eventReader(
-      Object.fromEntries([...Object.values(EVENT), OBSTACLE.event].map(({ id, decode }) => [id, decode])),
+      Object.fromEntries([...Object.values(EVENT), REFUSAL.event].map(({ id, decode }) => [id, decode])),
     ),
   };
 }
