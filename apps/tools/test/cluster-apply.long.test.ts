@@ -119,9 +119,11 @@ describe("corosync-cluster with a daemon", () => {
     const text = `# café\n${read()}site {\nname: Zürich\n}\n`;
     writeFileSync(path, text, "latin1");
     await cluster.cfg.reload();
-    await expect(rotateKey(FLAGS, context)).rejects.toThrow(`line 1 of ${path} is not encoded in UTF-8`);
+    await expect(rotateKey(FLAGS, context)).rejects.toThrow(/line 1 of .* is not encoded in UTF-8/);
     const unusable = text.replace("to_syslog", "to_logfile: yes\nlogfile: /proc/log\n$&");
-    await expect(changeConfiguration(cluster, { edit: () => unusable })).rejects.toThrow("rolled back");
+    await expect(changeConfiguration(cluster, { edit: () => unusable, isWholeFile: true })).rejects.toThrow(
+      "rolled back",
+    );
     expect(readFileSync(path, "latin1")).toBe(text);
     expect(Buffer.from((await cluster.cmap.get("site.name")).bytes).toString("latin1")).toContain("Zürich");
 
@@ -129,7 +131,8 @@ describe("corosync-cluster with a daemon", () => {
     writeFileSync(join(folder, "new.conf"), text);
     await apply(join(folder, "new.conf"), FLAGS, context);
     await changeConfiguration(cluster, { edit: (old) => `# \uFFFD\n${old}` });
-    expect(withConfigVersion(read(), 0n)).toBe(`# \uFFFD\n${text}`);
+    await changeConfiguration(cluster, { edit: (old) => `${old}# End\n` });
+    expect(withConfigVersion(read(), 0n)).toBe(`# \uFFFD\n${text}# End\n`);
   });
 
   it("creates no log file in a dry run", async () => {

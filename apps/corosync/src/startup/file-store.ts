@@ -1,4 +1,3 @@
-import { isUtf8 } from "node:buffer";
 import { createHash } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { chmod, link, readFile, rename, rm } from "node:fs/promises";
@@ -43,8 +42,6 @@ const REPLACES = ".replaces";
 const PREVIOUS = ".previous";
 const SAVED = ".saved.";
 const RECORD = ".committed";
-
-const REPLACEMENT_CHARACTER = "\uFFFD";
 
 const IDENTITY_KEYS = ["nodeid", "name", "ring0_addr"];
 
@@ -244,7 +241,7 @@ export class FileStore implements ConfigurationStore {
     const host = this.#host;
     const connectedLinks = host.workingLinks();
     const check: FileCheck = {
-      error: this.#encodingFault(text) ?? (await this.#writeFault(hasKey)),
+      error: await this.#writeFault(hasKey),
       warnings: [],
       restartKeys: [],
       version: "0",
@@ -280,16 +277,6 @@ export class FileStore implements ConfigurationStore {
       restartKeys: preview.fixed,
       nodeIds: preview.configuration.members.map(({ nodeId }) => nodeId),
     };
-  }
-
-  /**
-   * Refuses a text that was made by editing a running file that is not UTF-8, because the text has lost some of that
-   * file's bytes. Returns null for any other text, such as a converted copy of the file.
-   */
-  #encodingFault(text: string): string | null {
-    if (!text.includes(REPLACEMENT_CHARACTER) || isUtf8(this.#content)) return null;
-    const line = this.#running.text.split("\n").findIndex((one) => one.includes(REPLACEMENT_CHARACTER)) + 1;
-    return `line ${line} of ${this.path} is not encoded in UTF-8, and this change would damage that line. Convert a copy of the file to UTF-8, install the copy with "corosync-cluster apply", and try again`;
   }
 
   /** Returns why the file or the key could not be replaced, or null. */

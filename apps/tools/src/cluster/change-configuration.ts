@@ -32,6 +32,7 @@ import {
   type PlanOptions,
   planChange,
 } from "./change-plan.ts";
+import { checkEditable } from "./file-encoding.ts";
 import { changesLinks } from "./link-plan.ts";
 import { notAcceptedText } from "./remote-config.ts";
 import { parseText } from "./setting-changes.ts";
@@ -126,6 +127,7 @@ class Change {
     const state = await this.#whileAnswering((signal) => this.#state(signal));
     this.#firstDigest ??= state.stamp.digest;
     if (state.ring === 0) return "another change is in progress, or the membership keeps changing";
+    if (!options.isWholeFile) await checkEditable(state);
     const edited = options.edit(state.text);
     const least = BigInt(state.highestVersion) + 1n;
     const given = parseText(edited).u64("totem.config_version") ?? 0n;
