@@ -128,7 +128,14 @@ app.post("/logout", sessions, async (request, response) => {
 // Messages. WebSockets alone need no sticky load balancer.
 const io = new Server(server, { adapter, transports: ["websocket"] });
 io.engine.use(sessions);
-io.use((socket, next) => next(socket.request.session.name ? undefined : new Error("not logged in")));
+// The request's session is from the time when the WebSocket was opened, and the user may have logged out since.
+io.use((socket, next) =>
+  store.get(socket.request.session.id, (error, current) => {
+    // If the store is unavailable, the browser connects again instead of showing the login form.
+    if (error) socket.conn.close();
+    else next(current?.name ? undefined : new Error("not logged in"));
+  }),
+);
 
 /** The sender chooses the id, so a message that is sent again after a failure is stored once. */
 const post = (id, name, text) =>
@@ -186,7 +193,9 @@ const schedule = new Cron(NIGHTLY);
 
 async function nightlyJob(due) {
   const old = [...messages.entries()].filter(([, { time }]) => time < due.getTime() - 30 * DAY_MS);
-  await messages.update({ delete: old.map(([id]) => id) }, WAIT);
+  // One update can change only a limited number of keys.
+  for (let start = 0; start < old.length; start += 1000)
+    await messages.update({ delete: old.slice(start, start + 1000).map(([id]) => id) }, WAIT);
   await post(`job:${due.toISOString()}`, "nightly job", `${SELF} deleted ${old.length} old messages.`);
 }
 

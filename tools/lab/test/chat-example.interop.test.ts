@@ -84,6 +84,22 @@ describe("the chat example in Chromium", () => {
     expect(await ada.evaluate("document.documentElement.scrollWidth")).toBe(360);
   });
 
+  it("refuses a WebSocket that was opened before a logout, and asks for the chat afterwards", async () => {
+    const page = await logIn("dan", "four");
+    await shows(page, "You are dan");
+    // In Socket.IO's protocol, "40" asks for the main namespace, and "44" refuses that request.
+    const answer = await page.evaluate(`(async () => {
+      const socket = new WebSocket("ws://" + location.host + "/socket.io/?EIO=4&transport=websocket");
+      const next = () => new Promise((resolve) => (socket.onmessage = ({ data }) => resolve(data)));
+      await next();
+      await fetch("logout", { method: "POST" });
+      socket.send("40");
+      return await next();
+    })()`);
+    await page.close();
+    expect(answer).toBe('44{"message":"not logged in"}');
+  });
+
   it("shows a message that was sent while a user's instance was paused", async () => {
     const paused = pids.get((await instanceOf(bob))!)!;
     process.kill(paused, "SIGSTOP");
