@@ -42,6 +42,11 @@ export class Departure {
     return this.#overdue;
   }
 
+  /** The time at which the clock was last read. Reading the clock takes a tenth of a small message's processor time. */
+  get lastReadMs(): number {
+    return this.#leakedAtMs;
+  }
+
   /** Records a call of `tryMulticast`, which has written its message and cannot wait. */
   withoutWaiting(): void {
     this.#levelCalls = Math.min(this.#levelCalls + 1, MAX_LEVEL_CALLS);
@@ -56,6 +61,14 @@ export class Departure {
     if (this.#countCall() <= BURST_CALLS) return this.#flushed(signal);
     this.#outbox.flushAtExit();
     return null;
+  }
+
+  /**
+   * Records that a call has just waited for the daemon. That time is not a pause of the program. Otherwise a slow daemon
+   * would keep a tight loop from being a burst, and so slow it down further.
+   */
+  waited(): void {
+    this.#leakedAtMs = this.#now();
   }
 
   #countCall(): number {
@@ -78,8 +91,7 @@ export class Departure {
       await wait.promise;
     } finally {
       forget();
-      // The wait is not a pause of the program. Otherwise a slow daemon would keep a tight loop from becoming a burst.
-      this.#leakedAtMs = this.#now();
+      this.waited();
     }
   }
 

@@ -153,7 +153,7 @@ export class Sender {
   /** Returns what a call waits for once its message is written. */
   #afterWrite(signal: AbortSignal | undefined): Promise<void> {
     const departure = this.#departure?.wait(signal);
-    const turn = this.#slice.turnIfDue();
+    const turn = this.#slice.turnIfDue(undefined, this.#departure?.lastReadMs);
     if (!departure) return turn ?? DONE;
     return turn === null ? departure : departure.then(() => turn);
   }
@@ -190,7 +190,10 @@ export class Sender {
   }
 
   async #sendOne(bytes: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
-    if (this.#congested) await abortable(this.#departure?.overdue ?? this.#connection.drained(), signal);
+    if (this.#congested) {
+      await abortable(this.#departure?.overdue ?? this.#connection.drained(), signal);
+      this.#departure?.waited();
+    }
     this.#throwIfFailed();
     if (bytes.length <= MAX_ATOMIC_MESSAGE_BYTES) this.#write(bytes);
     else await this.#fragments.send(bytes, signal);
