@@ -38,3 +38,9 @@ it("takes the signal from options, and refuses other options and a bare signal",
   expect(() => signalOf({ signal, waitMs: 1 } as never)).toThrow('"waitMs" is not an option');
   expect(() => signalOf(signal as never)).toThrow("but is an instance of AbortSignal");
 });
+
+it("takes an AbortController for options that may have a signal, and for no others", () => {
+  const controller = new AbortController();
+  expect(signalOf(controller)).toBe(controller.signal);
+  expect(() => checkOptions(controller, { evict: BOOLEAN })).toThrow("but is an instance of AbortController");
+});

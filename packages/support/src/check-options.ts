@@ -95,7 +95,9 @@ function checkObject(
   required: readonly string[],
 ): void {
   const prefix = path === null ? "" : `${path}.`;
-  if (kindOf(options) !== "Object")
+  const kind = kindOf(options);
+  // An AbortController has the type `{ signal }`, so programs pass one in place of such options.
+  if (kind !== "Object" && !(kind === "AbortController" && Object.hasOwn(schemas, "signal")))
     throw new TypeError(
       `${path ?? "options"} must be an object with ${namesOf(schemas)}, but is ${show(options)}`,
     );
