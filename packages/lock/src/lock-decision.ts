@@ -62,10 +62,11 @@ function lackOfMajority(refusing: readonly number[], majority: Majority): Refusa
   const { awaited } = majority;
   const nodes = describeNodes(awaited);
   const list = majority.ofOwnList ? "the former nodelist" : "the votes";
+  const needed = majority.ofOwnList ? "those that are still listed" : nodes;
   const cause =
     awaited.length === 0
       ? `the nodes of the cluster and their votes are not known. Configure a nodelist or quorum.expected_votes. To continue without that, make sure that no node outside this ring is running, and run: ${command}`
-      : `this ring is not a majority of ${list} without ${nodes}. Start or reconnect ${nodes}. If that is impossible, power off ${nodes}, and then run: ${command}`;
+      : `this ring is not a majority of ${list} without ${nodes}. Start or reconnect ${needed}. If that is impossible, power off ${nodes}, and then run: ${command}`;
   return { ...refusal(cause), canBeForced: true };
 }
 

@@ -1,6 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import type { RequestResult, ServerConnection, ServiceEngine, ServiceHost } from "@corosync/service";
 import { messageHandler, Outbox, requestHandler } from "@corosync/service";
+import type { ConfigurationChange } from "@corosync/service/internal";
 import { FORCE_KEY, type Refusal } from "./lock-decision.ts";
 import { LeaseTable } from "./lock-leases.ts";
 import { Majority } from "./lock-majority.ts";
@@ -47,7 +48,10 @@ export class LockEngine implements ServiceEngine {
     this.#handler(MESSAGE.confirm, (sender, confirmation) => this.#confirmed(sender, confirmation)),
     this.#handler(MESSAGE.lease, (_, lease) => this.leases.reserve(lease)),
   ];
-  readonly configurationChanged = ({ members }: { members: readonly number[] }) => this.sync.remain(members);
+  readonly configurationChanged = (change: ConfigurationChange): void => {
+    this.majority.nodesLeft(change);
+    this.sync.remain(change.members);
+  };
   readonly messageUnreadable = (nodeId: number) => this.sync.unreadable(nodeId);
   host!: ServiceHost;
   leases!: LeaseTable;

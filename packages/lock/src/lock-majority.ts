@@ -10,9 +10,18 @@
  *
  * Example: node 3 of three is cut off, and reloads a file that lists only node 3. It is then a majority of its own
  * nodelist, but not of the former nodelist, under which nodes 1 and 2 are still granting locks.
+ *
+ * A former nodelist does not count if all its absent nodes have shut down cleanly and have been removed. No ring is
+ * granting locks under such a list. That is the case when `corosync-cluster remove` takes node 1 out of a pair.
  */
 import type { ServiceHost, SyncStart } from "@corosync/service";
-import { isMajority, namesAllNodes, type Voters, votersOf } from "@corosync/service/internal";
+import {
+  type ConfigurationChange,
+  isMajority,
+  namesAllNodes,
+  type Voters,
+  votersOf,
+} from "@corosync/service/internal";
 
 /** The key that a program sets in the configuration map if nodes that are not in the nodelist can join. */
 export const OPEN_KEY = "nodelist.open";
@@ -21,6 +30,8 @@ export const OPEN_KEY = "nodelist.open";
 export class Majority {
   #members: readonly number[] = [];
   #formerLists: readonly Voters[] = [];
+  /** The nodes that have left this node's ring with a clean shutdown, and have not been members since. */
+  readonly #stopped = new Set<number>();
   /** The members of the ring that an administrator has forced to continue, with one vote each. */
   #forced: Voters | null = null;
 
@@ -55,12 +66,21 @@ export class Majority {
   /** Whether the ring is forced, or is a majority of all former nodelists. */
   get ofFormerLists(): boolean {
     if (this.voters === null || this.isForced) return true;
-    return this.#formerLists.every((list) => isMajority(list, this.#members));
+    return this.#bindingLists.every((list) => isMajority(list, this.#members));
+  }
+
+  /** The former nodelists under which another ring may still be granting locks. */
+  get #bindingLists(): readonly Voters[] {
+    const listed = new Set(this.voters?.map(({ nodeId }) => nodeId));
+    const isRetired = (nodeId: number) => this.#stopped.has(nodeId) && !listed.has(nodeId);
+    return this.#formerLists.filter((list) =>
+      list.some(({ nodeId }) => !this.#members.includes(nodeId) && !isRetired(nodeId)),
+    );
   }
 
   /** The ids of the absent nodes that have votes in a nodelist of which the ring is no majority. */
   get awaited(): number[] {
-    const lists = [this.voters ?? [], ...this.#formerLists].filter(
+    const lists = [this.voters ?? [], ...this.#bindingLists].filter(
       (list) => !isMajority(list, this.#members),
     );
     const voting = new Set(lists.flat().flatMap(({ nodeId, votes }) => (votes > 0 ? [nodeId] : [])));
@@ -77,7 +97,14 @@ export class Majority {
   /** A force ends when any node joins the ring, because the absent nodes may then be reachable. */
   ringFormed({ members, transitional }: SyncStart): void {
     this.#members = members;
+    for (const nodeId of members) this.#stopped.delete(nodeId);
     if (members.some((nodeId) => !transitional.includes(nodeId))) this.#forced = null;
+  }
+
+  /** Records the nodes that have left the ring because they shut down. */
+  nodesLeft({ reason }: ConfigurationChange): void {
+    for (const { kind, nodeIds } of reason?.left ?? [])
+      if (kind === "shutDown") for (const nodeId of nodeIds) this.#stopped.add(nodeId);
   }
 
   force(): void {

@@ -110,6 +110,8 @@ export class LockNode extends TestNode {
   #processed = false;
   /** Those whose majority is a quorum, if they are not simply `clusterSize` nodes. */
   voters: readonly number[] | null = null;
+  /** The nodes that count as having shut down cleanly when they leave this node's ring. */
+  readonly heardLeaving = new Set<number>();
   readonly engine;
 
   /** @param clusterSize quorum takes more than half of this number of nodes */
@@ -179,7 +181,13 @@ export class LockNode extends TestNode {
 
   override configurationChanged(change: Parameters<TestNode["configurationChanged"]>[0]): void {
     const interrupted = this.synchronizing && this.ring !== null;
-    super.configurationChanged(change);
+    const left = [
+      { kind: "shutDown", nodeIds: change.left.filter((id) => this.heardLeaving.has(id)) },
+    ] as const;
+    super.configurationChanged({
+      ...change,
+      reason: { cause: { kind: "joinReceived", nodeIds: [] }, left, joined: [] },
+    });
     if (change.kind === "transitional") {
       this.#barriers = null;
       if (interrupted) this.engine.sync!.abort();

@@ -239,6 +239,39 @@ describe("a reload", () => {
     expect(await granting()).toEqual([1]);
   });
 
+  it("that removes a node which has shut down needs no force, and keeps that node's lease", async () => {
+    start(2);
+    const holder = await holderOn(1);
+    hanging.add(cluster.node(1));
+    cluster.node(2).heardLeaving.add(1);
+    await form([2]);
+    expect(await reasonOn(2)).toContain("not a majority of the votes without node 1");
+    cluster.node(2).reload({ 2: 1 });
+    const next = new Program(2);
+    await expectGrantAfter(next, LEASE_MS);
+    expect(next.lock!.token).toBeGreaterThan(holder.lock!.token);
+  });
+
+  it("that removes a node needs a force if that node has returned since its shutdown", async () => {
+    start(2);
+    cluster.node(2).heardLeaving.add(1);
+    await form([1], [2]);
+    await form([1, 2]);
+    cluster.node(2).heardLeaving.clear();
+    await form([1], [2]);
+    cluster.node(2).reload({ 2: 1 });
+    expect(await granting()).toEqual([1]);
+    expect(await reasonOn(2)).toContain("Start or reconnect those that are still listed");
+  });
+
+  it("that takes the votes from a node which has shut down gives no majority while that node is listed", async () => {
+    start(2);
+    cluster.node(2).heardLeaving.add(1);
+    await form([1], [2]);
+    cluster.node(2).reload({ 1: 0, 2: 1 });
+    expect(await granting()).toEqual([1]);
+  });
+
   it("that removes a dead node needs one force, and none afterwards", async () => {
     start(2);
     await form([2]);

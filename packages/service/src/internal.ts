@@ -1,6 +1,7 @@
 // For the other packages of this project. Any release may change these.
 
 export { signalOf } from "@corosync/support";
+export type { ConfigurationChange } from "@corosync/virtual-synchrony";
 export { createDefinedClient } from "./client/defined-client.ts";
 export { EVENT_BYTES, EventStream } from "./client/event-stream.ts";
 export { type EventOf, type EventType, Listeners } from "./client/listeners.ts";
