@@ -126,6 +126,21 @@ describe("a process that exits", { tags: "slow" }, () => {
     expect([await child.exited, child.errors.lines]).toEqual([{ code: 0, signal: null }, []]);
   });
 
+  it("does not wait for a server in its own process", async () => {
+    const source = `
+      import { connectStream, listen, serviceAddress } from "@corosync/ipc";
+      const name = "${randomUUID()}";
+      await listen(name, { request: () => Buffer.alloc(0) });
+      const client = await connectStream({ address: serviceAddress(name), limits: { stallTimeoutMs: 20 } });
+      for (let number = 0; number < 3000; number++) client.send(1000).setI32(8, 1000);
+      client.outbox.flushAtExit();
+      process.exit();`;
+    const child = new LabProcess([process.execPath, "--input-type=module", "--eval", source], {
+      cwd: import.meta.dirname,
+    });
+    expect([await child.exited, child.errors.lines]).toEqual([{ code: 0, signal: null }, []]);
+  });
+
   it("gives up with a warning when the server does not read", async () => {
     const { child } = await start(3000, "client.outbox.flushAtExit(); process.exit(7)", {
       stallTimeoutMs: 20,

@@ -2,9 +2,13 @@ import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { Departure } from "./departure.ts";
 
-function setUp() {
+function setUp(canFlushAtExit = true) {
   const state = { nowMs: 1000, exitFlushes: 0, write: Promise.withResolvers<void>() };
-  const outbox = { flushed: () => state.write.promise, flushAtExit: () => void state.exitFlushes++ };
+  const outbox = {
+    flushed: () => state.write.promise,
+    flushAtExit: () => void state.exitFlushes++,
+    canFlushAtExit,
+  };
   return { state, departure: new Departure(outbox, () => state.nowMs) };
 }
 
@@ -34,6 +38,11 @@ it("leaves the calls after the first 100 of a tight loop to the exit, however sl
     await wait;
   }
   expect([waits, state.exitFlushes]).toEqual([100, 200]);
+});
+
+it("makes every call of a tight loop wait if an exit could not send its message", () => {
+  const { departure } = setUp(false);
+  expect(Array.from({ length: 300 }, () => departure.wait(undefined))).not.toContain(null);
 });
 
 it("ends a burst after a pause of 101 ms, but not after a short one", () => {

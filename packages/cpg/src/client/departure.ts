@@ -58,7 +58,7 @@ export class Departure {
    * error, because a written message cannot be taken back.
    */
   wait(signal: AbortSignal | undefined): Promise<void> | null {
-    if (this.#countCall() <= BURST_CALLS) return this.#flushed(signal);
+    if (this.#countCall() <= BURST_CALLS || !this.#outbox.canFlushAtExit) return this.#flushed(signal);
     this.#outbox.flushAtExit();
     return null;
   }

@@ -52,7 +52,7 @@ function advance(task: ExitTask, stalledMs: number): number {
     if (remainingBytes > 0 && stalledMs < task.stallTimeoutMs) return remainingBytes;
     if (remainingBytes > 0) warnOfLoss(`has not read them for ${task.stallTimeoutMs} ms`);
   } catch {
-    warnOfLoss("has disconnected");
+    warnOfLoss("has disconnected, or cannot be written to during an exit");
   }
   tasks.delete(task);
   return 0;

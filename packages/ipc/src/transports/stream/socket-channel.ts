@@ -1,6 +1,15 @@
 import { Socket } from "node:net";
+import { isMainThread } from "node:worker_threads";
 import { type ByteChannel, type ByteSink, NO_SINK } from "../../protocol/byte-channel.ts";
-import { readRemainder, socketDescriptor, unsentBytesOf, writeNow } from "./socket-descriptor.ts";
+import { kernelCredentials } from "./peer-credentials.ts";
+import {
+  hasWriteCounters,
+  readRemainder,
+  socketDescriptor,
+  socketPeer,
+  unsentBytesOf,
+  writeNow,
+} from "./socket-descriptor.ts";
 
 /** A unix stream socket as a byte channel. The socket must allow half-open connections. */
 export class SocketChannel implements ByteChannel {
@@ -63,7 +72,13 @@ export class SocketChannel implements ByteChannel {
     return this.#socket.writableLength > 0;
   }
 
+  get canFlushNow(): boolean {
+    return hasWriteCounters(this.#socket);
+  }
+
   flushNow(unsent: readonly Uint8Array[]): number {
+    // A server in this process cannot read during the exit, and ends with the process anyway.
+    if (isMainThread && socketPeer(this.#socket, kernelCredentials())?.pid === process.pid) return 0;
     let remainingBytes = unsentBytesOf(this.#socket) - this.#flushedBytes;
     let laterBytes = unsent.reduce((sum, bytes) => sum + bytes.length, 0);
     for (const bytes of unsent) {
