@@ -181,13 +181,9 @@ export class LockNode extends TestNode {
 
   override configurationChanged(change: Parameters<TestNode["configurationChanged"]>[0]): void {
     const interrupted = this.synchronizing && this.ring !== null;
-    const left = [
-      { kind: "shutDown", nodeIds: change.left.filter((id) => this.heardLeaving.has(id)) },
-    ] as const;
-    super.configurationChanged({
-      ...change,
-      reason: { cause: { kind: "joinReceived", nodeIds: [] }, left, joined: [] },
-    });
+    const cause = { kind: "shutDown", by: null, ms: null, text: "" } as const;
+    const left = [{ ...cause, nodeIds: change.left.filter((id) => this.heardLeaving.has(id)) }];
+    super.configurationChanged({ ...change, reason: { cause, left, joined: [] } });
     if (change.kind === "transitional") {
       this.#barriers = null;
       if (interrupted) this.engine.sync!.abort();
