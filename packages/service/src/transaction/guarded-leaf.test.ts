@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { failAfter, guarded, run } from "../../test/guarded-state.ts";
+import { serialize } from "../defined/state-slices.ts";
 
 /** Each container has its own buffer, so that only the way under test can report that buffer. */
 function sample() {
@@ -62,4 +63,10 @@ it("a command can read null from a state that has binary data", () => {
 it("an object with a property that is named lastIndex is not mistaken for a RegExp", () => {
   const holder = guarded({ bytes: Buffer.of(1), lastIndex: Object.create(null) });
   expect(() => run(holder, () => undefined)).not.toThrow();
+});
+
+it("a guarded RegExp amid a search is not serialized without its position", () => {
+  const holder = guarded({ pattern: /a/g });
+  run(holder, ({ pattern }) => pattern.exec("aa"));
+  expect(() => serialize(holder.state)).toThrow('"lastIndex"');
 });
