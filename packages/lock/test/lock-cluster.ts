@@ -181,7 +181,7 @@ export class LockNode extends TestNode {
 
   override configurationChanged(change: Parameters<TestNode["configurationChanged"]>[0]): void {
     const interrupted = this.synchronizing && this.ring !== null;
-    const cause = { kind: "shutDown", by: null, ms: null, text: "" } as const;
+    const cause = { kind: "shutDown", by: [], ms: 0, text: "" } as const;
     const left = [{ ...cause, nodeIds: change.left.filter((id) => this.heardLeaving.has(id)) }];
     super.configurationChanged({ ...change, reason: { cause, left, joined: [] } });
     if (change.kind === "transitional") {
