@@ -55,7 +55,7 @@ function ringFailures(open) {
       members: at(address),
       transport: udpu({ port: PORT }),
       ringIdDirectory: folder,
-      ...(open === createRing && !("secret" in options) && { insecure: true }),
+      ...(!("secret" in options) && { insecure: true }),
       ...options,
     });
   const transports = {
