@@ -187,7 +187,7 @@ it.each([
         );
         const cutsOffAbsentNode =
           hasAbsentNode &&
-          present.includes("nodeid: 9") &&
+          /^nodeid: 9$/m.test(present) &&
           (removesLink || !present.includes(totem.crypto_hash));
         const outcome =
           links.includes(1 - dead) && !cutsOffAbsentNode
