@@ -24,6 +24,7 @@ export {
 } from "./check-options.ts";
 export { clockSteps } from "./clock-steps.ts";
 export { brandError } from "./error-brand.ts";
+export { escapeControls } from "./escape-controls.ts";
 export { checkWellFormed, exactUtf8 } from "./exact-text.ts";
 export { type CommandLine, type FoundOption, getopt, type OptionSyntax } from "./getopt.ts";
 export { InvariantError, invariantViolated } from "./invariant.ts";
@@ -31,5 +32,6 @@ export { onceItLasts } from "./lasting-fault.ts";
 export { LOG_LEVELS, type LogLevel } from "./log-level.ts";
 export { LogLimiter, type PeerError } from "./log-limiter.ts";
 export { Probation } from "./probation.ts";
+export { shellPath, shellWord } from "./shell-quote.ts";
 export { errorNumber, strerror, strerrorWithNumber } from "./strerror.ts";
 export { Waiters } from "./waiters.ts";
