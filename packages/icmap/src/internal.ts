@@ -17,4 +17,5 @@ export {
 } from "./icmap-value.ts";
 export { NODE_PREFIX, NODE_SECTION, parseNodeKey } from "./node-list.ts";
 export { SortedMap } from "./sorted-map.ts";
+export { TrackerIndex } from "./tracker-index.ts";
 export { TypedMap } from "./typed-map.ts";

@@ -1,59 +1,40 @@
+import library from "sorted-btree";
+
+/** The package is CommonJS. Node's default import is its whole `exports`, but that of some other loaders is the class. */
+const BTree = library.default ?? library;
+
 /** Values by key, in the order of the keys' bytes; keys are ASCII, so that is the order of JavaScript's strings. */
 export class SortedMap<Value> {
-  readonly #keys: string[] = [];
-  /** Each value has the same index as its key. */
-  readonly #values: Value[] = [];
+  readonly #tree = new BTree<string, Value>(undefined, compare);
 
   /** The number of keys. */
   get size(): number {
-    return this.#keys.length;
+    return this.#tree.size;
   }
 
   /** The value under a key. */
   get(key: string): Value | undefined {
-    const position = this.#position(key);
-    return this.#keys[position] === key ? this.#values[position] : undefined;
+    return this.#tree.get(key);
   }
 
   /** Stores a value under a key, replacing any previous value. */
   set(key: string, value: Value): void {
-    const position = this.#position(key);
-    if (this.#keys[position] === key) this.#values[position] = value;
-    else {
-      this.#keys.splice(position, 0, key);
-      this.#values.splice(position, 0, value);
-    }
+    this.#tree.set(key, value);
   }
 
   /** Removes a key and its value, if the key exists. */
   delete(key: string): void {
-    const position = this.#position(key);
-    if (this.#keys[position] !== key) return;
-    this.#keys.splice(position, 1);
-    this.#values.splice(position, 1);
+    this.#tree.delete(key);
   }
 
   /** The first key that begins with `prefix` and comes after `after`, if there is one. */
   next(prefix: string, after: string | null): string | undefined {
-    const from = after === null || after < prefix ? this.#position(prefix) : this.#positionAfter(after);
-    const key = this.#keys[from];
+    const isAtStart = after === null || after < prefix;
+    const key = isAtStart ? this.#tree.getPairOrNextHigher(prefix)?.[0] : this.#tree.nextHigherKey(after);
     return key?.startsWith(prefix) === true ? key : undefined;
   }
+}
 
-  /** The number of keys below `key`. */
-  #position(key: string): number {
-    let start = 0;
-    let end = this.#keys.length;
-    while (start < end) {
-      const middle = (start + end) >>> 1;
-      if (this.#keys[middle]! < key) start = middle + 1;
-      else end = middle;
-    }
-    return start;
-  }
-
-  #positionAfter(key: string): number {
-    const position = this.#position(key);
-    return this.#keys[position] === key ? position + 1 : position;
-  }
+function compare(a: string, b: string): number {
+  return a === b ? 0 : a < b ? -1 : 1;
 }

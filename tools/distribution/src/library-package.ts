@@ -11,7 +11,7 @@ import { copyrightText } from "./copyright.ts";
 import { type ClosurePackage, type Manifest, packageClosure, readManifest } from "./package-closure.ts";
 
 /** Packages of which we use a few functions. Each bundle gets a copy of those, and of the licence. */
-const COPIED = ["valibot", "devalue", "@noble/hashes"];
+const COPIED = ["valibot", "devalue", "@noble/hashes", "sorted-btree"];
 /**
  * Most of a service's package is its engine, which a client does not need. The packages that define errors and
  * sessions remain imports, because `instanceof` needs one copy of each class in a thread.

@@ -1,5 +1,5 @@
 import type { IcmapChange, IcmapType, IcmapValue } from "@corosync/icmap";
-import { bigValue, numberValue, SortedMap } from "@corosync/icmap/internal";
+import { bigValue, numberValue, SortedMap, TrackerIndex } from "@corosync/icmap/internal";
 import type { CsErrorName } from "@corosync/service";
 import type { ClientMap, KeyShape } from "../engine/client-map.ts";
 import { TRACK } from "../protocol/message-ids.ts";
@@ -22,8 +22,9 @@ export interface Statistic {
 }
 
 interface Tracker {
-  readonly key: string | null;
-  readonly type: number;
+  /** Increases with each new tracker. C notifies the newest tracker first. */
+  readonly serial: number;
+  readonly key: string;
   readonly listener: (change: IcmapChange) => void;
   /** The last value seen, if the key is polled. */
   last: Uint8Array | null;
@@ -38,8 +39,10 @@ type SetTimer = (ms: number, expired: () => void) => () => void;
 export class StatisticsMap implements ClientMap {
   readonly #statistics = new SortedMap<Statistic>();
   readonly #clears: (readonly [ClearSubject, () => void])[] = [];
-  /** The trackers, oldest first. */
-  readonly #trackers = new Set<Tracker>();
+  readonly #trackers = { add: new TrackerIndex<Tracker>(), delete: new TrackerIndex<Tracker>() };
+  /** The trackers that ask for modifications of one key, oldest first. C notifies every tracker of the key. */
+  readonly #polled = new Set<Tracker>();
+  #lastSerial = 0;
   #setTimer: SetTimer = () => () => undefined;
   #pollScheduled = false;
 
@@ -149,29 +152,27 @@ export class StatisticsMap implements ClientMap {
     listener: (change: IcmapChange) => void,
   ): (() => void) | CsErrorName {
     const both = TRACK.add | TRACK.delete;
-    if ((type & TRACK.prefix) !== 0 && (type & both) !== both) return "CS_ERR_NOT_SUPPORTED";
-    const tracker: Tracker = { key, type, listener, last: null };
-    if (isPolled(tracker)) {
+    const isPrefix = (type & TRACK.prefix) !== 0;
+    if (isPrefix && (type & both) !== both) return "CS_ERR_NOT_SUPPORTED";
+    // A tracker without a key matches nothing unless it is a prefix tracker.
+    if (key === null && !isPrefix) return () => undefined;
+    const tracker: Tracker = { serial: ++this.#lastSerial, key: key ?? "", listener, last: null };
+    if (!isPrefix && (type & TRACK.modify) !== 0) {
       tracker.last = this.get(tracker.key)?.bytes ?? null;
+      this.#polled.add(tracker);
       this.#schedulePoll();
     }
-    this.#trackers.add(tracker);
+    const events = (["add", "delete"] as const).filter((event) => (type & TRACK[event]) !== 0);
+    for (const event of events) this.#trackers[event].add(tracker.key, isPrefix, tracker);
     return () => {
-      this.#trackers.delete(tracker);
+      this.#polled.delete(tracker);
+      for (const event of events) this.#trackers[event].remove(tracker.key, isPrefix, tracker);
     };
-  }
-
-  /** Returns the trackers newest first, the order in which C notifies them. */
-  #inOrder(): readonly Tracker[] {
-    return [...this.#trackers].reverse();
   }
 
   #notify(event: "add" | "delete", key: string, statistic: Statistic): void {
     let change: IcmapChange | null = null;
-    for (const tracker of this.#inOrder()) {
-      if ((tracker.type & TRACK[event]) === 0) continue;
-      const prefix = (tracker.type & TRACK.prefix) !== 0;
-      if (prefix ? !key.startsWith(tracker.key ?? "") : tracker.key !== key) continue;
+    for (const tracker of this.#trackers[event].matching(key).sort((a, b) => b.serial - a.serial)) {
       // As in C, the current value is reported as both the old and the new one.
       const value = statistic.read();
       change ??= { event, key, new: value, old: value };
@@ -189,8 +190,7 @@ export class StatisticsMap implements ClientMap {
   }
 
   #poll(): void {
-    for (const tracker of this.#inOrder()) {
-      if (!isPolled(tracker)) continue;
+    for (const tracker of [...this.#polled].reverse()) {
       this.#schedulePoll();
       const { key } = tracker;
       const value = this.get(key);
@@ -199,11 +199,6 @@ export class StatisticsMap implements ClientMap {
       tracker.listener({ event: "modify", key, new: value, old: value });
     }
   }
-}
-
-/** Whether the tracker is polled: it must ask for modifications of one key. C notifies every tracker of the key. */
-function isPolled(tracker: Tracker): tracker is Tracker & { readonly key: string } {
-  return tracker.key !== null && (tracker.type & (TRACK.prefix | TRACK.modify)) === TRACK.modify;
 }
 
 function sameBytes(a: Uint8Array, b: Uint8Array | null): boolean {
