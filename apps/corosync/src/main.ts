@@ -6,6 +6,7 @@ import { starterOfThisProcess, startInBackground } from "./process/background.ts
 import { nameProcess } from "./process/process-title.ts";
 import { processIds, setIdRefusal } from "./process/set-id.ts";
 import { raiseStartupPriority } from "./process/startup-priority.ts";
+import { reserveThreadPool } from "./process/thread-pool.ts";
 import { defaultPaths } from "./startup/paths.ts";
 
 disableDebugSignal();
@@ -33,6 +34,7 @@ if (refusal !== null) {
   process.stderr.write(command.text);
   process.exitCode = EXIT.failure;
 } else if (command.foreground || command.testOnly) {
+  reserveThreadPool();
   const configPath = command.configPath ?? defaultPaths(process.env).config;
   const restorePriority = command.testOnly ? undefined : await raiseStartupPriority(configPath);
   nameProcess(command.configPath);

@@ -2,6 +2,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import type { Listen } from "@corosync/executive";
 import { type PortServer, servePorts } from "@corosync/ipc/internal";
+import { prepareFileThread } from "@corosync/support/system";
 import type { Logger } from "@corosync/totem";
 import { type PeerNode, startPeerNode } from "./peer-node.ts";
 import type { StartedNode } from "./start-node.ts";
@@ -70,6 +71,7 @@ function serve(node: PeerNode): void {
   post({ type: "ready", services: [...servers.keys()] });
 }
 
+prepareFileThread();
 const { options, queuedLines, store } = workerData as ThreadData;
 const logger = queuedLines === null ? undefined : programLogger(queuedLines);
 const starting = (node: Promise<StartedNode>) => {

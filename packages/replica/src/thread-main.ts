@@ -4,7 +4,7 @@
  */
 import { fileURLToPath } from "node:url";
 import { isMainThread, MessageChannel, workerData } from "node:worker_threads";
-import { disableDebugSignal } from "@corosync/support/system";
+import { disableDebugSignal, prepareFileThread } from "@corosync/support/system";
 import { ExitLock } from "./storage/exit-lock.ts";
 import { useExitLock } from "./storage/sqlite.ts";
 import { answerCheck, checkInProcess } from "./store/check-database.ts";
@@ -16,6 +16,7 @@ const check = (file: string, signal: AbortSignal) =>
   checkInProcess(import.meta.url ? fileURLToPath(import.meta.url) : __filename, file, signal);
 
 function runThread({ endpoint, exitLock }: WorkerData): void {
+  prepareFileThread();
   useExitLock(new ExitLock(exitLock));
   if ("ring" in endpoint) return void runStore(endpoint.ring, check);
   const { port1, port2 } = new MessageChannel();

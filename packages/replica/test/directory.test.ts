@@ -12,6 +12,7 @@ import fs, {
 import { syncBuiltinESMExports } from "node:module";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
+import { files } from "@corosync/support/system";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { StoreDirectory, storageError } from "../src/storage/directory.ts";
 import { BUSY_MS, openSqlite } from "../src/storage/sqlite.ts";
@@ -91,15 +92,12 @@ it("has an entry on the medium before it counts as durable", async () => {
   // The medium has the database, which no checkpoint changes here, and what the write-ahead log had when a sync began.
   const medium = join(folder, "medium");
   cpSync(path, medium, { recursive: true });
-  const { fdatasync } = fs;
-  vi.spyOn(fs, "fdatasync").mockImplementation((fd, done) => {
+  const { fdatasync } = files;
+  vi.spyOn(files, "fdatasync").mockImplementation(async (fd) => {
     const synced = fs.fstatSync(fd).ino === statSync(`${file}-wal`).ino ? readFileSync(`${file}-wal`) : "";
-    fdatasync(fd, (error) => {
-      writeFileSync(join(medium, "store.db-wal"), synced);
-      done(error);
-    });
+    await fdatasync(fd);
+    writeFileSync(join(medium, "store.db-wal"), synced);
   });
-  syncBuiltinESMExports();
   const { directory, member } = await open();
   await member.append(3);
   expect(member.log.durableIndex).toBe(4);
@@ -123,7 +121,7 @@ it("does not take a clean restart for a restored backup where the system has no 
     const stats = real(name, options);
     return stats && Object.assign(stats, { birthtimeNs: stats.ctimeNs });
   }) as never);
-  vi.spyOn(fs.promises, "stat").mockImplementation(async (name) => fs.statSync(name, { bigint: true }));
+  vi.spyOn(files, "stat").mockImplementation(async (name) => fs.statSync(name, { bigint: true }));
   syncBuiltinESMExports();
   const { directory, member } = await open();
   await member.append(3);
@@ -297,8 +295,7 @@ it("keeps the full stops within the message of an error", () => {
 describe("a sync", () => {
   /** A directory has to be opened to be synced. Returns a function that lists what was opened since. */
   function watchOpens() {
-    const { mock } = vi.spyOn(fs.promises, "open");
-    syncBuiltinESMExports();
+    const { mock } = vi.spyOn(files, "open");
     return () => mock.calls.map(([opened]) => opened);
   }
 
@@ -319,8 +316,7 @@ describe("a sync", () => {
 
   it("fails with the error of the disk", async () => {
     const { directory } = await openForTest();
-    vi.spyOn(fs, "fdatasync").mockImplementation((_fd, done) => done(errorWith("EIO")));
-    syncBuiltinESMExports();
+    vi.spyOn(files, "fdatasync").mockRejectedValue(errorWith("EIO"));
     await expect(directory.sync()).rejects.toThrow("EIO");
   });
 });
@@ -351,8 +347,8 @@ it.each([
       const stats = real(name, options);
       return stats && options.bigint ? Object.assign(stats, { birthtimeNs: 1n, ctimeNs: changedNs }) : stats;
     }) as never);
-    vi.spyOn(fs.promises, "stat").mockImplementation(async (name) => fs.statSync(name, { bigint: true }));
-    const touch = vi.spyOn(fs.promises, "utimes");
+    vi.spyOn(files, "stat").mockImplementation(async (name) => fs.statSync(name, { bigint: true }));
+    const touch = vi.spyOn(files, "utimes");
     syncBuiltinESMExports();
     const { directory } = await openForTest();
     expect(directory.identity("store.db")?.birth).toBe("1");

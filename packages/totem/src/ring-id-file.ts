@@ -8,9 +8,9 @@ import {
   readFileSync,
   writeSync,
 } from "node:fs";
-import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { clockSteps } from "@corosync/support";
+import { files } from "@corosync/support/system";
 import { RingIdFileError } from "./ring-id-file-error.ts";
 import { RING_SEQUENCE_MAX, RING_SEQUENCE_STEP } from "./wire/ring-id-field.ts";
 
@@ -86,9 +86,9 @@ export class RingIdFile {
     const bytes = Buffer.alloc(FILE_BYTES);
     bytes.writeBigUInt64LE(BigInt(sequence));
     try {
-      const file = await open(this.path, WRITE_IN_PLACE, FILE_MODE);
+      const file = await files.open(this.path, WRITE_IN_PLACE, FILE_MODE);
       try {
-        const { bytesWritten } = await file.write(bytes);
+        const bytesWritten = await file.write(bytes, 0);
         if (bytesWritten !== FILE_BYTES) throw new Error("short write");
         if (this.#mustGrow) await file.datasync();
       } finally {

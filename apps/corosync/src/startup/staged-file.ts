@@ -1,8 +1,8 @@
 import { constants } from "node:fs";
-import { access, type FileHandle, link, realpath, rm, stat } from "node:fs/promises";
+import { access, link, realpath, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { strerror } from "@corosync/support";
-import { writeNewFile } from "@corosync/support/system";
+import { type OpenFile, writeNewFile } from "@corosync/support/system";
 
 /** The ending of a file that waits beside the one that it may replace. */
 export const STAGED = ".staged";
@@ -16,7 +16,7 @@ export async function targetOf(path: string): Promise<string> {
 /** Writes and syncs the successor of a file, with its owner and with those of its permissions that `mask` has. */
 export async function writeStaged(path: string, content: string | Uint8Array, mask: number): Promise<void> {
   const old = await stat(path).catch(() => null);
-  const write = async (staged: FileHandle) => {
+  const write = async (staged: OpenFile) => {
     await staged.writeFile(content);
     // A daemon that is not root cannot give the file away, and stays its owner.
     if (old !== null) await staged.chown(old.uid, old.gid).catch(unless("EPERM"));

@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { syncDirectory } from "@corosync/support/system";
+import { setUsesThreadPool, syncDirectory } from "@corosync/support/system";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { DiskJournalFile } from "./journal-file.ts";
 import { StateDirectory } from "./state-directory.ts";
@@ -14,6 +14,9 @@ vi.mock("@corosync/support/system", async (importOriginal) => {
   const real = await importOriginal<typeof import("@corosync/support/system")>();
   return { ...real, syncDirectory: vi.fn(real.syncDirectory) };
 });
+
+// A worker thread would not call the mock of `write`.
+setUsesThreadPool(true);
 
 const NAME = "jobs.journal";
 const FULL = new Error("ENOSPC");

@@ -1,9 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { constants, write } from "node:fs";
-import { type FileHandle, open, rename, rm } from "node:fs/promises";
+import { constants } from "node:fs";
 import { basename, dirname } from "node:path";
 import type { JournalFile } from "@corosync/service";
-import { syncDirectory, writeNewFile } from "@corosync/support/system";
+import { files, type OpenFile, syncDirectory, writeNewFile } from "@corosync/support/system";
 import type { StateDirectory } from "./state-directory.ts";
 
 /** A large file is synced in portions of this size, so that no single sync looks like a stalled disk. */
@@ -16,7 +15,7 @@ const PADDING = { share: 0.25, bytesMax: 1024 * 1024 };
 
 /** A file that is open for appending. Its data ends at `length`, and is followed by zeros up to `paddedLength`. */
 interface Writer {
-  readonly file: FileHandle;
+  readonly file: OpenFile;
   length: number;
   paddedLength: number;
 }
@@ -62,7 +61,7 @@ export class DiskJournalFile implements JournalFile {
 
   setAside(done: (result: string | null | Error) => void): void {
     const keptPath = keptPathOf(this.path);
-    const renamed = this.#closeWriter().then(() => rename(this.path, keptPath));
+    const renamed = this.#closeWriter().then(() => files.rename(this.path, keptPath));
     this.#report(
       renamed.then(() => keptPath, nullIfMissing),
       done,
@@ -78,12 +77,9 @@ export class DiskJournalFile implements JournalFile {
   }
 
   async #read(offset: number, length: number): Promise<Uint8Array> {
-    const file = await open(this.path, "r").catch(nullIfMissing);
+    const file = await files.open(this.path, "r").catch(nullIfMissing);
     if (file === null) return new Uint8Array(0);
-    const { buffer, bytesRead } = await file
-      .read(Buffer.alloc(length), 0, length, offset)
-      .finally(() => file.close());
-    return buffer.subarray(0, bytesRead);
+    return await file.read(length, offset).finally(() => file.close());
   }
 
   async #append(offset: number, bytes: Uint8Array): Promise<null> {
@@ -97,7 +93,7 @@ export class DiskJournalFile implements JournalFile {
       // With O_DSYNC, one system call both writes and syncs. It writes less than it was given if the disk is full.
       let written = 0;
       while (written < bytes.length)
-        written += await writeAt(writer.file.fd, padded.subarray(written), offset + written);
+        written += await writer.file.write(padded.subarray(written), offset + written);
       writer.length = length;
       writer.paddedLength = Math.max(writer.paddedLength, offset + written);
       return null;
@@ -113,7 +109,7 @@ export class DiskJournalFile implements JournalFile {
    */
   async #openWriter(length: number): Promise<void> {
     await this.#closeWriter();
-    const file = await open(this.path, constants.O_WRONLY | constants.O_DSYNC);
+    const file = await files.open(this.path, constants.O_WRONLY | constants.O_DSYNC);
     this.#writer = { file, length, paddedLength: length };
     if ((await file.stat()).size < length) throw new Error(`${this.path} has been truncated`);
     await file.truncate(length);
@@ -131,10 +127,10 @@ export class DiskJournalFile implements JournalFile {
   /** Unlike `replaceFile`, this leaves the directory's sync to the next append, so that an error means "unchanged". */
   async #replace(chunks: Iterable<Uint8Array>): Promise<null> {
     const temporary = `${this.path}.new`;
-    const writeChunks = async (file: FileHandle) => {
+    const writeChunks = async (file: OpenFile) => {
       let unsyncedBytes = 0;
       for (const chunk of chunks) {
-        await file.appendFile(chunk);
+        await file.writeFile(chunk);
         unsyncedBytes += chunk.length;
         if (unsyncedBytes < SYNC_BYTES) continue;
         await file.datasync();
@@ -144,21 +140,12 @@ export class DiskJournalFile implements JournalFile {
     await this.#closeWriter();
     try {
       await writeNewFile(temporary, writeChunks, this.mode);
-      await rename(temporary, this.path);
+      await files.rename(temporary, this.path);
       return null;
     } catch (error) {
       // A partial file would keep a full disk full.
-      await rm(temporary, { force: true }).catch(() => undefined);
+      await files.remove(temporary).catch(() => undefined);
       throw error;
     }
   }
-}
-
-/** Resolves with the number of bytes written. This takes less processor time than the method of `FileHandle`. */
-function writeAt(descriptor: number, bytes: Uint8Array, position: number): Promise<number> {
-  return new Promise((resolve, reject) =>
-    write(descriptor, bytes, 0, bytes.length, position, (error, count) =>
-      error ? reject(error) : resolve(count),
-    ),
-  );
 }

@@ -1,8 +1,7 @@
 /** A file of texts, each as its length in bytes (u32, little-endian) and its UTF-8, and then the SHA-256 of all that. */
 import { createHash } from "node:crypto";
 import { closeSync, openSync, readSync } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
-import { replaceFile } from "@corosync/support/system";
+import { files, type OpenFile, replaceFile } from "@corosync/support/system";
 
 const LENGTH_BYTES = 4;
 const HASH_BYTES = 32;
@@ -16,16 +15,16 @@ export async function writeSnapshotFile(
   mode: number,
 ): Promise<void> {
   const hash = createHash("sha256");
-  const write = async (file: FileHandle) => {
+  const write = async (file: OpenFile) => {
     for await (const text of texts) {
       const textBytes = Buffer.byteLength(text);
       const bytes = Buffer.alloc(LENGTH_BYTES + textBytes);
       bytes.writeUInt32LE(textBytes);
       bytes.write(text, LENGTH_BYTES);
       hash.update(bytes);
-      await file.appendFile(bytes);
+      await file.writeFile(bytes);
     }
-    await file.appendFile(hash.digest());
+    await file.writeFile(hash.digest());
   };
   await replaceFile(path, write, mode);
 }
@@ -47,13 +46,13 @@ export function readSnapshotHeader(path: string): string {
  * @throws Error that names the file
  */
 export async function* readSnapshotFile(path: string): AsyncGenerator<string> {
-  const file = await open(path, "r");
+  const file = await files.open(path, "r");
   try {
-    const contentBytes = (await file.stat()).size - HASH_BYTES;
+    const contentBytes = Number((await file.stat()).size) - HASH_BYTES;
     let position = 0;
     const read = async (length: number) => {
-      const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, position);
-      if (bytesRead < length) throw new Error(`${path} changed while it was being read`);
+      const buffer = await file.read(length, position);
+      if (buffer.length < length) throw new Error(`${path} changed while it was being read`);
       position += length;
       return buffer;
     };

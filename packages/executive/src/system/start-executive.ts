@@ -1,4 +1,3 @@
-import { mkdir } from "node:fs/promises";
 import { clusterIdentitiesOf } from "@corosync/config/internal";
 import { Icmap, nodeKey } from "@corosync/icmap";
 import { listenStream, serviceAddress } from "@corosync/ipc";
@@ -16,6 +15,7 @@ import {
   SIGNAL,
   STRING,
 } from "@corosync/support";
+import { files } from "@corosync/support/system";
 import { type JoinedRing, type Logger, RingError } from "@corosync/totem";
 import { LOGGER, subsystemLogs, takeUnstartedRing, type UnstartedRing } from "@corosync/totem/internal";
 import { type AccessPolicy, accessPolicy } from "../access-policy.ts";
@@ -210,7 +210,7 @@ function mapWithNodelist(ring: UnstartedRing): Icmap {
 
 async function socketListener(socketDirectory: string | undefined, log: ExecutiveLog): Promise<Listen> {
   const directory = socketDirectory ?? defaultSocketDirectory();
-  if (directory !== undefined) await mkdir(directory, { recursive: true, mode: 0o700 });
+  if (directory !== undefined) await files.mkdir(directory, { recursive: true, mode: 0o700 });
   return (service, handler) =>
     listenStream({
       service,

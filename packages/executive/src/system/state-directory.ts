@@ -1,8 +1,7 @@
 import { readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
-import { mkdir } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Icmap } from "@corosync/icmap";
-import { setRunningTimeout } from "@corosync/support/system";
+import { files, setRunningTimeout } from "@corosync/support/system";
 import type { ExecutiveLog } from "../rare-log.ts";
 
 /** A write that takes longer than this while the thread runs counts as stalled, in milliseconds. */
@@ -74,7 +73,7 @@ export class StateDirectory {
     const written = attempt().catch(async (error: unknown) => {
       if (this.#replacement === null) throw error;
       const warning = `The state directory ${this.path} was removed, and has been created again.`;
-      await mkdir(this.#replacement.path, this.#replacement.mode).then(
+      await files.mkdir(this.#replacement.path, { mode: this.#replacement.mode }).then(
         () => this.#log("MAIN", "warning", warning),
         // A failure is ignored, because another write may have created the directory already.
         () => undefined,

@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
-import { mkdir, realpath } from "node:fs/promises";
 import { constants, tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { CsError } from "@corosync/service";
 import {
   type FileIdentity,
   fileIdentity,
+  files,
   lockDirectory,
   probeBirthTimes,
   replaceFile,
@@ -91,9 +91,9 @@ export class StoreDirectory implements Directory {
    *   system's errors
    */
   static async open(wanted: string, check: (file: string) => Promise<void>): Promise<StoreDirectory> {
-    const firstCreated = await mkdir(wanted, { recursive: true, mode: 0o700 });
-    const path = await realpath(wanted);
-    const last = firstCreated === undefined ? path : dirname(await realpath(firstCreated));
+    const firstCreated = await files.mkdir(wanted, { recursive: true, mode: 0o700 });
+    const path = await files.realpath(wanted);
+    const last = firstCreated === undefined ? path : dirname(await files.realpath(firstCreated));
     for (let child = path; child !== last; child = dirname(child)) await syncDirectory(dirname(child));
     const hasBirth = await probeBirthTimes(path);
     const unlock = await lockDirectory(path);
@@ -217,11 +217,8 @@ export class StoreDirectory implements Directory {
   async sync(): Promise<void> {
     const isFirst = this.#wal === null;
     this.#wal ??= fs.openSync(join(this.path, WAL), "r+");
-    const wal = this.#wal;
     // A transaction is either still in the write-ahead log, or in the database by a checkpoint, which has synced it.
-    await new Promise<void>((resolve, reject) =>
-      fs.fdatasync(wal, (error) => (error ? reject(error) : resolve())),
-    );
+    await files.fdatasync(this.#wal);
     if (isFirst) await syncDirectory(this.path);
   }
 

@@ -4,14 +4,14 @@
  * permissions of an existing one are followed.
  */
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
+import { files, type OpenFile } from "./files.ts";
 
 /**
  * The content of a file, or a function that writes the content. The function receives the open file and its temporary
  * path.
  */
-type Content = string | Uint8Array | ((file: FileHandle, path: string) => Promise<void>);
+type Content = string | Uint8Array | ((file: OpenFile, path: string) => Promise<void>);
 
 /**
  * Replaces a file atomically, by writing `<path>.new` and renaming it. Resolves when the new file is on disk. After a
@@ -21,10 +21,10 @@ export async function replaceFile(path: string, content: Content, mode: number):
   const temporary = `${path}.new`;
   try {
     await writeNewFile(temporary, content, mode);
-    await rename(temporary, path);
+    await files.rename(temporary, path);
   } catch (error) {
     // A partial file would keep a full disk full. If it cannot be removed, the first error is still the one to report.
-    await rm(temporary, { force: true }).catch(() => undefined);
+    await files.remove(temporary).catch(() => undefined);
     throw error;
   }
   await syncDirectory(dirname(path));
@@ -35,8 +35,8 @@ export async function replaceFile(path: string, content: Content, mode: number):
  * `replaceFile`, for a caller that renames the file later.
  */
 export async function writeNewFile(path: string, content: Content, mode: number): Promise<void> {
-  await rm(path, { force: true });
-  const file = await open(path, "wx", mode);
+  await files.remove(path);
+  const file = await files.open(path, "wx", mode);
   try {
     if (typeof content === "function") await content(file, path);
     else await file.writeFile(content);
@@ -51,7 +51,7 @@ export async function writeNewFile(path: string, content: Content, mode: number)
  * step of `replaceFile`.
  */
 export async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, "r");
+  const directory = await files.open(path, "r");
   await directory.sync().finally(() => directory.close());
 }
 

@@ -1,8 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { open, readdir, rm } from "node:fs/promises";
+import { closeSync, openSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
+import { files } from "./files.ts";
 import { isListening } from "./listening.ts";
 
 const PREFIX = ".lock-";
@@ -17,26 +18,28 @@ const PREFIX = ".lock-";
  */
 export async function lockDirectory(directory: string): Promise<(() => Promise<void>) | null> {
   // The path of a socket can have only about 100 bytes, but Linux offers a short one for every open directory.
-  const handle = await open(directory, "r");
-  const base = process.platform === "linux" ? `/proc/self/fd/${handle.fd}` : directory;
+  // Node closes the descriptor if this thread ends.
+  const descriptor = openSync(directory, "r");
+  const base = process.platform === "linux" ? `/proc/self/fd/${descriptor}` : directory;
   const own = PREFIX + randomBytes(6).toString("hex");
   const server = createServer((socket) => socket.destroy()).unref();
-  const unlock = async () => {
-    await new Promise((resolve) => server.close(resolve));
-    await handle.close();
+  let unlocked: Promise<void> | undefined;
+  const unlock = () => {
+    unlocked ??= new Promise((resolve) => server.close(resolve)).then(() => closeSync(descriptor));
+    return unlocked;
   };
   try {
     // Without `exclusive`, a worker of node:cluster would have the primary process listen for it.
     server.listen({ path: join(base, own), exclusive: true });
     await once(server, "listening");
-    for (const name of await readdir(directory)) {
+    for (const name of await files.readdir(directory)) {
       if (!name.startsWith(PREFIX) || name === own) continue;
       const probe = connect({ path: join(base, name) });
       if (await isListening(once(probe, "connect").then(() => probe))) {
         await unlock();
         return null;
       }
-      await rm(join(directory, name), { force: true });
+      await files.remove(join(directory, name));
     }
   } catch (error) {
     await unlock();

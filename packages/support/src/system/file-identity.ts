@@ -1,7 +1,6 @@
 /** A file that holds its own identity, and is replaced whenever it changes, shows that it was restored from a backup. */
-import type { BigIntStats } from "node:fs";
-import { stat, utimes } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
+import { type FileStats, files } from "./files.ts";
 
 /** Longer than a tick of the clock with which the kernel dates files. */
 const FILE_CLOCK_MS = 20;
@@ -16,7 +15,7 @@ export type FileIdentity = { readonly inode: string; readonly birth: string };
  * Returns the identity of the file that `stats` describes.
  * @param hasBirth whether the system reports real birth times, as `probeBirthTimes` determines
  */
-export function fileIdentity(stats: BigIntStats, hasBirth: boolean): FileIdentity {
+export function fileIdentity(stats: FileStats, hasBirth: boolean): FileIdentity {
   return { inode: `${stats.ino}`, birth: `${(hasBirth && stats.birthtimeNs) || ""}` };
 }
 
@@ -30,9 +29,9 @@ export function isSameFile(one: FileIdentity | undefined, other: FileIdentity | 
  * or forbidden, Node reports the time of the last change instead. The test may update the file's timestamps.
  */
 export async function probeBirthTimes(path: string): Promise<boolean> {
-  const { birthtimeNs, ctimeNs } = await stat(path, { bigint: true });
+  const { birthtimeNs, ctimeNs } = await files.stat(path);
   if (birthtimeNs !== ctimeNs) return true;
   await delay(FILE_CLOCK_MS);
-  await utimes(path, new Date(), new Date());
-  return (await stat(path, { bigint: true })).birthtimeNs === birthtimeNs;
+  await files.utimes(path, new Date(), new Date());
+  return (await files.stat(path)).birthtimeNs === birthtimeNs;
 }

@@ -5,6 +5,8 @@ export { bootId } from "./boot-id.ts";
 export { disableDebugSignal } from "./debug-signal.ts";
 export { lockDirectory } from "./directory-lock.ts";
 export { type FileIdentity, fileIdentity, isSameFile, probeBirthTimes } from "./file-identity.ts";
+export { hasFileThreadCalls, prepareFileThread, setUsesThreadPool } from "./file-threads.ts";
+export { files, type OpenFile } from "./files.ts";
 export { isListening } from "./listening.ts";
 export { processExists, processName } from "./processes.ts";
 export { forEachLine, LineTooLongError, readLines } from "./read-lines.ts";
