@@ -1,48 +1,18 @@
-import { randomBytes } from "node:crypto";
-import { mkdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { createLab, integer, type Lab, LabProcess, list, oneOf } from "@corosync/lab";
 import { benchCommand, inTurns, secondsOption } from "../bench-command.ts";
 import { isInstalled, startEtcdServers } from "../peer-servers.ts";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
+import { allReady, ask, CALLER, ETCD, instanceCommand, ROOT } from "../store/callers.ts";
+import { compareCalls } from "../store/compare-calls.ts";
 import { MemoryCgroup } from "../store/memory-cgroup.ts";
-import type { CallerCommands } from "../store/store-caller.ts";
 
-const ROOT = resolve(import.meta.dirname, "../../../..");
-const CALLER = join(ROOT, "tools/bench/dist/store/store-caller.js");
-const SECRET = randomBytes(32).toString("hex");
-const LIMIT = { timeoutMs: 900_000 };
-const ETCD = "etcd (JSON over HTTP)";
 const PARTS = ["calls", "delete", "memory", "container"] as const;
 const CONTAINER_MB = 256;
 /** How long background work, such as a compaction or a garbage collection, gets to show. */
 const SETTLE_MS = 5000;
-
-async function ask<Name extends keyof CallerCommands>(
-  caller: LabProcess,
-  name: Name,
-  ...args: Parameters<CallerCommands[Name]>
-): Promise<number> {
-  return Number((await caller.ask([name, ...args].join(" "), /^done /, LIMIT)).slice("done ".length));
-}
-
-async function allReady(callers: LabProcess[]): Promise<LabProcess[]> {
-  await Promise.all(callers.map((caller) => caller.waitForLog(/^ready/, LIMIT)));
-  return callers;
-}
-
-function instanceCommand(
-  checkout: string,
-  stateDirectory: string,
-  peers: string[],
-  at: number,
-  maxStoreBytes?: number,
-): string[] {
-  mkdirSync(stateDirectory, { recursive: true });
-  const options = { self: peers[at], peers, secret: SECRET, stateDirectory, maxStoreBytes };
-  return [process.execPath, CALLER, checkout, JSON.stringify(options)];
-}
 
 /** Starts a caller on each host. @param source a checkout, or "etcd" */
 async function start(lab: Lab, source: string, maxStoreBytes?: number): Promise<LabProcess[]> {
@@ -50,8 +20,8 @@ async function start(lab: Lab, source: string, maxStoreBytes?: number): Promise<
   const peers = lab.hosts.map(({ address }) => address);
   const commandOf = (at: number, directory: string) =>
     source === "etcd"
-      ? [process.execPath, CALLER, source]
-      : instanceCommand(source, join(directory, "state"), peers, at, maxStoreBytes);
+      ? [...CALLER, source]
+      : instanceCommand(source, join(directory, "state"), peers, at, { maxStoreBytes });
   return await allReady(lab.hosts.map((host, at) => host.spawn(commandOf(at, host.directory), source)));
 }
 
@@ -62,25 +32,6 @@ const limitFor = (source: string, megabytes: number) =>
 async function fillAll(caller: LabProcess, count: number, bytes: number): Promise<void> {
   if ((await ask(caller, "fill", count, bytes)) < count)
     throw new Error(`${caller.title} refused a value: ${caller.errors.lines.at(-1)}`);
-}
-
-/** Each host takes a turn, because it matters whether a caller is beside etcd's leader. */
-async function measureCalls(source: string, column: string, seconds: number): Promise<Sample[]> {
-  await using lab = await createLab();
-  const callers = await start(lab, source, limitFor(source, 100));
-  const rows: Record<string, (caller: LabProcess) => Promise<number>> = {
-    "ms of one write": (caller) => ask(caller, "writeMs", seconds),
-    "ms of one read": (caller) => ask(caller, "readMs", seconds),
-    "writes a second, 64 writers": (caller) => ask(caller, "writeRate", 64, 64, seconds),
-    "reads a second, 64 readers": (caller) => ask(caller, "readRate", 64, seconds),
-    "values of 100 kB a second, 64 writers": (caller) => ask(caller, "writeRate", 64, 100_000, seconds),
-  };
-  // V8 compiles the programs meanwhile.
-  await Promise.all(callers.map((caller) => ask(caller, "writeRate", 16, 64, 3 * seconds)));
-  const samples: Sample[] = [];
-  for (const [row, measure] of Object.entries(rows))
-    for (const caller of callers) samples.push({ row, column, value: await measure(caller) });
-  return samples;
 }
 
 async function measureDelete(source: string, column: string, megabytes: number): Promise<Sample[]> {
@@ -125,13 +76,9 @@ async function measureContainer(source: string, column: string, megabytes: numbe
     (_, at) => new MemoryCgroup(`corosync-bench-${process.pid}-${at}`, CONTAINER_MB * 1e6),
   );
   const launch = (at: number) => {
-    const command = instanceCommand(
-      source,
-      join(lab.host(at + 1).directory, "state"),
-      peers,
-      at,
-      limitFor(source, megabytes),
-    );
+    const command = instanceCommand(source, join(lab.host(at + 1).directory, "state"), peers, at, {
+      maxStoreBytes: limitFor(source, megabytes),
+    });
     return new LabProcess(groups[at]!.enter(command), { title: source });
   };
   const callers = peers.map((_, at) => launch(at));
@@ -163,10 +110,16 @@ async function measureContainer(source: string, column: string, megabytes: numbe
 
 export const storeCommand = benchCommand(
   "store",
-  "a map on three embedded instances, compared with etcd through its JSON gateway, and with another checkout",
+  "maps, locks and services on three nodes, compared with etcd through its JSON gateway, and with another checkout",
   { rounds: 1 },
 )
-  .addOption(secondsOption(1, 20))
+  .addOption(secondsOption(0.3, 20))
+  .option(
+    "--rows <pattern>",
+    "the rows of the part calls, as a regular expression",
+    (text) => new RegExp(text),
+    /./,
+  )
   .option("--beside <checkout>", "also measure this built checkout, with its default limit")
   .option("--parts <parts>", "what to measure", list(oneOf(...PARTS)), [...PARTS])
   .option(
@@ -177,20 +130,21 @@ export const storeCommand = benchCommand(
   )
   .option("--sessions <count>", "entries of 150 bytes", integer(1000, 10_000_000), 1_000_000)
   .option("--container-mb <size>", "data to write to instances with little memory", integer(1, 100_000), 2000)
-  .action(async ({ rounds, seconds, beside, parts, deleteMb, sessions, containerMb, markdown }) => {
+  .action(async ({ rounds, seconds, rows, beside, parts, deleteMb, sessions, containerMb, markdown }) => {
     const sources = new Map([["ours", ROOT]]);
     if (beside !== undefined) sources.set("other checkout", resolve(beside));
     if (isInstalled("etcd")) sources.set(ETCD, "etcd");
+    if (parts.includes("calls"))
+      console.log(formatTable(await compareCalls(sources, { rows, rounds, seconds }), markdown));
     const samples: Sample[] = [];
-    for (const part of parts)
+    for (const part of parts.filter((each) => each !== "calls"))
       for (const [column, source] of inTurns(rounds, [...sources])) {
-        if (part === "calls") samples.push(...(await measureCalls(source, column, seconds)));
-        else if (part === "delete")
+        if (part === "delete")
           for (const megabytes of source === ROOT ? deleteMb : deleteMb.slice(0, 1))
             samples.push(...(await measureDelete(source, column, megabytes)));
         else if (source === "etcd") continue;
         else if (part === "memory") samples.push(...(await measureMemory(source, column, sessions)));
         else samples.push(...(await measureContainer(source, column, containerMb)));
       }
-    console.log(formatTable(sampleCells("", samples, "first"), markdown));
+    if (samples.length > 0) console.log(formatTable(sampleCells("", samples, "first"), markdown));
   });

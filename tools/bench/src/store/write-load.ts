@@ -1,6 +1,5 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
-import { median } from "../sample-table.ts";
 
 /** A store of values by key on three nodes. */
 export interface SharedStore {
@@ -18,8 +17,9 @@ const STEADY_MS = 20;
 /** A fill has about this much under way. */
 const FILL_BYTES = 2_000_000;
 
-const textOf = (bytes: number) => randomBytes(bytes / 2).toString("hex");
-const times = (count: number, each: () => Promise<void>) => Promise.all(Array.from({ length: count }, each));
+export const textOf = (bytes: number) => randomBytes(bytes / 2).toString("hex");
+export const times = (count: number, each: () => Promise<void>) =>
+  Promise.all(Array.from({ length: count }, each));
 const callOnce = (store: Calls, call: "set" | "read", key: string, value: string) =>
   call === "set" ? store.set(key, value) : store.read(key);
 /** Two thirds of the keys of a fill begin with "old". */
@@ -43,17 +43,17 @@ export async function callRate(
   return (count * 1000) / (performance.now() - startMs);
 }
 
-/** Makes one small call after the other, with pauses. @returns how long they took, in milliseconds */
-export async function callSteadily(store: Calls, call: "set" | "read", until: AbortSignal) {
+/** Makes one small write after the other, with pauses. @returns how long the slowest took, in milliseconds */
+async function writeSteadily(store: Calls, until: AbortSignal): Promise<number> {
   const value = textOf(64);
   const tookMs: number[] = [];
   while (!until.aborted) {
     const startMs = performance.now();
-    await callOnce(store, call, `key${tookMs.length % KEY_COUNT}`, value);
+    await store.set(`key${tookMs.length % KEY_COUNT}`, value);
     tookMs.push(performance.now() - startMs);
     await pause(STEADY_MS);
   }
-  return { medianMs: median(tookMs), longestMs: Math.max(...tookMs) };
+  return Math.max(...tookMs);
 }
 
 /** The commands that start and stop steady writes in the background. */
@@ -62,10 +62,10 @@ export function probeCommands(store: Calls) {
   return {
     startProbe: async () => {
       const stop = new AbortController();
-      const probing = callSteadily(store, "set", stop.signal);
+      const probing = writeSteadily(store, stop.signal);
       stopProbe = async () => {
         stop.abort();
-        return (await probing).longestMs;
+        return await probing;
       };
       return 0;
     },
