@@ -6,6 +6,7 @@ import {
   type DaemonNode,
   type DaemonOptions,
   type FileSystemLoad,
+  type Host,
   type Lab,
   runFileSystemLoad,
 } from "@corosync/lab";
@@ -16,6 +17,8 @@ const NODE_COUNT = 3;
 const WARMUP_SECONDS = 0.3;
 /** The client runs on this host, as cpgbench runs on one node. */
 const SENDER_HOST = 1;
+/** The size of the state that pmxcfs sends to a node that was away. */
+const STATE_BYTES = 16 * 1024 * 1024;
 
 export interface BenchClusterOptions {
   /** Real-time priority for our daemons. Default false; C's daemons have it in any case. */
@@ -24,12 +27,18 @@ export interface BenchClusterOptions {
   /** Loads our daemons with the C program as well. Default false. */
   readonly cClient?: boolean;
   /** Default: udpu, without encryption. */
-  readonly network?: Pick<ConfigOptions, "transport" | "crypto">;
+  readonly network?: Pick<ConfigOptions, "transport" | "crypto" | "votequorum">;
   /** Another built checkout, whose daemons run instead of this one's. */
   readonly checkout?: string;
   /** Options of the sending node's daemon, for example to profile it. */
   readonly sender?: DaemonOptions;
 }
+
+/** The cluster on which C programs are compared. */
+export const C_CLIENT_CLUSTER: BenchClusterOptions = {
+  cClient: true,
+  network: { transport: "knet", crypto: { cipher: "aes256", hash: "sha256" }, votequorum: true },
+};
 
 /** A span of time by the monotonic clock, in microseconds. */
 export interface ClockSpan {
@@ -87,6 +96,10 @@ export class BenchCluster implements AsyncDisposable {
     return this.#lab.node(SENDER_HOST);
   }
 
+  host(number: number): Host {
+    return this.#lab.host(number);
+  }
+
   /**
    * Runs the client once on each sending node, with messages of one size. The rate is the sum over all senders; the CPU
    * time is that of the first sender's daemon.
@@ -142,11 +155,17 @@ export class BenchCluster implements AsyncDisposable {
     return { filesPerSecond: rates.get("files")!, writesPerSecond: rates.get("writes")! };
   }
 
-  /** Benchmarks libcmap requests and connections on the sending node. @returns the output of cmap-bench */
-  async measureCmap(seconds: number): Promise<string> {
-    const program = await compileCProgram("cmap-bench");
-    const args = ["--seconds", String(seconds), "--warmup", String(WARMUP_SECONDS)];
-    return this.#lab.host(SENDER_HOST).run([program, ...args]);
+  /** Returns the files per second at which pmxcfs sends its state from the sending node. */
+  async measureStateTransfer(fileBytes: number): Promise<number> {
+    const load = { files: STATE_BYTES / fileBytes, fileBytes, seconds: 0 };
+    return (await this.measureFileSystem(SENDER_HOST, load)).filesPerSecond;
+  }
+
+  /** Returns the calls per second of an operation of request-bench, with a value of 4 bytes, on the sending node. */
+  async measureRequests(operation: string, seconds: number): Promise<number> {
+    const input = [WARMUP_SECONDS, seconds].map((duration) => `${operation} 4 ${duration}\n`).join("");
+    const output = await this.host(SENDER_HOST).run([await compileCProgram("request-bench")], { input });
+    return ratesIn(output).at(-1)![1];
   }
 
   /** Shuts the sending daemon down cleanly, so that it writes its exit output, such as a CPU profile. */

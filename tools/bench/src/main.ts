@@ -3,6 +3,7 @@ import { Command } from "@commander-js/extra-typings";
 import { runProgram } from "@corosync/lab";
 import { cClientsCommand } from "./commands/c-clients.ts";
 import { faultsCommand } from "./commands/faults.ts";
+import { interfacesCommand } from "./commands/interfaces.ts";
 import { loadCommand } from "./commands/load.ts";
 import { membersCommand } from "./commands/members.ts";
 import { ringCommand } from "./commands/ring.ts";
@@ -22,6 +23,7 @@ const program = new Command("npm run bench --")
   .addCommand(membersCommand)
   .addCommand(faultsCommand)
   .addCommand(cClientsCommand)
+  .addCommand(interfacesCommand)
   .addCommand(storeCommand)
   .addCommand(startupCommand);
 await runProgram(program);

@@ -8,13 +8,12 @@ const FLAGS = ["-std=c11", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra", "-Werror"
 const LIBRARIES = ["-lcpg", "-lpthread"];
 /** Libraries that come with Debian's corosync. They lack development links, so they are named by file. */
 const MORE_LIBRARIES: Readonly<Partial<Record<CProgram, readonly string[]>>> = {
-  "cmap-bench": ["-l:libcmap.so.4"],
+  "request-bench": ["-l:libcfg.so.7", "-l:libcmap.so.4", "-l:libquorum.so.5", "-l:libvotequorum.so.8"],
   "votequorum-device": ["-l:libvotequorum.so.8"],
 };
 
 /** Programs of tools/lab/c. */
 export type CProgram =
-  | "cmap-bench"
   | "cpg-bench"
   | "cpg-files"
   | "cpg-in-turn"
@@ -22,6 +21,7 @@ export type CProgram =
   | "cpg-stall"
   | "cpg-stress"
   | "cpg-zero-copy"
+  | "request-bench"
   | "votequorum-device";
 
 const compiling = new Map<CProgram, Promise<string>>();

@@ -90,8 +90,9 @@ describe("C programs on a daemon of ours", () => {
     withCluster(["ts"], {}, async (cluster) => {
       const { lab } = cluster;
       await cluster.startAll();
-      const program = await compileCProgram("cmap-bench");
-      const shown = await lab.host(1).run([program, "--seconds", String(PROGRAM_SECONDS)]);
+      const program = await compileCProgram("request-bench");
+      const input = `get 4 ${PROGRAM_SECONDS}\nset 4 ${PROGRAM_SECONDS}\n`;
+      const shown = await lab.host(1).run([program], { input });
       // If nothing wakes it, libqb checks for a response only every two seconds.
       const calls = [...shown.matchAll(/^result [gs]et (\d+) /gm)].map(([, count]) => Number(count));
       expect(calls.length).toBe(2);

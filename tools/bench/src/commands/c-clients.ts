@@ -1,13 +1,9 @@
 import { resolve } from "node:path";
-import { BenchCluster, type BenchClusterOptions } from "../bench-cluster.ts";
+import { BenchCluster, C_CLIENT_CLUSTER } from "../bench-cluster.ts";
 import { benchCommand, inTurns, secondsOption } from "../bench-command.ts";
-import { KIND_NAMES, ratesIn } from "../client-command.ts";
+import { KIND_NAMES } from "../client-command.ts";
 import { formatTable, median, type Sample, sampleCells } from "../sample-table.ts";
 
-const CLUSTER: BenchClusterOptions = {
-  cClient: true,
-  network: { transport: "knet", crypto: { cipher: "aes256", hash: "sha256" } },
-};
 /** The message sizes of upstream's cpgbench, in bytes. */
 const SIZES = [64, 320, 1600, 8000, 40_000, 200_000, 1_000_000];
 const MAP_TITLES: Readonly<Record<string, string>> = {
@@ -18,8 +14,7 @@ const MAP_TITLES: Readonly<Record<string, string>> = {
 /** A message waits for the token, which rests on node 1, so its delay depends on the node. */
 const HOSTS = [1, 2, 3];
 const LATENCY_RATE = 1000;
-/** The state that pmxcfs sends to a node that was away, and the sizes of its files, in bytes. */
-const STATE_BYTES = 16 * 1024 * 1024;
+/** The sizes of the files that pmxcfs sends to a node that was away, in bytes. */
 const FILE_SIZES = [2048, 16_384, 1_048_576];
 const NO_FILES = { files: 0, fileBytes: 0 };
 /** V8 is still compiling our daemon's code during the first 15 to 30 seconds of writes. */
@@ -44,16 +39,15 @@ async function measureRates(cluster: BenchCluster, column: string, seconds: numb
     samples.push({ row: `pmxcfs writes on node ${host}, warm`, column, value: writesPerSecond });
   }
   for (const fileBytes of FILE_SIZES) {
-    const load = { files: STATE_BYTES / fileBytes, fileBytes, seconds: 0 };
-    const { filesPerSecond } = await cluster.measureFileSystem(1, load);
-    samples.push({ row: `pmxcfs sends its state: a file of ${fileBytes} B`, column, value: filesPerSecond });
+    const value = await cluster.measureStateTransfer(fileBytes);
+    samples.push({ row: `pmxcfs sends its state: a file of ${fileBytes} B`, column, value });
   }
   for (const size of SIZES) {
     const { messagesPerSecond } = await cluster.measure(size, seconds);
     samples.push({ row: `multicasts ${size} B and gets it`, column, value: messagesPerSecond });
   }
-  for (const [operation, value] of ratesIn(await cluster.measureCmap(seconds)))
-    samples.push({ row: MAP_TITLES[operation] ?? operation, column, value });
+  for (const [operation, row] of Object.entries(MAP_TITLES))
+    samples.push({ row, column, value: await cluster.measureRequests(operation, seconds) });
   return samples;
 }
 
@@ -73,11 +67,11 @@ export const cClientsCommand = benchCommand("c-clients", "how fast C programs ar
     const contenders = (["ts", "c"] as const).map((kind) => ({
       kind,
       column: KIND_NAMES[kind],
-      options: CLUSTER,
+      options: C_CLIENT_CLUSTER,
     }));
     if (beside !== undefined) {
       const checkout = resolve(process.env["INIT_CWD"] ?? ".", beside);
-      contenders.push({ kind: "ts", column: "other checkout", options: { ...CLUSTER, checkout } });
+      contenders.push({ kind: "ts", column: "other checkout", options: { ...C_CLIENT_CLUSTER, checkout } });
     }
     const rates: Sample[] = [];
     const latencies: Sample[] = [];
