@@ -1,4 +1,5 @@
 import { fileURLToPath } from "node:url";
+import { escapeControls } from "@corosync/support";
 import { disableDebugSignal } from "@corosync/support/system";
 import { parseCommandLine } from "./command-line.ts";
 import { EXIT } from "./exit.ts";
@@ -19,7 +20,7 @@ const refusal = setIdRefusal(processIds());
 if (command.kind === "run")
   for (const argument of command.ignored)
     process.stderr.write(
-      `corosync: warning: the argument "${argument}" is ignored. To read a configuration file, name it with -c.\n`,
+      `corosync: warning: the argument "${escapeControls(argument)}" is ignored. To read a configuration file, name it with -c.\n`,
     );
 
 if (refusal !== null) {
@@ -31,7 +32,7 @@ if (refusal !== null) {
 } else if (command.kind === "help") {
   process.stdout.write(command.text);
 } else if (command.kind === "wrong") {
-  process.stderr.write(command.text);
+  process.stderr.write(escapeControls(command.text, "\n"));
   process.exitCode = EXIT.failure;
 } else if (command.foreground || command.testOnly) {
   reserveThreadPool();

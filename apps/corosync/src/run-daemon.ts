@@ -7,7 +7,7 @@ import { libqbWarnings, listedHost } from "@corosync/config/internal";
 import { type ClusterNode, StateDirectory } from "@corosync/executive/internal";
 import { systemSearchPath } from "@corosync/host-network";
 import { loadNative, type Native } from "@corosync/native";
-import { strerror } from "@corosync/support";
+import { escapeControls, strerror } from "@corosync/support";
 import { KnetTransport } from "@corosync/totem/internal";
 import type { CommandLine } from "./command-line.ts";
 import { settingWarnings } from "./config-check/start-faults.ts";
@@ -85,7 +85,7 @@ export async function runDaemon(
 
 /** Reports an error that occurs before the log is set up. The plain message goes to the starter and to syslog. */
 async function reportWithoutLog(error: DaemonExit, command: RunCommand, starter: Starter): Promise<void> {
-  starter.write(`${error.message}\n`);
+  starter.write(`${escapeControls(error.message, "\n")}\n`);
   // The errors of a configuration test are shown only to the user who runs it.
   if (!command.testOnly && !isStderrJournal())
     await writeEarlyError(process.pid, error.message, LOG_DEADLINE_MS);

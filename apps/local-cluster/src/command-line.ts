@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
+import { escapeControls } from "@corosync/support";
 import { Command, InvalidArgumentError } from "commander";
 
 export interface LocalClusterArguments {
@@ -27,6 +28,7 @@ const DEFAULT_SECONDS = 10;
  */
 export function parseArguments(args: readonly string[], terminal: boolean): LocalClusterArguments {
   const command = new Command("local-cluster")
+    .configureOutput({ outputError: (text, write) => write(escapeControls(text, "\n")) })
     .description(
       "Runs a Corosync cluster on this machine, with one daemon per node on 127.0.0.1, 127.0.0.2, …",
     )

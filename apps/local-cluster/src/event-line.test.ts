@@ -23,6 +23,6 @@ describe("eventLine", () => {
   });
 
   it("shows control characters as dots", () => {
-    expect(eventLine({ ...event, text: "a\u001b[2Jb\nc" }, false)).toMatch(/a·\[2Jb·c$/);
+    expect(eventLine({ ...event, text: "a\u001b[2Jb\nc" }, false)).toMatch(/a\\x1b\[2Jb\\nc$/);
   });
 });

@@ -1,3 +1,5 @@
+import { escapeControls } from "@corosync/support";
+
 /** An event that is shown to the user as one line. */
 export interface ClusterEvent {
   readonly timeMs: number;
@@ -30,7 +32,7 @@ export function eventLine(event: ClusterEvent, colours: boolean): string {
   const time = clock(event.timeMs);
   const node = (event.node === null ? "cluster" : `node ${event.node}`).padEnd(7);
   const kind = event.kind.padEnd(7);
-  const text = printable(event.text);
+  const text = escapeControls(event.text);
   if (!colours) return `${time}  ${node}  ${kind}  ${text}`;
   const colour = KIND_COLOURS[event.kind];
   return `${DIM}${time}${RESET}  ${node}  ${colour}${kind}  ${text}${colour === "" ? "" : RESET}`;
@@ -41,9 +43,4 @@ function clock(timeMs: number): string {
   const parts = [date.getHours(), date.getMinutes(), date.getSeconds()];
   const time = parts.map((part) => String(part).padStart(2, "0")).join(":");
   return `${time}.${String(date.getMilliseconds()).padStart(3, "0")}`;
-}
-
-/** Replaces control characters, so that a message cannot control the terminal that shows it. */
-function printable(text: string): string {
-  return text.replace(/\p{Cc}/gu, "\u00b7");
 }

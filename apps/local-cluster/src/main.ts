@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { escapeControls } from "@corosync/support";
 import { disableDebugSignal } from "@corosync/support/system";
 import { parseArguments } from "./command-line.ts";
 import { runLocalCluster } from "./run.ts";
@@ -22,7 +23,8 @@ process.stdout.on("error", () => interrupt.abort());
 try {
   process.exitCode = await runLocalCluster(args, interrupt.signal);
 } catch (error) {
-  if (!interrupt.signal.aborted) process.stderr.write(`${error instanceof Error ? error.message : error}\n`);
+  if (!interrupt.signal.aborted)
+    process.stderr.write(`${escapeControls(`${error instanceof Error ? error.message : error}`, "\n")}\n`);
   process.exitCode = 1;
 }
 process.exit();

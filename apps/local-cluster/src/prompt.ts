@@ -1,5 +1,6 @@
 import { createInterface } from "node:readline";
 import { PassThrough } from "node:stream";
+import { escapeControls } from "@corosync/support";
 import { forEachLine } from "@corosync/support/system";
 import { type Controls, runCommand } from "./line-command.ts";
 
@@ -47,8 +48,8 @@ export class Prompt {
         }
         this.#lines.prompt();
         runCommand(line, this.#cluster).then(
-          (answer) => answer === undefined || this.print(answer),
-          (error: Error) => this.print(error.message),
+          (answer) => answer === undefined || this.print(escapeControls(answer, "\n")),
+          (error: Error) => this.print(escapeControls(error.message, "\n")),
         );
       };
       if (this.#lines.terminal) this.#onEditedLine(handle);

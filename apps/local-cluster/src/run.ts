@@ -1,4 +1,5 @@
 import { daemonEntryPath } from "@corosync/daemon";
+import { shellWord } from "@corosync/support";
 import { joinChat } from "./chat.ts";
 import { createClusterFolder } from "./cluster-folder.ts";
 import { ClusterPage } from "./cluster-page.ts";
@@ -62,7 +63,11 @@ async function runIn(
     event(null, "start", `${args.nodes} nodes, encrypted; files in ${path}`);
     await cluster.start();
     for (const { number, socketDirectory } of layouts)
-      event(number, "start", `to connect your own programs, set COROSYNC_SOCKET_DIR=${socketDirectory}`);
+      event(
+        number,
+        "start",
+        `to connect your own programs, set COROSYNC_SOCKET_DIR=${shellWord(socketDirectory)}`,
+      );
     event(null, "start", `watch the cluster in a browser: ${await page.listen()}`);
     if (args.seconds === null) {
       const prompt = new Prompt(cluster);

@@ -1,11 +1,17 @@
 import type { CsErrorName } from "@corosync/client";
+import { escapeControls } from "@corosync/support";
 
 /** The line that all tools print on stdout with `--json` for a change that was made. */
 export const SUCCESS_JSON = '{"ok":true}\n';
 
+/** Returns a line of JSON without the control characters that `JSON.stringify` leaves, such as DEL. */
+export function jsonLine(value: unknown): string {
+  return `${escapeControls(JSON.stringify(value))}\n`;
+}
+
 /** Returns the line that all tools print on stdout with `--json` for a failure. */
 export function failureJson(error: CsErrorName, reason: string | null): string {
-  return `${JSON.stringify({ ok: false, error, ...(reason !== null && { reason }) })}\n`;
+  return jsonLine({ ok: false, error, ...(reason !== null && { reason }) });
 }
 
 /** A failure that ends a tool; its message goes to stderr. */

@@ -1,11 +1,15 @@
 import { styleText } from "node:util";
+import { escapeControls } from "@corosync/support";
 import { endWithClosedPipe } from "./closed-pipe.ts";
 
 /** The interval at which the waiting indicator is updated. Shorter waits are not shown. */
 const TICK_MS = 1000;
 const CLEAR_LINE = "\r\u001b[K";
 
-/** A tool's output streams, and the waiting indicator that it shows on a terminal. */
+/**
+ * A tool's output streams, and the waiting indicator that it shows on a terminal. Strings pass through `printable`.
+ * Bytes are written unchanged: they are for output whose format C defines, and for output with colours.
+ */
 export interface ToolStreams {
   stdout(text: string | Uint8Array): void;
   stderr(text: string | Uint8Array): void;
@@ -14,6 +18,11 @@ export interface ToolStreams {
    * the indicator. Nothing is shown if standard error is not a terminal or NO_COLOR is set.
    */
   waitFor(what: string | null): void;
+}
+
+/** Escapes all control characters of a tool's output except line breaks and tabs. JSON keeps its value. */
+export function printable(text: string): string {
+  return escapeControls(text, "\n\t");
 }
 
 /** Returns the streams of this process, and makes it exit when its output pipe is closed. */
@@ -41,11 +50,11 @@ export function streamsWith(stdout: Writable, stderr: Writable, isTerminal: bool
   return {
     stdout(text) {
       end();
-      stdout.write(text);
+      stdout.write(typeof text === "string" ? printable(text) : text);
     },
     stderr(text) {
       end();
-      stderr.write(text);
+      stderr.write(typeof text === "string" ? printable(text) : text);
     },
     waitFor(what) {
       end();
@@ -53,7 +62,7 @@ export function streamsWith(stdout: Writable, stderr: Writable, isTerminal: bool
       let seconds = 0;
       timer = setInterval(() => {
         isShown = true;
-        const line = `Waiting for ${what} (${++seconds} s)`;
+        const line = `Waiting for ${escapeControls(what)} (${++seconds} s)`;
         stderr.write(CLEAR_LINE + styleText("dim", line, { validateStream: false }));
       }, TICK_MS).unref();
     },

@@ -224,7 +224,7 @@ it("prints no control character from another node", () => {
   const text = UNPLUGGED.map((one) => JSON.stringify(one))
     .join("\n")
     .replace("eth0", "eth\\u001b");
-  expect(report({ 3: parseHistory(3, text)!.records })).toContain("eth? had no carrier");
+  expect(report({ 3: parseHistory(3, text)!.records })).toContain("eth\\x1b had no carrier");
 });
 
 it("has failures and observations in JSON that matches the schema", () => {

@@ -1,6 +1,7 @@
 import type { Cluster } from "@corosync/client";
 import type { ReplicatedMap } from "@corosync/replica";
 import { BOOLEAN, checkOptions, type OptionSchemas } from "@corosync/support";
+import { emitWarning } from "@corosync/support/system";
 import session, { type SessionData } from "express-session";
 import * as v from "valibot";
 import { SessionWriter } from "./session-writer.ts";
@@ -234,7 +235,7 @@ function report<Result>(request: Promise<Result>, callback: Callback<Result> = w
 }
 
 function warnOfError(error: unknown): void {
-  if (error !== null) process.emitWarning(`A change to a session has failed: ${error}`, "ReplicaWarning");
+  if (error !== null) emitWarning(`A change to a session has failed: ${error}`, "ReplicaWarning");
 }
 
 /**

@@ -14,6 +14,7 @@ import {
 } from "@corosync/replica";
 import { checkStorage, MAP_OPTIONS, openSettingsOf } from "@corosync/replica/internal";
 import { type OptionSchemas, STRING } from "@corosync/support";
+import { emitWarning } from "@corosync/support/system";
 import { WAIT_MS, WAIT_MS_SCHEMA } from "./wait-ms.ts";
 
 /**
@@ -156,7 +157,7 @@ class SharedMember {
   }
 
   #warn(text: string): void {
-    process.emitWarning(`${this.name} ${text}`, "ReplicaWarning");
+    emitWarning(`${this.name} ${text}`, "ReplicaWarning");
   }
 }
 

@@ -1,14 +1,13 @@
+import { escapeControls } from "@corosync/support";
 import { type FlightDataSummary, readFlightData } from "./flight-data.ts";
 import type { FlightEntry } from "./flight-recorder.ts";
 
 const LEVELS = ["emerg", "alert", "crit", "error", "warning", "notice", "info", "debug", "trace"];
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
-/** Characters that a terminal could take for a command. */
-const CONTROL = /[\p{Cc}\u2028\u2029]/gu;
 
 /**
  * Yields the lines that libqb's `qb-blackbox` prints for a flight data file: the state of the ring buffer, followed by
- * the log messages, oldest first. Control characters in messages are shown as `\xNN`.
+ * the log messages, oldest first. Control characters in messages are shown as escapes, such as `\x1b`.
  * @throws FlightDataError if the file is not flight data, or when the iteration reaches a damaged entry
  */
 export function* flightDataText(file: Uint8Array): Generator<string> {
@@ -36,8 +35,8 @@ export function levelName(level: number): string {
 
 function entryLine(entry: FlightEntry): string {
   const level = levelName(entry.level).padEnd(7);
-  const source = `${printable(entry.function)}(${entry.line}):${entry.tag}`;
-  return `${level} ${localTime(entry.timeMs)} ${source}: ${printable(entry.text)}`;
+  const source = `${escapeControls(entry.function)}(${entry.line}):${entry.tag}`;
+  return `${level} ${localTime(entry.timeMs)} ${source}: ${escapeControls(entry.text)}`;
 }
 
 function localTime(timeMs: number): string {
@@ -47,11 +46,4 @@ function localTime(timeMs: number): string {
   const clock = `${two(time.getHours())}:${two(time.getMinutes())}:${two(time.getSeconds())}`;
   const milliseconds = String(time.getMilliseconds()).padStart(3, "0");
   return `${MONTHS[time.getMonth()]} ${two(time.getDate())} ${clock}.${milliseconds}`;
-}
-
-function printable(text: string): string {
-  return text.replace(CONTROL, (character) => {
-    const code = character.charCodeAt(0).toString(16);
-    return code.length <= 2 ? `\\x${code.padStart(2, "0")}` : `\\u${code}`;
-  });
 }

@@ -130,6 +130,6 @@ describe("reading", () => {
   it("shows control characters of a message as text", () => {
     const recorder = new FlightRecorder(1024);
     recorder.record(entry("a\nb\u001b[2J\u2028c"));
-    expect([...flightDataText(encodeFlightData(recorder))].at(-1)).toMatch(/: a\\x0ab\\x1b\[2J\\u2028c$/);
+    expect([...flightDataText(encodeFlightData(recorder))].at(-1)).toMatch(/: a\\nb\\x1b\[2J\\u2028c$/);
   });
 });

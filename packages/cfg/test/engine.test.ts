@@ -122,7 +122,7 @@ describe("a kill", () => {
     expect(node.done).toEqual([]);
     node.receive(1, RING_FN.killNode, message(2));
     expect(node.done).toEqual(["die for 1"]);
-    expect(node.log).toEqual(["notice Killed by node 1 : a?b"]);
+    expect(node.log).toEqual(["notice Killed by node 1 : a\\nb"]);
   });
 });
 

@@ -1,5 +1,6 @@
 import { CsError } from "@corosync/service";
 import { pause } from "@corosync/service/internal";
+import { emitWarning } from "@corosync/support/system";
 import type { BackOff } from "./back-off.ts";
 import type { Connections, OpenConnection } from "./connections.ts";
 import { isAbsent } from "./reconnecting-session.ts";
@@ -36,10 +37,7 @@ export async function waitForExecutive(
     } catch (error) {
       if (!isAbsent(error) || signal?.aborted) throw error;
       if (attempt === 1)
-        process.emitWarning(
-          `Waiting for Corosync, because reconnect is set: ${error.message}`,
-          "ClusterWarning",
-        );
+        emitWarning(`Waiting for Corosync, because reconnect is set: ${error.message}`, "ClusterWarning");
     }
     await pause(backOff.next(), signal);
   }

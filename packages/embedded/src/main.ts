@@ -2,6 +2,7 @@
 
 import { connectStream, serviceAddress } from "@corosync/ipc";
 import { START_THE_DAEMON } from "@corosync/ipc/internal";
+import { escapeControls } from "@corosync/support";
 import { disableDebugSignal } from "@corosync/support/system";
 import { Argument, Command } from "commander";
 import { parsePeers } from "./peer-list.ts";
@@ -26,6 +27,7 @@ Set COROSYNC_SOCKET_DIR to the directory that a running instance was given in it
 
 async function main(): Promise<void> {
   const program = new Command("corosync-peers")
+    .configureOutput({ outputError: (text, write) => write(escapeControls(text, "\n")) })
     .addArgument(new Argument("<command>").choices(["list", "set", "init", "recover"]))
     .argument("[name...]", "instance names, spelled as in the peers option and separated by spaces or commas")
     .option("--wait <ms>", "the timeout, in milliseconds", "60000")
@@ -51,20 +53,21 @@ async function main(): Promise<void> {
     const entries = args.flatMap((argument) => argument.split(","));
     const names = parsePeers(entries).map(({ name }) => name);
     const absent = awaitedPeers(names, await client.state());
-    if (absent.length > 0) console.error(`corosync-peers: waiting for ${absent.join(", ")} to run`);
+    if (absent.length > 0)
+      console.error(`corosync-peers: waiting for ${escapeControls(absent.join(", "))} to run`);
     await client.setVoters(names);
   } else if (verb === "init") {
     await client.found();
   } else if (verb === "recover") {
     await client.recover();
   }
-  console.log(listLines(await client.state()).join("\n"));
+  for (const line of listLines(await client.state())) console.log(escapeControls(line));
   await connection.close();
 }
 
 const TIMED_OUT =
   'timed out waiting for a majority, or for the new voters. If "list" shows the change as requested, the change may still take effect. To cancel the change, run "set" with the current voters';
 await main().catch(({ name, message }: Error) => {
-  console.error(`corosync-peers: ${name === "TimeoutError" ? TIMED_OUT : message}`);
+  console.error(`corosync-peers: ${name === "TimeoutError" ? TIMED_OUT : escapeControls(message)}`);
   process.exit(1);
 });

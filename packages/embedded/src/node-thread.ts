@@ -5,7 +5,7 @@ import { CsError } from "@corosync/ipc";
 import { connectPort } from "@corosync/ipc/internal";
 import { startStoreThread } from "@corosync/replica/internal";
 import { abortable } from "@corosync/service";
-import { startThread } from "@corosync/support/system";
+import { emitWarning, startThread } from "@corosync/support/system";
 import type { Logger } from "@corosync/totem";
 import { RingIdFileError } from "@corosync/totem/internal/ring-id-file-error";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
@@ -43,7 +43,7 @@ export async function connectThread(
   } as const;
   const store = startStoreThread();
   store.worker.on("error", ({ message }) =>
-    process.emitWarning(`The thread of the store has failed: ${message}`, "ReplicaWarning"),
+    emitWarning(`The thread of the store has failed: ${message}`, "ReplicaWarning"),
   );
   const storeExited = new Promise((resolve) => store.worker.once("exit", resolve));
   const data: ThreadData = { options, queuedLines, store: store.ring };
@@ -72,7 +72,7 @@ export async function connectThread(
       if (message.type === "ready") {
         services = message.services;
         resolve();
-      } else if (message.type === "warning") process.emitWarning(message.text, message.name);
+      } else if (message.type === "warning") emitWarning(message.text, message.name);
       else if (message.type === "notSaved") notSaved = message.error;
       else if (logger && queuedLines) {
         const { subsys, level, text } = message;
@@ -85,7 +85,7 @@ export async function connectThread(
     worker.on("error", (error: Error) => {
       // After the start there is no call to reject. The program gets a warning, and loses its connections to the node.
       if (services !== null)
-        process.emitWarning(`The thread of this node has failed: ${error.message}`, "ClusterWarning");
+        emitWarning(`The thread of this node has failed: ${error.message}`, "ClusterWarning");
       else reject(withOwnClass(error));
     });
     void exited.then(() => reject(ended("openCluster")));

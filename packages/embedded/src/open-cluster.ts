@@ -4,7 +4,7 @@ import { CsError } from "@corosync/ipc";
 import { storeDirectory, storeSettings } from "@corosync/replica/internal";
 import { memoryStorage } from "@corosync/service/internal";
 import { BOOLEAN, CHECKED_LATER, checkOptions, type OptionSchemas, SIGNAL, STRING } from "@corosync/support";
-import { lockDirectory } from "@corosync/support/system";
+import { emitWarning, lockDirectory } from "@corosync/support/system";
 import type { Logger, TotemSettings } from "@corosync/totem";
 import * as v from "valibot";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
@@ -335,7 +335,7 @@ async function openInThisThread(
   const recordBlock = (blockedMs: number) => node.scheduleMisses.add(Date.now(), blockedMs);
   // The event loop is not watched in a cluster of one, where no other node could exclude this one.
   const unwatch = options.members.length === 1 ? undefined : watchLoop(silenceLimitMs, recordBlock);
-  const stopWarning = warnWhileAlone(node.ring, (text) => process.emitWarning(text, "ClusterWarning"));
+  const stopWarning = warnWhileAlone(node.ring, (text) => emitWarning(text, "ClusterWarning"));
   const end = async () => {
     unwatch?.();
     stopWarning();

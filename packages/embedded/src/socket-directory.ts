@@ -1,6 +1,7 @@
 import { mkdirSync, realpathSync, statSync } from "node:fs";
 import type { Listen } from "@corosync/executive";
 import { AddressInUseError, listenStream, serviceAddress } from "@corosync/ipc";
+import { shellPath } from "@corosync/support";
 
 const ROOT_UID = 0;
 /** The permission bits of users other than the owner and the group. */
@@ -27,7 +28,7 @@ export function socketListener(socketDirectory: string): Listen {
     throw refusal(`${directory} belongs to user ${uid}. Name a directory that does not exist yet.`);
   if ((mode & OTHERS) !== 0) {
     throw refusal(
-      `${directory} is open to all users, who could then control the cluster. Name a directory that does not exist yet, or run "chmod o= ${directory}".`,
+      `${directory} is open to all users, who could then control the cluster. Name a directory that does not exist yet, or run "chmod o= ${shellPath(directory)}".`,
     );
   }
   return async (service, handler) => {

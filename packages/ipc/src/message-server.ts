@@ -8,6 +8,7 @@ import {
   POSITIVE,
   STRING,
 } from "@corosync/support";
+import { emitWarning } from "@corosync/support/system";
 import {
   ACCEPTED,
   type ConnectionHandler,
@@ -112,7 +113,7 @@ const OPTIONS: OptionSchemas<MessageServerOptions> = {
  */
 export async function listen(service: string, options: MessageServerOptions): Promise<MessageServer> {
   checkOptions(options, OPTIONS, ["request"]);
-  const log: TransportLog = options.log ?? ((_level, text) => process.emitWarning(text));
+  const log: TransportLog = options.log ?? ((_level, text) => emitWarning(text));
   const isUnguarded = options.socketDirectory === undefined && options.accept === undefined;
   const settings = isUnguarded ? forRootAndOwnUser(options) : options;
   const handler = new RequestDispatcher(settings, log, () => server.resume());

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { createReadStream } from "node:fs";
 import { inspect } from "node:util";
 import { connect } from "@corosync/client";
+import { escapeControls } from "@corosync/support";
 import { disableDebugSignal } from "@corosync/support/system";
 import { Argument, Command } from "commander";
 import { CheckedDump } from "./api/checked-dump.ts";
@@ -52,19 +53,26 @@ async function print(line: string): Promise<void> {
   if (!process.stdout.write(`${line}\n`)) await once(process.stdout, "drain");
 }
 
+/** Prints one line, whose only control characters are the tabs between its fields. */
+function printFields(...fields: string[]): Promise<void> {
+  return print(fields.map((field) => escapeControls(field)).join("\t"));
+}
+
 const COMMANDS: Readonly<Record<string, MapCommand>> = {
   list: {
     counts: [0, 1],
     run: async (map, [prefix]) => {
       await map.sync();
-      for (const [key, value] of map.entries(prefix)) await print(`${key}\t${show(value)}`);
+      for (const [key, value] of map.entries(prefix)) await printFields(key, show(value));
     },
   },
   get: {
     counts: [1, 1],
     run: async (map, [key]) => {
       const value = await map.read(key!);
-      return value !== undefined && print(typeof value === "string" ? value : show(value));
+      if (typeof value !== "string") return value !== undefined && printFields(show(value));
+      // A script needs the exact value.
+      return print(process.stdout.isTTY ? escapeControls(value, "\n\t") : value);
     },
   },
   set: {
@@ -77,7 +85,7 @@ const COMMANDS: Readonly<Record<string, MapCommand>> = {
     counts: [0, 1],
     run: async (map, [prefix = ""]) => {
       for await (const change of map.changes({ prefix }))
-        await print(`${change.type}\t${change.key}${change.type === "set" ? `\t${show(change.value)}` : ""}`);
+        await printFields(change.type, change.key, ...(change.type === "set" ? [show(change.value)] : []));
     },
   },
   dump: {
@@ -102,6 +110,7 @@ const COMMANDS: Readonly<Record<string, MapCommand>> = {
 
 async function main(): Promise<number> {
   const program = new Command("corosync-map")
+    .configureOutput({ outputError: (text, write) => write(escapeControls(text, "\n")) })
     .argument("<map>")
     .addArgument(new Argument("<command>").choices(Object.keys(COMMANDS)))
     .argument("[argument...]")
@@ -147,6 +156,6 @@ async function main(): Promise<number> {
 // A reader such as `head` may end first.
 process.stdout.on("error", (error: NodeJS.ErrnoException) => process.exit(error.code === "EPIPE" ? 0 : 2));
 process.exitCode = await main().catch((error: Error) => {
-  console.error(`corosync-map: ${error.message}`);
+  console.error(`corosync-map: ${escapeControls(error.message)}`);
   return 2;
 });

@@ -2,10 +2,12 @@ import { execFileSync } from "node:child_process";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { escapeControls } from "./escape-controls.ts";
-import { shellPath, shellWord } from "./shell-quote.ts";
+import { shellOperand, shellPath, shellWord } from "./shell-quote.ts";
 
 const unit = fc.constantFrom(..."a7 '\"\\$`(){}[]*?~#!&|;<>=%-\n\t\x1b\x9b\u202eé😀");
-const words = await fc.sample(fc.string({ unit }), 100);
+const manyWords = fc.array(fc.string({ unit }), { minLength: 20, maxLength: 20 });
+/** Each run starts shells. */
+const RUNS = { numRuns: 3 };
 
 /** The arguments that a program gets from this part of a command line. */
 function received(shell: string, line: string): string[] {
@@ -20,11 +22,16 @@ test("plain words are not quoted", () => {
   expect(["", "shop keys", "=ls"].map(shellWord)).toEqual(["''", "'shop keys'", "'=ls'"]);
 });
 
-test("the shell reads each quoted text as one unchanged word, although no control character is printed", () => {
-  const texts = words.filter((word) => !word.endsWith("\n"));
-  const line = texts.map(shellWord).join(" ");
-  expect(escapeControls(line)).toBe(line);
-  expect(received("sh", line)).toEqual(texts);
+test("the shell reads each quoted text as one unchanged word, although no control character is printed", async () => {
+  await fc.assert(
+    fc.asyncProperty(manyWords, async (words) => {
+      const texts = words.filter((word) => !word.endsWith("\n"));
+      const line = texts.map(shellWord).join(" ");
+      expect(escapeControls(line)).toBe(line);
+      expect(received("sh", line)).toEqual(texts);
+    }),
+    RUNS,
+  );
 });
 
 test("line breaks at the end of a word are kept", () => {
@@ -32,11 +39,17 @@ test("line breaks at the end of a word are kept", () => {
   expect(received("bash", texts.map(shellWord).join(" "))).toEqual(texts);
 });
 
-test("a command keeps its words when it is passed to a second shell, as ssh does", () => {
-  const [remote] = received("sh", shellWord(words.map(shellWord).join(" ")));
-  expect(received("bash", remote!)).toEqual(words);
+test("a command keeps its words when it is passed to a second shell, as ssh does", async () => {
+  await fc.assert(
+    fc.asyncProperty(manyWords, async (words) => {
+      const [remote] = received("sh", shellWord(words.map(shellWord).join(" ")));
+      expect(received("bash", remote!)).toEqual(words);
+    }),
+    RUNS,
+  );
 });
 
-test("a path that begins with a dash is not an option", () => {
+test("a path or an operand that begins with a dash is not an option", () => {
   expect(["-rf", "-a b", "/a/-b"].map(shellPath)).toEqual(["./-rf", "'./-a b'", "/a/-b"]);
+  expect(["-a b", "a-b"].map(shellOperand)).toEqual(["-- '-a b'", "a-b"]);
 });

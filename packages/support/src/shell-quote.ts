@@ -27,6 +27,11 @@ export function shellPath(path: string): string {
   return shellWord(path.startsWith("-") ? `./${path}` : path);
 }
 
+/** Quotes a command's last operand like {@link shellWord}. An operand that begins with a dash is preceded by "--". */
+export function shellOperand(text: string): string {
+  return `${text.startsWith("-") ? "-- " : ""}${shellWord(text)}`;
+}
+
 function octalEscapes(character: string): string {
   return Array.from(encoder.encode(character), (byte) => `\\${byte.toString(8).padStart(3, "0")}`).join("");
 }

@@ -1,5 +1,6 @@
 import { relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { shellPath } from "@corosync/support";
 import { Command } from "commander";
 import { createService } from "./create-service.ts";
 
@@ -17,8 +18,8 @@ try {
   console.log(`
 Created ${path}. The service is in src/service.ts; give it an id that no other service of your cluster has.
 
-  npm test --prefix ${path}
-  npm start -- --service ${path} --run ${path}/dist/main.js`);
+  npm test --prefix ${shellPath(path)}
+  npm start -- --service ${shellPath(path)} --run ${shellPath(path)}/dist/main.js`);
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
   process.exitCode = 1;

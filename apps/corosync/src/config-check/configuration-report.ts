@@ -1,6 +1,7 @@
 import { checkFile, type Finding } from "@corosync/config";
 import { checkDefaultsFiles } from "@corosync/config/internal";
 import { loadNative } from "@corosync/native";
+import { escapeControls } from "@corosync/support";
 import { EXIT } from "../exit.ts";
 import { watchdogWarnings } from "../services/watchdog-device.ts";
 import { defaultPaths } from "../startup/paths.ts";
@@ -10,8 +11,7 @@ import { startFaults } from "./start-faults.ts";
 /** How many characters of a line are shown, and how many of them precede the mark in a long line. */
 const SHOWN_CHARACTERS = 100;
 const LEAD_CHARACTERS = 40;
-/** Control characters, and invisible characters other than the ordinary space. */
-const CONTROL = /\p{Cc}/gu;
+/** Invisible characters other than the ordinary space. A pasted file may have them where its author sees nothing. */
 const UNSEEN = /[^\P{Z} ]|\p{Cf}/gu;
 
 /**
@@ -80,12 +80,10 @@ function sourceRows({ line, column, length, source }: Finding): string[] {
 
 function printable(text: string): string {
   const code = (one: string) => one.codePointAt(0)!.toString(16);
-  return text
-    .replaceAll(CONTROL, (one) => `\\x${code(one).padStart(2, "0")}`)
-    .replaceAll(UNSEEN, (one) => `<U+${code(one).toUpperCase().padStart(4, "0")}>`);
+  return escapeControls(text.replaceAll(UNSEEN, (one) => `<U+${code(one).toUpperCase().padStart(4, "0")}>`));
 }
 
 /** The findings for programs: one JSON object. */
 function findingsJson(file: string, exitCode: number, findings: readonly Finding[]): string {
-  return `${JSON.stringify({ file, valid: exitCode === 0, exitCode, findings }, null, 2)}\n`;
+  return `${escapeControls(JSON.stringify({ file, valid: exitCode === 0, exitCode, findings }, null, 2), "\n")}\n`;
 }

@@ -1,4 +1,5 @@
 import type { LogLevel } from "@corosync/service";
+import { escapeControls } from "@corosync/support";
 import type { CallSite } from "./call-site.ts";
 
 /** Levels by syslog severity; 0 is the most severe, trace lies beyond syslog's range (spec config 9.1). */
@@ -101,7 +102,7 @@ export class LineFormat {
 
   #subsystemAndText(entry: LogEntry): string {
     const subsystem = entry.subsystem.padEnd(6).slice(0, 6);
-    return `[${subsystem}]${this.#location(entry.site)} ${oneLine(entry.text)}`;
+    return oneLine(`[${subsystem}]${this.#location(entry.site)} ${entry.text}`);
   }
 
   #location(site: CallSite | null): string {
@@ -130,10 +131,9 @@ function localSecond(date: Date): string {
   return `${MONTHS[date.getMonth()]} ${two(date.getDate())} ${time}`;
 }
 
-/** Drops a trailing line break and escapes the others, so that a message cannot forge a second log line. */
-function oneLine(text: string): string {
-  const trimmed = text.endsWith("\n") ? text.slice(0, -1) : text;
-  return /[\r\n]/.test(trimmed) ? trimmed.replaceAll("\r", "\\r").replaceAll("\n", "\\n") : trimmed;
+/** Drops a trailing line break and escapes all other control characters, so that a message cannot forge a log line. */
+export function oneLine(text: string): string {
+  return escapeControls(text.endsWith("\n") ? text.slice(0, -1) : text);
 }
 
 function cut(line: string): string {

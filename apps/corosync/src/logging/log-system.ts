@@ -6,7 +6,7 @@ import { LOGGING_DEFAULTS } from "@corosync/support/defaults";
 import { subsystemLogs } from "@corosync/totem/internal";
 import { type DestinationStream, type Logger, pino } from "pino";
 import { type CallSite, callSite } from "./call-site.ts";
-import { LEVEL_NUMBER, LineFormat, type LogEntry, type LogIdentity } from "./line-format.ts";
+import { LEVEL_NUMBER, LineFormat, type LogEntry, type LogIdentity, oneLine } from "./line-format.ts";
 import type { LineTarget } from "./line-target.ts";
 
 /** Writes for one subsystem: MAIN, TOTEM, CPG … */
@@ -108,7 +108,7 @@ export class LogSystem {
       return this.#format[target]({ timeMs: this.#now(), level, subsystem: "MAIN", text, site: null });
     let line = "";
     const write = (json: string) => {
-      line = json.trimEnd();
+      line = oneLine(json);
     };
     this.#createLogger({ write }).child({ subsys: "MAIN" })[level](text);
     return line;
@@ -146,7 +146,7 @@ export class LogSystem {
       tag: TAGS[subsystem] ?? 0,
       function: given.site?.function ?? subsystem,
       line: given.site?.line ?? 0,
-      text,
+      text: oneLine(text),
     });
     const { json, fileLine, functionName, syslogFacility } = this.#settings;
     const rules = this.#settings.subsystems.get(subsystem) ?? this.#settings.topLevel;
@@ -156,7 +156,7 @@ export class LogSystem {
     const isShown = fileLine || functionName;
     const entry = isShown && given.site === null ? { ...given, site: callSite(logCallStack()) } : given;
     if (toFile) {
-      const line = json ? jsonLine.slice(0, -1) : null;
+      const line = json ? oneLine(jsonLine) : null;
       this.#targets.stderr?.write(line ?? this.#format.stderr(entry));
       const file = rules.logFile === null ? undefined : this.#targets.files.get(rules.logFile);
       file?.write(line ?? this.#format.file(entry));

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
+import { escapeControls } from "@corosync/support";
 import type { LineTarget } from "./line-target.ts";
 
 /** Bytes that may wait for a slow `logger`. */
@@ -136,6 +137,6 @@ const DAEMON_ERROR = "<27>";
 export async function writeEarlyError(pid: number, text: string, deadlineMs: number): Promise<void> {
   if (!existsSync(DEFAULT_SOCKET)) return;
   const syslog = new SyslogTarget(pid, { failed: () => undefined, recovered: () => undefined });
-  syslog.write(`${DAEMON_ERROR}${text}`);
+  syslog.write(`${DAEMON_ERROR}${escapeControls(text)}`);
   await syslog.close(deadlineMs);
 }

@@ -1,4 +1,5 @@
 import type { StateDirectory } from "@corosync/executive/internal";
+import { escapeControls } from "@corosync/support";
 import { DaemonExit, EXIT } from "../exit.ts";
 import type { LogSystem } from "../logging/log-system.ts";
 import type { TargetOpener } from "../logging/open-targets.ts";
@@ -36,7 +37,7 @@ export class Crash {
     const lines = [`Unexpected error: ${error.message}`, ...stack.map((line) => line.trim())];
     if (this.#targets.configured) {
       for (const line of lines) this.#logs.subsystem("MAIN")("emerg", line);
-    } else this.#starter.write(`${lines.join("\n")}\n`);
+    } else this.#starter.write(lines.map((line) => `${escapeControls(line)}\n`).join(""));
     logExit(
       this.#logs,
       new DaemonExit(EXIT.abort, "Internal error. Please report it with the stack trace above."),

@@ -1,4 +1,5 @@
 import { ConfigEditError } from "@corosync/config";
+import { shellOperand } from "@corosync/support";
 
 /**
  * Why a change of the configuration was not made.
@@ -44,7 +45,7 @@ export function editNodelist(name: string, edit: () => string): string {
     if (!(cause instanceof ConfigEditError)) throw cause;
     const advice =
       cause.code === "name-taken"
-        ? ` If this host replaces that node, first run "corosync-cluster remove ${name}" on a node. Otherwise choose another --name.`
+        ? ` If this host replaces that node, first run "corosync-cluster remove ${shellOperand(name)}" on a node. Otherwise choose another --name.`
         : "";
     throw new ChangeError("invalid", cause.message + advice, { cause });
   }

@@ -4,6 +4,7 @@ import { addNode, type NewNode, removeNode } from "@corosync/config";
 import { acceptsRemoteConfig } from "@corosync/config/internal";
 import { MAX_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { PskListener } from "@corosync/ipc/tls";
+import { shellOperand } from "@corosync/support";
 import { LINK_DEFAULTS } from "@corosync/support/defaults";
 import { ToolFailure } from "../tool-failure.ts";
 import type { ChangeResult } from "./change-configuration.ts";
@@ -211,7 +212,7 @@ export class Invitation {
       await retryWhileBusy(() => this.#host.daemon.change({ edit, areAbsentNodesDown: true }));
       return `${node.name} was removed from the cluster again.`;
     } catch (error) {
-      const advice = `Join again, or run "corosync-cluster remove ${node.name}" on a node.`;
+      const advice = `Join again, or run "corosync-cluster remove ${shellOperand(node.name)}" on a node.`;
       return `${node.name} could not be removed from the cluster again: ${(error as Error).message}\n${advice}`;
     }
   }

@@ -2,6 +2,7 @@ import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
+import { escapeControls } from "@corosync/support";
 import { LINK_DEFAULTS, MAX_LINKS } from "@corosync/support/defaults";
 import { integer } from "../tool-command.ts";
 import { ToolFailure } from "../tool-failure.ts";
@@ -151,7 +152,11 @@ async function serveInBackground({ ports, ttlSeconds }: InvitationSettings): Pro
 }
 
 function log(text: string): void {
-  execFile("logger", ["-t", "corosync-cluster", "-p", "daemon.notice", "--", text], () => undefined);
+  execFile(
+    "logger",
+    ["-t", "corosync-cluster", "-p", "daemon.notice", "--", escapeControls(text)],
+    () => undefined,
+  );
 }
 
 /** Returns how many invitations were open. */

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { type Cluster, CsError, connect } from "@corosync/client";
 import { nameOrAddress, readNodeStatus } from "@corosync/client/internal";
+import { shellWord } from "@corosync/support";
 import { DEFAULT_PATHS } from "@corosync/support/defaults";
 import { ToolFailure } from "../tool-failure.ts";
 import {
@@ -201,7 +202,7 @@ async function run(program: string, args: readonly string[], advice: string): Pr
     return (await promisify(execFile)(program, [...args], { timeout: START_TIMEOUT_MS })).stdout;
   } catch (error) {
     const { stderr, message } = error as Error & { stderr?: string };
-    const command = [program, ...args].join(" ");
+    const command = [program, ...args].map(shellWord).join(" ");
     throw new ToolFailure(`"${command}" failed:\n${stderr?.trim() || message}\n${advice}`, "CS_ERR_LIBRARY");
   }
 }

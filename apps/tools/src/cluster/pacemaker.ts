@@ -7,6 +7,7 @@
  */
 import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
+import { shellPath } from "@corosync/support";
 import { ToolFailure } from "../tool-failure.ts";
 import { unusedBackupName } from "./node-files.ts";
 
@@ -89,7 +90,7 @@ function refusal(pacemaker: Pacemaker, reason: string): ToolFailure {
   const { cibDirectory, stopCommand } = pacemaker;
   const saved = unusedBackupName(cibDirectory);
   // The directory itself stays, with its owner. If the commands are repeated, mkdir fails and nothing is overwritten.
-  const move = `mkdir -m 700 ${saved} && mv ${cibDirectory}/* ${saved}/`;
+  const move = `mkdir -m 700 ${shellPath(saved)} && mv ${shellPath(cibDirectory)}/* ${shellPath(saved)}/`;
   const steps = [
     ...(pacemaker.isRunning() ? [["stop Pacemaker and its resources", stopCommand]] : []),
     ...(cibFiles(pacemaker).length > 0 ? [["move the configuration aside with its backups", move]] : []),

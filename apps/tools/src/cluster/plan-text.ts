@@ -31,7 +31,7 @@ export function planText(
   const texts = sections
     .filter(([, lines]) => lines.length > 0)
     .map(([title, lines]) => `${title}:\n${lines.map((line) => `  ${line}\n`).join("")}`);
-  return `${[difference, ...texts].join("\n")}\n`;
+  return `${[difference.replaceAll("\r\n", "\n"), ...texts].join("\n")}\n`;
 }
 
 function changeLine({ key, before, after, meaning, needsRestart }: ChangePlan["changes"][number]): string {

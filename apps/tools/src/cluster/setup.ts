@@ -1,5 +1,6 @@
 /** The steps that `init` and `join` share. */
 import type { NewNode } from "@corosync/config";
+import { shellOperand } from "@corosync/support";
 import { ToolFailure } from "../tool-failure.ts";
 import type { ToolStreams } from "../tool-streams.ts";
 import type { Host } from "./host.ts";
@@ -37,7 +38,7 @@ export function checkReplaceable(
     const name = status?.nodes.find(({ isLocal }) => isLocal)?.name;
     throw new ToolFailure(
       `This host is node ${name} of the running cluster ${status?.clusterName}. ` +
-        `To remove this host from that cluster, run "corosync-cluster remove ${name}" on another node.`,
+        `To remove this host from that cluster, run "corosync-cluster remove ${shellOperand(`${name}`)}" on another node.`,
       "CS_ERR_EXIST",
     );
   }

@@ -1,7 +1,7 @@
 import { type Cluster, type CmapClient, CsError, type CsErrorName } from "@corosync/client";
 import { getopt, strerror } from "@corosync/support";
 import { attempt, cannotConnect } from "../daemon-call.ts";
-import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
+import { jsonLine, SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
 import { type Action, type CmapctlCommand, readCommand, SYNTAX, USAGE } from "./options.ts";
 import { settingsIn } from "./settings-file.ts";
 import { readNumber, typeNamed, ValueError } from "./value-input.ts";
@@ -163,7 +163,7 @@ class Cmapctl {
     } catch (error) {
       if (!(error instanceof ToolFailure)) throw error;
       this.io.stderr(`${error.message}\n`);
-      if (this.command.json) this.io.stdout(Buffer.from(`${JSON.stringify({ key, error: error.code })}\n`));
+      if (this.command.json) this.io.stdout(Buffer.from(jsonLine({ key, error: error.code })));
       this.#deleteError ??= error.code;
     }
   }
@@ -219,7 +219,7 @@ class Cmapctl {
     if (shown === null) return;
     const event = type === "add" ? "create" : type;
     if (this.command.json) {
-      this.io.stdout(Buffer.from(`${JSON.stringify({ event, key, ...jsonValue(shown) })}\n`));
+      this.io.stdout(Buffer.from(jsonLine({ event, key, ...jsonValue(shown) })));
       return;
     }
     this.io.stdout(Buffer.from(`${event}> `));

@@ -1,4 +1,5 @@
 import type { CmapValue } from "@corosync/client";
+import { jsonLine } from "../tool-failure.ts";
 
 /** How keys are printed. */
 export interface OutputStyle {
@@ -11,7 +12,7 @@ export interface OutputStyle {
 
 /** The bytes of a line that shows a key and its value (spec config 12.2). */
 export function keyLine(key: string, value: CmapValue, style: OutputStyle): Uint8Array {
-  if (style.json) return Buffer.from(`${JSON.stringify({ key, ...jsonValue(value) })}\n`);
+  if (style.json) return Buffer.from(jsonLine({ key, ...jsonValue(value) }));
   const shown = value.type !== "bin" || style.binary;
   const head = style.quiet ? "" : `${key} (${value.type})${shown ? " = " : ""}`;
   return Buffer.concat([Buffer.from(head), shown ? valueBytes(value) : Buffer.alloc(0), Buffer.from("\n")]);

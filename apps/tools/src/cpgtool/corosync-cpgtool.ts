@@ -2,7 +2,7 @@ import { isUtf8 } from "node:buffer";
 import { type Cluster, CsError, type GroupEntry } from "@corosync/client";
 import { type FoundOption, getopt } from "@corosync/support";
 import { attempt, cannotConnect } from "../daemon-call.ts";
-import { ToolFailure } from "../tool-failure.ts";
+import { jsonLine, ToolFailure } from "../tool-failure.ts";
 
 const PROGRAM = "corosync-cpgtool";
 const SYNTAX = {
@@ -177,7 +177,7 @@ async function printJson(
       groups.at(-1)?.members?.push({ pid, nodeId, addresses: await addresses(nodeId) });
     }
   }
-  io.stdout(Buffer.from(`${JSON.stringify({ groups })}\n`));
+  io.stdout(Buffer.from(jsonLine({ groups })));
 }
 
 interface JsonName {

@@ -1,19 +1,21 @@
 import { isIPv6 } from "node:net";
 import { CommanderError } from "@commander-js/extra-typings";
 import { type CsErrorName, connect } from "@corosync/client";
+import { escapeControls } from "@corosync/support";
 import { disableDebugSignal } from "@corosync/support/system";
 import { toolCommand, usageExitCode } from "../tool-command.ts";
 import { failureJson } from "../tool-failure.ts";
+import { printable } from "../tool-streams.ts";
 import { type ExporterSettings, readExporterOptions } from "./exporter-options.ts";
 
 disableDebugSignal();
 
 // This is read before the other options, so that a wrong command line is reported as JSON too.
 const json = process.argv.includes("--json");
-const log = (line: string) => process.stderr.write(`${line}\n`);
+const log = (line: string) => process.stderr.write(`${escapeControls(line)}\n`);
 const output = {
-  stdout: (text: string) => process.stdout.write(text),
-  stderr: (text: string) => process.stderr.write(text),
+  stdout: (text: string) => process.stdout.write(printable(text)),
+  stderr: (text: string) => process.stderr.write(printable(text)),
 };
 
 run().catch((error: Error) => {
@@ -27,7 +29,7 @@ async function run(): Promise<void> {
 
 function fail(code: CsErrorName, { message }: Error): void {
   log(`corosync-exporter: ${message}`);
-  if (json) process.stdout.write(failureJson(code, message));
+  if (json) output.stdout(failureJson(code, message));
   process.exitCode = 1;
 }
 
@@ -48,7 +50,7 @@ async function serve({ host, port, page, remote }: ExporterSettings): Promise<vo
     log(`Metrics are at ${address}metrics`);
     if (page) log(`The page is at ${address}`);
     const served = { host, port, metricsUrl: `${address}metrics`, pageUrl: page ? address : null };
-    if (json) process.stdout.write(`${JSON.stringify(served)}\n`);
+    if (json) output.stdout(`${JSON.stringify(served)}\n`);
   });
   for (const signal of ["SIGTERM", "SIGINT"] as const)
     process.once(signal, () => {

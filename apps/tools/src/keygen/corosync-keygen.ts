@@ -4,6 +4,7 @@ import { DEFAULT_AUTHKEY_BYTES, MAX_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@co
 import { type FoundOption, getopt, type OptionSyntax, strerror } from "@corosync/support";
 import { DEFAULT_PATHS } from "@corosync/support/defaults";
 import { failureJson, ToolFailure } from "../tool-failure.ts";
+import { printable } from "../tool-streams.ts";
 
 const PROGRAM = "corosync-keygen";
 const DEFAULT_RANDOM_FILE = "/dev/urandom";
@@ -153,7 +154,7 @@ function attempt<T>(exitCode: number, what: string, action: () => T): T {
 
 /** The standard streams and the files of this process. */
 export const keygenProcess: KeygenIo = {
-  stdout: (text) => process.stdout.write(text),
-  stderr: (text) => process.stderr.write(text),
+  stdout: (text) => process.stdout.write(printable(text)),
+  stderr: (text) => process.stderr.write(printable(text)),
   open: openSync,
 };

@@ -4,6 +4,7 @@ import { type SuperviseOptions, type SupervisionEvent, type Supervisor, supervis
 import { eventText, type SamCluster, signalName } from "@corosync/sam/internal";
 import { strerror } from "@corosync/support";
 import { integer, repeated, toolCommand, usageExitCode } from "../tool-command.ts";
+import { printable } from "../tool-streams.ts";
 import { CheckError, type ProgramHealth, readChecks } from "./checks.ts";
 
 const PROGRAM = "corosync-sam";
@@ -173,7 +174,7 @@ function eventValue(event: SupervisionEvent): object {
 
 /** The streams and signal handling of the real process. */
 export const samProcess: SamToolIo = {
-  stdout: (text) => process.stdout.write(text),
-  stderr: (text) => process.stderr.write(text),
+  stdout: (text) => process.stdout.write(printable(text)),
+  stderr: (text) => process.stderr.write(printable(text)),
   forwardSignals: true,
 };

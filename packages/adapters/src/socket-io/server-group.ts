@@ -3,6 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { type Cluster, type CpgGroup, type CpgMember, CsError } from "@corosync/client";
 import { unreadableFormat } from "@corosync/codec/internal";
 import { LogLimiter } from "@corosync/support";
+import { emitWarning } from "@corosync/support/system";
 import { History } from "./history.ts";
 import { type Command, decodeMessage, encodeMessage, type Message, type Response } from "./messages.ts";
 
@@ -265,7 +266,7 @@ export class ServerGroup {
   /** Emits a process warning, unless there has just been one. */
   warn(text: string): void {
     const line = this.#warnings.admit("", `${this.#name} ${text}`, performance.now());
-    if (line !== null) process.emitWarning(line, "ClusterWarning");
+    if (line !== null) emitWarning(line, "ClusterWarning");
   }
 }
 

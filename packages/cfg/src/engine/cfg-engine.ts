@@ -2,6 +2,7 @@ import { ByteSpan } from "@corosync/codec";
 import { tryDecode } from "@corosync/codec/internal";
 import type { ServerConnection } from "@corosync/ipc";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
+import { escapeControls } from "@corosync/support";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { CFG_SERVICE_ID, CRYPTO_PHASE, RING_FN } from "../protocol/message-ids.ts";
 import {
@@ -152,5 +153,5 @@ function malformed(host: ServiceHost, nodeId: number, name: string, message: Byt
 
 /** Decodes text from another program and makes it safe to log on one line. */
 function logText(bytes: Uint8Array): string {
-  return new TextDecoder().decode(bytes).replace(/\p{Cc}/gu, "?");
+  return escapeControls(new TextDecoder().decode(bytes));
 }

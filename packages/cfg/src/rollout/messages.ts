@@ -1,4 +1,5 @@
 import { CodecError } from "@corosync/codec";
+import { escapeControls } from "@corosync/support";
 import { MAX_LINKS } from "@corosync/support/defaults";
 import * as v from "valibot";
 import { REASON_CODES, type RolloutReason } from "./reasons.ts";
@@ -244,7 +245,7 @@ export function boundedCheck(check: FileCheck): FileCheck {
 }
 
 function shortNote(content: string): string {
-  return content.slice(0, NOTE_LENGTH_MAX).replace(/\p{Cc}/gu, "?");
+  return escapeControls(content).slice(0, NOTE_LENGTH_MAX);
 }
 
 /** Encodes a value after `headerBytes` zeros. */

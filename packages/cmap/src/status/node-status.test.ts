@@ -88,7 +88,7 @@ it("counts a service in an unknown state as waiting", () => {
 
 it("survives JSON, except for control characters", () => {
   const sent = statusOf({ "totem.cluster_name": "a\u001b[2J" });
-  expect(parseNodeStatus(JSON.stringify(sent))).toEqual(statusOf({ "totem.cluster_name": "a?[2J" }));
+  expect(parseNodeStatus(JSON.stringify(sent))).toEqual(statusOf({ "totem.cluster_name": "a\\x1b[2J" }));
 });
 
 it.each([

@@ -1,3 +1,4 @@
+import { escapeControls } from "@corosync/support";
 import type { RecordedHost, RecordedNodelist } from "@corosync/virtual-synchrony";
 import { describeExit, maybeSameHost, type PreviousExit } from "@corosync/virtual-synchrony/internal";
 import * as v from "valibot";
@@ -31,7 +32,7 @@ export const STATISTICS = [
 /** A status may come from another machine, and is printed on a terminal. */
 const text = v.pipe(
   v.string(),
-  v.transform((one) => one.replace(/\p{Cc}/gu, "?")),
+  v.transform((one) => escapeControls(one)),
 );
 const number = v.pipe(v.number(), v.finite());
 const flag = v.boolean();

@@ -1,3 +1,4 @@
+import { shellPath } from "@corosync/support";
 import { MAX_LINKS, TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { catalogueKey, filePath, keyName } from "../catalogue/key-catalogue.ts";
 import type { ConfigErrorCode, ConfigErrorDetails } from "../config-error.ts";
@@ -176,7 +177,7 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
   },
   "inaccessible-state-directory": {
     reason: ({ value }) =>
-      `The state directory must exist and be accessible. Run "mkdir -p ${value}", or set system.state_dir.`,
+      `The state directory must exist and be accessible. Run "mkdir -p ${shellPath(`${value}`)}", or set system.state_dir.`,
     recover: removeKey,
   },
 
@@ -194,7 +195,7 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
   "unusable-key-file": {
     reason: ({ value, min }) =>
       `All nodes need the same key, of at least ${min} bytes, in a file that the daemon can read. ` +
-      `Copy it to ${value} from a node that has it. Run "corosync-keygen -k ${value}" only on the first node of a ` +
+      `Copy it to ${value} from a node that has it. Run "corosync-keygen -k ${shellPath(`${value}`)}" only on the first node of a ` +
       "new cluster: a newly generated key does not match that of any other node.",
     recover: disableCrypto,
   },

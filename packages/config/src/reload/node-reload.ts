@@ -1,5 +1,6 @@
 import type { Icmap } from "@corosync/icmap";
 import { MAX_VALUE_BYTES, stringValue } from "@corosync/icmap/internal";
+import { escapeControls } from "@corosync/support";
 import type { ConfigMap } from "../config-map.ts";
 import type { Configuration } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
@@ -247,7 +248,7 @@ export class NodeReload {
 
   #publish(key: string, text: string): void {
     if (!this.#behaviour.reportsUnapplied || text === "") return;
-    const bytes = new TextEncoder().encode(text.replace(/\p{Cc}/gu, "?"));
+    const bytes = new TextEncoder().encode(escapeControls(text));
     this.#map.set(key, stringValue(bytes.subarray(0, MAX_VALUE_BYTES)));
   }
 }

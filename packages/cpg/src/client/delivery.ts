@@ -1,4 +1,5 @@
 import type { EventStream } from "@corosync/service/internal";
+import { emitWarning } from "@corosync/support/system";
 import { groupText } from "../protocol/cpg-name.ts";
 import type { CpgEvent, CpgMissed } from "./cpg-event.ts";
 import type { GroupObserver } from "./event-reader.ts";
@@ -6,7 +7,7 @@ import type { CpgReceiver } from "./group-options.ts";
 
 /** Emits a process warning, for a program that does not handle the event `missed`. */
 export function warnOfMissed(group: Uint8Array, { nodeId, pid }: CpgMissed): void {
-  process.emitWarning(
+  emitWarning(
     `This process missed a message from process ${pid} of node ${nodeId} in group ` +
       `"${groupText(group)}". Handle the event "missed", and ask the other group members to send their state again.`,
     "ClusterWarning",

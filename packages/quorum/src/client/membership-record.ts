@@ -1,3 +1,4 @@
+import { escapeControls } from "@corosync/support";
 import type {
   MembershipObservation,
   MembershipReason,
@@ -97,7 +98,7 @@ const RECORD = v.pipe(
   v.string(),
   // A record may come from another machine, and is printed on a terminal.
   v.parseJson({
-    reviver: (_, value) => (typeof value === "string" ? value.replace(/\p{Cc}/gu, "?") : value),
+    reviver: (_, value) => (typeof value === "string" ? escapeControls(value) : value),
   }),
   v.object({
     time,

@@ -1,6 +1,7 @@
 import { abortable, CsError, type ListenOptions, whenAborted } from "@corosync/service";
 import { type EventOf, type EventType, Listeners } from "@corosync/service/internal";
 import { checkArgument, checkOptions } from "@corosync/support";
+import { emitWarning } from "@corosync/support/system";
 import type { ReplicaEvent } from "../protocol/host.ts";
 import { because, type ReadOnlyReason } from "../protocol/read-only-reason.ts";
 import { encodeKey } from "../store/entry.ts";
@@ -205,7 +206,7 @@ export class Namespace implements Replication, StoreUser {
     const cancelWarning =
       waitMs !== undefined && waitMs <= 2 * WARNING_MS
         ? undefined
-        : this.#client.clock.setTimer(WARNING_MS, () => process.emitWarning(waiting(), "ReplicaWarning"));
+        : this.#client.clock.setTimer(WARNING_MS, () => emitWarning(waiting(), "ReplicaWarning"));
     let forget: (() => void) | null = null;
     try {
       forget = onLimit(

@@ -2,6 +2,7 @@ import { join, resolve } from "node:path";
 import { MessageChannel, type MessagePort } from "node:worker_threads";
 import type { Cluster, Unready } from "@corosync/client";
 import { CsError, whenAborted } from "@corosync/service";
+import { emitWarning } from "@corosync/support/system";
 import type { ReplicaEvent } from "../protocol/host.ts";
 import { because, describe, type ReadOnlyReason } from "../protocol/read-only-reason.ts";
 import { SharedClock } from "../protocol/shared-clock.ts";
@@ -364,11 +365,11 @@ export class StoreClient {
         for (const user of [...this.users]) user.handle(report.event);
         return;
       case "warning":
-        process.emitWarning(report.text, "ReplicaWarning");
+        emitWarning(report.text, "ReplicaWarning");
         return;
       case "stopped":
         if (report.error.code === "CS_ERR_FAILED_OPERATION" && this.status !== undefined)
-          process.emitWarning(
+          emitWarning(
             `The store "${this.settings.store}" has stopped: ${report.error.message}`,
             "ReplicaWarning",
           );

@@ -1,4 +1,6 @@
 /** A row of the table `entries`, as the store's thread and the program's both read it. */
+
+import { escapeControls } from "@corosync/support";
 import { checksumOf, DamageError, PAGE_BYTES } from "../storage/database.ts";
 import type { Connection } from "../storage/sqlite.ts";
 
@@ -107,8 +109,6 @@ export function* dumpLines(entries: Iterable<Entry>, nowMs: number): Generator<s
   for (const entry of entries) {
     const ttlMs = entry.expiresAtMs === null ? null : entry.expiresAtMs - nowMs;
     if (!hasExpired(entry, nowMs))
-      yield JSON.stringify({ key: decodeKey(entry.key), value: `${entry.value}`, ttlMs })
-        .replaceAll("\u2028", "\\u2028")
-        .replaceAll("\u2029", "\\u2029");
+      yield escapeControls(JSON.stringify({ key: decodeKey(entry.key), value: `${entry.value}`, ttlMs }));
   }
 }

@@ -1,4 +1,5 @@
 import { type Cluster, type ConnectOptions, connect } from "@corosync/client";
+import { emitWarning } from "@corosync/support/system";
 import type { ProcessMap, SamCluster } from "./sam-cluster.ts";
 
 /** The delays are short so that a supervised program resumes soon after the daemon is back. */
@@ -45,7 +46,7 @@ async function followQuorum({ quorum }: Cluster, changed: (quorate: boolean) => 
       resolve();
     });
     tracking.on("disconnected", () => changed(false));
-    tracking.on("error", (error) => process.emitWarning(`SAM has stopped tracking quorum: ${error.message}`));
+    tracking.on("error", (error) => emitWarning(`SAM has stopped tracking quorum: ${error.message}`));
     // This has an effect only if the tracking ends before its first report.
     void tracking.closed.then(reject);
   });

@@ -24,6 +24,8 @@
  * continues from that start, so one cluster never has two recorded ids. A round that ends earlier leaves only a proposed
  * id, which binds nobody.
  */
+
+import { shellWord } from "@corosync/support";
 import { formatTime } from "../node-library.ts";
 import { hasFormat3 } from "./format-3.ts";
 import { type Copy, compareEpochs, coversRecord, type Voters } from "./messages.ts";
@@ -215,5 +217,5 @@ function describeClusters({ outline }: RoundFacts, sides: readonly (readonly Ann
 }
 
 function forceCommand({ outline }: RoundFacts): string {
-  return `corosync-cmapctl -s ${FORCE_PREFIX}${outline.name} str yes`;
+  return `corosync-cmapctl -s ${shellWord(FORCE_PREFIX + outline.name)} str yes`;
 }

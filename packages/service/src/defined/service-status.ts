@@ -1,4 +1,5 @@
 import type { LogLevel } from "@corosync/support";
+import { escapeControls } from "@corosync/support";
 import type { ServiceHost } from "../engine.ts";
 import type { ServiceOutline } from "./definition.ts";
 
@@ -141,16 +142,15 @@ export class ServiceStatus {
 
   /**
    * Sets a status key, or deletes the key if `text` is null or empty. The text is truncated and its control characters
-   * are replaced, because it may quote an error message that the configuration map would reject.
+   * are escaped, because it may quote an error message that the configuration map would reject.
    */
   #setText(key: string, text: string | null): void {
     if (!text) {
       this.host.map.delete(this.#prefix + key);
       return;
     }
-    const printable = text
+    const printable = escapeControls(text.slice(0, TEXT_CHARACTERS_MAX))
       .slice(0, TEXT_CHARACTERS_MAX)
-      .replace(/\p{Cc}/gu, " ")
       .toWellFormed();
     this.host.map.setString(this.#prefix + key, printable);
   }

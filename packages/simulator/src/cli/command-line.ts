@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { Option, Command as Parser } from "@commander-js/extra-typings";
+import { shellWord } from "@corosync/support";
 import type { Fault } from "../faults/fault.ts";
 import { parseSchedule } from "../faults/schedule-file.ts";
 import { PROFILE_OPTIONS, PROFILES, type Profile, type ProfileName } from "../profile.ts";
@@ -130,7 +131,7 @@ export function replayCommand(
   const parts = [
     `--seed ${seed}${noise === 0 ? "" : ` --noise ${noise}`} --nodes ${nodes} --hours ${hours} --profile ${profileName}`,
     ...changes,
-    ...(schedule === null ? [] : [`--schedule '${schedule}'`]),
+    ...(schedule === null ? [] : [`--schedule ${shellWord(schedule)}`]),
     "--trace",
   ];
   return `npm run simulate -- ${parts.join(" ")}`;

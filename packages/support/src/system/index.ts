@@ -4,6 +4,7 @@ export { replaceFile, replaceFileSync, syncDirectory, syncPathSync, writeNewFile
 export { bootId } from "./boot-id.ts";
 export { disableDebugSignal } from "./debug-signal.ts";
 export { lockDirectory } from "./directory-lock.ts";
+export { emitWarning } from "./emit-warning.ts";
 export { type FileIdentity, fileIdentity, isSameFile, probeBirthTimes } from "./file-identity.ts";
 export { hasFileThreadCalls, prepareFileThread, setUsesThreadPool } from "./file-threads.ts";
 export { files, type OpenFile } from "./files.ts";

@@ -1,4 +1,5 @@
 import { onceItLasts } from "@corosync/support";
+import { emitWarning } from "@corosync/support/system";
 import type { Member, OpenTransport } from "../transport/transport.ts";
 
 /** Briefer refusals are not reported: during a change of the secret, a member uses the old one until it hears this one. */
@@ -13,7 +14,7 @@ const now = () => performance.now();
 
 /** Warns the program's user of a mistake in the setup of the cluster. */
 export function emitClusterWarning(text: string): void {
-  process.emitWarning(text, "ClusterWarning");
+  emitWarning(text, "ClusterWarning");
 }
 
 /** Returns a function that takes the addresses of packets that cannot be opened, and warns once about each member. */
