@@ -1,3 +1,4 @@
+import { slowdownAt } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import { type ClientConnection, memoryTransport } from "../src/index.ts";
 import { FlowControl } from "../src/protocol/connection.ts";
@@ -53,6 +54,36 @@ describe("memory transport on an injected loop", () => {
       traces.push(trace);
     }
     expect(traces[0]).toEqual(traces[1]);
+  });
+
+  it("spreads the ends of many connections over several turns, and serves other clients meanwhile", async () => {
+    const { loop, echo, transport, client } = await echoClient();
+    const connecting = Array.from({ length: 600 }, () => transport.connect());
+    loop.run();
+    for (const other of await Promise.all(connecting)) void other.close();
+    const closedCounts = new Set<number>();
+    const observe = () => {
+      closedCounts.add(echo.closed.length);
+      if (echo.closed.length < 600) loop.schedule(observe);
+    };
+    loop.schedule(observe);
+    void client.request(shortRequest(5));
+    loop.run();
+    expect([...closedCounts]).toEqual([0, 256, 512, 600]);
+    expect(echo.taken).toEqual([5]);
+  });
+
+  it("offers deferred requests again about as fast with 1,000 idle clients as with none", () => {
+    const slowdown = slowdownAt(1000, (size) => {
+      const loop = new ManualLoop();
+      const transport = memoryTransport(new Echo(), { loop });
+      for (let n = 0; n < size; n++) void transport.connect();
+      loop.run();
+      return () => {
+        for (let n = 0; n < 2000; n++) transport.server.resume();
+      };
+    });
+    expect(slowdown).toBeLessThan(10);
   });
 
   it("passes the configured credentials to the handler", async () => {

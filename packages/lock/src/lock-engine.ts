@@ -61,6 +61,8 @@ export class LockEngine implements ServiceEngine {
   #stopWatching: readonly (() => void)[] = [];
   #outbox!: Outbox;
   readonly #sessions = new Map<number, Session>();
+  /** The number of requests in all sessions. */
+  #requestCount = 0;
 
   /** @param leaseMs by default, it follows from the ring's timeouts */
   constructor(readonly leaseMs?: number) {}
@@ -114,11 +116,16 @@ export class LockEngine implements ServiceEngine {
   }
 
   connectionOpened(connection: ServerConnection): void {
-    this.#sessions.set(connection.id, new Session(connection, this.leases, this.#post));
+    this.#sessions.set(
+      connection.id,
+      new Session(connection, this.leases, this.#post, () => this.#requestCount--),
+    );
   }
 
   connectionClosed({ id }: ServerConnection): void {
-    this.#sessions.get(id)?.close();
+    const session = this.#sessions.get(id);
+    session?.close();
+    this.#requestCount -= session?.requests.size ?? 0;
     this.#sessions.delete(id);
   }
 
@@ -164,13 +171,13 @@ export class LockEngine implements ServiceEngine {
   #acquire(client: number, { number, waits, name }: Omit<Message<"acquire">, "client">): RequestResult {
     const session = this.#session(client);
     const { requests } = session;
-    const count = [...this.#sessions.values()].reduce((sum, other) => sum + other.requests.size, 0);
     if (name === "") return "CS_ERR_INVALID_PARAM";
     if (requests.has(number)) return "CS_ERR_EXIST";
-    if (count >= REQUESTS_MAX) return "CS_ERR_NO_RESOURCES";
+    if (this.#requestCount >= REQUESTS_MAX) return "CS_ERR_NO_RESOURCES";
     const message = new ByteSpan(MESSAGE.acquire.encode({ client, number, waits, name }));
     if (!this.host.multicast(MESSAGE.acquire.id, message)) return "later";
     requests.set(number, null);
+    this.#requestCount++;
     session.explain(this.#refusal?.text ?? "");
     return "CS_OK";
   }
@@ -199,7 +206,7 @@ export class LockEngine implements ServiceEngine {
 
   #status(name: string): RequestResult {
     const queue = this.sync.queue(name);
-    const [first] = queue;
+    const { first } = queue;
     const status =
       first === undefined || first.token === 0n
         ? { nodeId: 0, token: 0n, waiting: queue.size }

@@ -27,6 +27,8 @@ const IDLE: Renewal = { state: "idle" };
 export class Session {
   /** The requests that have not been released, each with its claim once the table has granted it. */
   readonly requests = new Map<number, Claim | null>();
+  /** The number of `requests` that have a claim. */
+  #grantedCount = 0;
   /** The locks that the table has granted, and the program has yet to get. */
   readonly #pending = new Map<number, Claim>();
   #renewal = IDLE;
@@ -34,14 +36,19 @@ export class Session {
   /** The last explanation that the program was sent. */
   #refusal = "";
 
-  /** @param post queues a message for the ring */
+  /**
+   * @param post queues a message for the ring
+   * @param released called when a request has been removed from `requests`
+   */
   constructor(
     readonly connection: ServerConnection,
     readonly leases: LeaseTable,
     readonly post: <T>(format: Format<T>, message: T) => void,
+    readonly released: () => void,
   ) {}
 
   granted(claim: Claim): void {
+    if (!this.requests.get(claim.number)) this.#grantedCount++;
     this.requests.set(claim.number, claim);
     this.#pending.set(claim.number, claim);
     if (this.#renewal.state !== "confirming") this.askToRenew();
@@ -66,8 +73,11 @@ export class Session {
   }
 
   release(number: number): RequestResult {
-    const { name, token } = this.requests.get(number) ?? { name: "", token: 0n };
+    const claim = this.requests.get(number);
     if (!this.requests.delete(number)) return "CS_ERR_NOT_EXIST";
+    if (claim) this.#grantedCount--;
+    this.released();
+    const { name, token } = claim ?? { name: "", token: 0n };
     this.#pending.delete(number);
     this.post(MESSAGE.release, { client: this.connection.id, number, name, token });
     return "CS_OK";
@@ -85,7 +95,7 @@ export class Session {
   askToRenew(): void {
     if (this.#renewal.state === "due") return;
     this.#renewal = IDLE;
-    if (this.#grantedClaims().length === 0) return;
+    if (this.#grantedCount === 0) return;
     this.#renewal = { state: "due" };
     this.#send(EVENT.due, {});
     const { host, ownMs } = this.leases;

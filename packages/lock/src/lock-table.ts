@@ -3,6 +3,7 @@ import { nodeKey } from "@corosync/icmap";
 import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/service";
 import { multicastAll, type OutgoingMessage } from "@corosync/service";
 import { clockSteps, invariantViolated } from "@corosync/support";
+import { ClaimQueue } from "./claim-queue.ts";
 import { type Refusal, refusalOf } from "./lock-decision.ts";
 import type { LeaseTable } from "./lock-leases.ts";
 import type { Majority } from "./lock-majority.ts";
@@ -56,7 +57,7 @@ function sideOf({ members, host: { map } }: LeaseTable): number {
 export class LockTable implements SyncCallbacks {
   readonly #claims = new Map<string, Claim>();
   /** The queue of claims for each lock. Only the first claim can hold the lock. */
-  readonly #queues = new Map<string, Set<Claim>>();
+  readonly #queues = new Map<string, ClaimQueue>();
   /** The last position in a queue, or the high bits of the last token. */
   #counter = 0n;
   #lastToken = 0n;
@@ -74,8 +75,8 @@ export class LockTable implements SyncCallbacks {
 
   constructor(readonly engine: TableOwner) {}
 
-  queue(name: string): Set<Claim> {
-    return this.#queues.get(name) ?? new Set();
+  queue(name: string): ClaimQueue {
+    return this.#queues.get(name) ?? new ClaimQueue();
   }
 
   /** Puts a claim at the end of its queue, and grants the lock if it is free. */
@@ -250,7 +251,7 @@ export class LockTable implements SyncCallbacks {
   #grant(name: string): void {
     // A message that is delivered before a new ring is synchronized may be known to this side alone.
     if (!this.#granting || this.engine.host.synchronizing) return;
-    const [first] = this.queue(name);
+    const { first } = this.queue(name);
     if (first === undefined || first.token !== 0n) return;
     first.token = ++this.#counter * SIDES + BigInt(sideOf(this.engine.leases));
     if (first.token <= this.#lastToken)

@@ -1,3 +1,4 @@
+import { slowdownAt } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import { idleHost } from "../test/idle-host.ts";
 import { multicastAll, Outbox, type OutgoingMessage, requestHeader } from "./index.ts";
@@ -20,6 +21,18 @@ describe("multicastAll", () => {
     expect(multicastAll(host, waiting)).toBe(true);
     expect(sent()).toEqual([1, 2, 3]);
     expect(waiting).toEqual([]);
+  });
+
+  it("sends about as fast from a list of 100,000 messages as from a short one", () => {
+    const slowdown = slowdownAt(100_000, (size) => {
+      const { node, host } = setUp();
+      const waiting: OutgoingMessage[] = Array.from({ length: size }, () => ({ fn: 1, message }));
+      return () => {
+        for (node.room = 0; node.room < 500; node.room++) waiting.push({ fn: 1, message });
+        multicastAll(host, waiting);
+      };
+    });
+    expect(slowdown).toBeLessThan(6);
   });
 });
 

@@ -15,12 +15,18 @@ export interface OutgoingMessage {
  * @returns true if all messages were sent, or false if the ring's send queue is full and some remain
  */
 export function multicastAll(host: ServiceHost, waiting: OutgoingMessage[]): boolean {
-  for (let next = waiting[0]; next !== undefined; next = waiting[0]) {
-    const isSent = host.multicast(next.fn, new ByteSpan(next.message()));
-    if (!isSent) return false;
-    waiting.shift();
+  let sentCount = 0;
+  try {
+    for (const { fn, message } of waiting) {
+      const isSent = host.multicast(fn, new ByteSpan(message()));
+      if (!isSent) return false;
+      sentCount++;
+    }
+    return true;
+  } finally {
+    // Removing the messages one by one would move the rest of the list each time.
+    waiting.splice(0, sentCount);
   }
-  return true;
 }
 
 /**

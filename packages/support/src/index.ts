@@ -26,6 +26,7 @@ export { clockSteps } from "./clock-steps.ts";
 export { brandError } from "./error-brand.ts";
 export { escapeControls } from "./escape-controls.ts";
 export { checkWellFormed, exactUtf8 } from "./exact-text.ts";
+export { Fifo } from "./fifo.ts";
 export { type CommandLine, type FoundOption, getopt, type OptionSyntax } from "./getopt.ts";
 export { InvariantError, invariantViolated } from "./invariant.ts";
 export { onceItLasts } from "./lasting-fault.ts";

@@ -131,7 +131,7 @@ export class ClientRequests {
     const { host, groups, processes } = this.membership;
     const group = groups.findName(name);
     if (group !== null) {
-      if (this.membership.localConnection(pid, group) !== null) return "CS_ERR_EXIST";
+      if (group.connections.has(pid)) return "CS_ERR_EXIST";
       if (processes.find(host.nodeId, pid, group) !== null) return "CS_ERR_TRY_AGAIN";
       if (this.departures.has(pid, group)) return "CS_ERR_TRY_AGAIN";
     }

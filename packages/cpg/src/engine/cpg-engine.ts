@@ -79,7 +79,7 @@ class CpgEngine implements CpgServiceEngine {
   get sizes(): CpgSizes {
     return {
       connections: this.#running?.membership.connections.size ?? 0,
-      processes: this.#running?.membership.processes.all.length ?? 0,
+      processes: this.#running?.membership.processes.size ?? 0,
       groups: this.#running?.membership.groups.size ?? 0,
       joinlist: this.sync?.joinlistLength ?? 0,
       departures: this.#running?.departures.length ?? 0,

@@ -1,4 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
+import { Fifo } from "@corosync/support";
 import { REASON, RING_FN } from "../protocol/message-ids.ts";
 import { procChange } from "../protocol/ring-messages.ts";
 import type { Group } from "./group.ts";
@@ -7,6 +8,12 @@ import type { GroupMembership } from "./membership.ts";
 interface Departure {
   readonly pid: number;
   readonly group: Group;
+  isSent: boolean;
+}
+
+/** Groups may share a hash, so a key narrows the search but does not identify a departure. */
+function keyOf(pid: number, group: Group): string {
+  return `${pid}/${group.hash}`;
 }
 
 /**
@@ -15,35 +22,45 @@ interface Departure {
  * it (spec services-cpg-sam 11, D3 and D4).
  */
 export class Departures {
-  readonly #unsent: Departure[] = [];
-  readonly #inFlight: Departure[] = [];
+  readonly #unsent = new Fifo<Departure>();
+  /** The departures whose leaves have not been delivered, by `keyOf`. */
+  readonly #pending = new Map<string, Departure[]>();
+  #length = 0;
   /** Whether sending is attempted again after each token. */
   #retrying = false;
 
   constructor(readonly membership: GroupMembership) {}
 
   get length(): number {
-    return this.#unsent.length + this.#inFlight.length;
+    return this.#length;
   }
 
   add(pid: number, group: Group): void {
     this.membership.groups.retain(group);
-    this.#unsent.push({ pid, group });
+    const departure = { pid, group, isSent: false };
+    const key = keyOf(pid, group);
+    this.#pending.set(key, [...(this.#pending.get(key) ?? []), departure]);
+    this.#unsent.push(departure);
+    this.#length++;
     this.sendWaiting();
   }
 
   /** True between the end of a process and the delivery of its leave. */
   has(pid: number, group: Group): boolean {
-    const same = (departure: Departure) => departure.pid === pid && departure.group === group;
-    return this.#unsent.some(same) || this.#inFlight.some(same);
+    return this.#pending.get(keyOf(pid, group))?.some((departure) => departure.group === group) ?? false;
   }
 
   /** Records that a PROCLEAVE from this node was delivered. */
   delivered(pid: number, name: Uint8Array): void {
     const group = this.membership.groups.findName(name);
-    const index = this.#inFlight.findIndex((departure) => departure.pid === pid && departure.group === group);
-    if (group === null || index < 0) return;
-    this.#inFlight.splice(index, 1);
+    if (group === null) return;
+    const key = keyOf(pid, group);
+    const pending = this.#pending.get(key) ?? [];
+    const index = pending.findIndex((departure) => departure.isSent && departure.group === group);
+    if (index < 0) return;
+    pending.splice(index, 1);
+    if (pending.length === 0) this.#pending.delete(key);
+    this.#length--;
     this.membership.groups.release(group);
   }
 
@@ -58,13 +75,13 @@ export class Departures {
     while (this.#unsent.length > 0) {
       // The engine calls `sendWaiting` again when the synchronization ends.
       if (host.synchronizing && behaviour.holdLeavesWhileSynchronizing) return "held";
-      const departure = this.#unsent[0]!;
+      const departure = this.#unsent.first!;
       const { pid, group } = departure;
       const message = procChange.encode({ name: group.name, pid, reason: REASON.procDown });
       const isQueued = host.multicast(RING_FN.procLeave, new ByteSpan(message));
       if (!isQueued) return "noRoom";
       this.#unsent.shift();
-      this.#inFlight.push(departure);
+      departure.isSent = true;
     }
     return "sent";
   }

@@ -59,12 +59,17 @@ export class Group {
   /** The name in its wire format: 136 bytes, padded with zeros. */
   readonly encodedName: Uint8Array;
   readonly name: Uint8Array;
-  /** The group's part of the process list, in its order. `ProcessList` maintains it. */
+  /**
+   * The group's part of the process list, in its order. `ProcessList` maintains it. A sorted array is enough, because
+   * the event for each change has the whole list anyway.
+   */
   processes: Process[] = [];
   /** How many processes each node has in the group; nodes with none are absent. `ProcessList` maintains it. */
   readonly processesOfNode = new Map<number, number>();
   /** Local connections that get the group's events. `GroupMembership` maintains it. */
   receivers: GroupConnection[] = [];
+  /** Local connections that have entered the group and are not finalized, by pid. `GroupMembership` maintains it. */
+  readonly connections = new Map<number, GroupConnection>();
   /** The number of connections and pending leaves that refer to the group. `GroupTable` maintains it. */
   references = 0;
 

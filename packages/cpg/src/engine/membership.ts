@@ -59,6 +59,7 @@ export class GroupMembership {
     this.#detach(connection);
     this.groups.retain(group);
     connection.enter(group, pid, this.host.nodeId);
+    if (!this.#finalized.has(connection)) group.connections.set(pid, connection);
     if (wantsTotemConfiguration) this.#awaitingConfiguration.add(connection);
     else this.#awaitingConfiguration.delete(connection);
   }
@@ -68,7 +69,7 @@ export class GroupMembership {
     connection.state = "unjoined";
     connection.group = null;
     if (group === null) return;
-    group.receivers = group.receivers.filter((other) => other !== connection);
+    stopEvents(connection, group);
     this.groups.release(group);
   }
 
@@ -77,7 +78,7 @@ export class GroupMembership {
     this.#finalized.add(connection);
     this.#awaitingConfiguration.delete(connection);
     const group = connection.group;
-    if (group !== null) group.receivers = group.receivers.filter((other) => other !== connection);
+    if (group !== null) stopEvents(connection, group);
   }
 
   /** Removes a connection that has closed. */
@@ -86,15 +87,6 @@ export class GroupMembership {
     this.#awaitingConfiguration.delete(connection);
     this.#connections.delete(connection.server.id);
     this.#detach(connection);
-  }
-
-  /** The local connection that joined that group under that pid, if it is still there. */
-  localConnection(pid: number, group: Group): GroupConnection | null {
-    for (const connection of this.#connections.values()) {
-      if (connection.pid === pid && connection.group === group && !this.#finalized.has(connection))
-        return connection;
-    }
-    return null;
   }
 
   /** Handles a delivered PROCJOIN. A process that is already known is ignored. */
@@ -110,13 +102,13 @@ export class GroupMembership {
     const group = this.groups.findName(name);
     if (group === null) return;
     const process = this.processes.find(nodeId, pid, group);
-    if (process !== null) this.processes.remove(process);
+    if (process !== null) this.processes.remove([process]);
     this.#announce(group, [{ nodeId, pid, reason }], []);
   }
 
   /** Removes processes and notifies each affected group once, in byte order of the group names. */
   removeTogether(processes: readonly Process[], reason: number): void {
-    this.processes.removeAll(processes);
+    this.processes.remove(processes);
     for (const [group, left] of byGroup(processes, reason)) this.#announce(group, left, []);
   }
 
@@ -144,6 +136,11 @@ export class GroupMembership {
    */
   #notify(connection: GroupConnection, change: MembershipChange, shared: Uint8Array | null): void {
     const { server } = connection;
+    if (!server.open) {
+      // When many members disconnect together, each would otherwise be sent the leaves of the others.
+      connection.transitions++;
+      return;
+    }
     const maxEntries = server.clientLibrary === "libqb" ? MAX_LIBCPG_ENTRIES : MAX_EVENT_ENTRIES;
     const { name, members } = change;
     if (members.length > maxEntries)
@@ -164,7 +161,7 @@ export class GroupMembership {
   #completeJoins(group: Group, joined: readonly ProcessAddress[]): void {
     for (const { nodeId, pid } of joined) {
       if (nodeId !== this.host.nodeId) continue;
-      const connection = this.localConnection(pid, group);
+      const connection = group.connections.get(pid);
       if (connection?.state !== "joinStarted") continue;
       connection.state = "joinCompleted";
       group.receivers = [...group.receivers, connection];
@@ -175,7 +172,7 @@ export class GroupMembership {
     if (!this.behaviour.leaveResetsConnection) return;
     for (const { nodeId, pid } of left) {
       if (nodeId !== this.host.nodeId) continue;
-      const connection = this.localConnection(pid, group);
+      const connection = group.connections.get(pid);
       if (connection?.state === "leaveStarted") this.#detach(connection);
     }
   }
@@ -195,6 +192,11 @@ export class GroupMembership {
       writeResponseHeader(event, EVENT_ID.totemConfchg, null);
     }
   }
+}
+
+function stopEvents(connection: GroupConnection, group: Group): void {
+  if (group.connections.get(connection.pid) === connection) group.connections.delete(connection.pid);
+  group.receivers = group.receivers.filter((other) => other !== connection);
 }
 
 /** Splits a change into parts with at most `maxEntries` per list. A change that fits is returned as it is. */

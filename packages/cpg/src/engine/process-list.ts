@@ -5,7 +5,10 @@ import type { Group, Process } from "./group.ts";
  * every member list (spec services-cpg-sam 3). The class also maintains each group's own list.
  */
 export class ProcessList {
-  #all: Process[] = [];
+  /** All processes, in the order of their arrival. */
+  readonly #arrived = new Set<Process>();
+  /** The result of `all`, or null if the list has changed since. Only synchronizations and iterations need it. */
+  #sorted: readonly Process[] | null = null;
   #version = 0;
 
   /** Increases with each change, so that data derived from the list can be cached. */
@@ -13,9 +16,14 @@ export class ProcessList {
     return this.#version;
   }
 
+  get size(): number {
+    return this.#arrived.size;
+  }
+
   /** All processes, in order. */
   get all(): readonly Process[] {
-    return this.#all;
+    this.#sorted ??= [...this.#arrived].sort((a, b) => a.nodeId - b.nodeId || a.pid - b.pid);
+    return this.#sorted;
   }
 
   find(nodeId: number, pid: number, group: Group): Process | null {
@@ -27,35 +35,37 @@ export class ProcessList {
 
   add(nodeId: number, pid: number, group: Group): Process {
     const process: Process = { nodeId, pid, group, listedIn: null };
-    this.#version++;
-    this.#all.splice(positionAfter(this.#all, nodeId, pid), 0, process);
+    this.#changed();
+    this.#arrived.add(process);
     group.processes.splice(positionAfter(group.processes, nodeId, pid), 0, process);
     const count = group.processesOfNode.get(nodeId) ?? 0;
     group.processesOfNode.set(nodeId, count + 1);
     return process;
   }
 
-  remove(process: Process): void {
-    this.removeAll([process]);
-  }
-
-  removeAll(processes: readonly Process[]): void {
-    if (processes.length === 0) return;
-    this.#version++;
-    const gone = new Set(processes);
-    const groups = new Set<Group>();
-    for (const { group, nodeId } of this.#all.filter((process) => gone.has(process))) {
-      groups.add(group);
-      const count = group.processesOfNode.get(nodeId) ?? 0;
-      if (count > 1) group.processesOfNode.set(nodeId, count - 1);
-      else group.processesOfNode.delete(nodeId);
+  /** Removes processes, each of which must be in the list. */
+  remove(processes: readonly Process[]): void {
+    for (const [group, leaving] of Map.groupBy(processes, ({ group }) => group)) {
+      this.#changed();
+      for (const process of leaving) {
+        this.#arrived.delete(process);
+        const count = group.processesOfNode.get(process.nodeId) ?? 0;
+        if (count > 1) group.processesOfNode.set(process.nodeId, count - 1);
+        else group.processesOfNode.delete(process.nodeId);
+      }
+      const { nodeId, pid } = leaving[0]!;
+      if (leaving.length === 1) group.processes.splice(positionAfter(group.processes, nodeId, pid) - 1, 1);
+      else group.processes = group.processes.filter((process) => this.#arrived.has(process));
     }
-    this.#all = this.#all.filter((process) => !gone.has(process));
-    for (const group of groups) group.processes = group.processes.filter((process) => !gone.has(process));
   }
 
   ofNode(nodeId: number): Process[] {
-    return this.#all.filter((process) => process.nodeId === nodeId);
+    return this.all.filter((process) => process.nodeId === nodeId);
+  }
+
+  #changed(): void {
+    this.#version++;
+    this.#sorted = null;
   }
 }
 

@@ -16,7 +16,6 @@ function snapshot(processes: readonly Process[], scope: IterationScope): readonl
   const nameOnly = scope === "names";
   const firstOf = new Map<Group, { first: IterationEntry; rest: IterationEntry[] }>();
   for (const process of processes) {
-    if (typeof scope !== "string" && process.group !== scope) continue;
     const entry: IterationEntry = {
       name: process.group.name,
       nodeId: nameOnly ? OMITTED_ID : process.nodeId,
@@ -41,10 +40,12 @@ export class Snapshots {
   constructor(readonly processes: ProcessList) {}
 
   of(scope: IterationScope): readonly IterationEntry[] {
-    const { all, version } = this.processes;
+    const { version } = this.processes;
     if (version !== this.#version) this.#kept.clear();
     this.#version = version;
-    const entries = this.#kept.get(scope) ?? snapshot(all, scope);
+    const entries =
+      this.#kept.get(scope) ??
+      snapshot(typeof scope === "string" ? this.processes.all : scope.processes, scope);
     this.#kept.set(scope, entries);
     return entries;
   }

@@ -63,6 +63,7 @@ interface Server {
   readonly backlogLimit: BacklogLimit;
   readonly turnShare: number;
   wake(connection: AcceptedConnection): void;
+  defer(connection: AcceptedConnection): void;
   notifyClosed(connection: AcceptedConnection): void;
   forgetConnection(connection: AcceptedConnection): void;
 }
@@ -160,7 +161,6 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
 
   /** Offers a deferred request to the handler again in the next turn. */
   retryDeferred(): void {
-    if (!this.#deferred) return;
     this.#deferred = false;
     this.wake();
   }
@@ -280,6 +280,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
       const outcome = server.handler.request(this, request);
       if (outcome === "later") {
         this.#deferred = true;
+        server.defer(this);
         this.counters.deferred++;
         return "blocked";
       }

@@ -31,15 +31,27 @@ export class BacklogLimit implements Backlog {
    */
   makeRoom(lengthBytes: number): void {
     const roomBytes = Math.max(0, this.limitBytes - lengthBytes);
-    if (this.bytes <= roomBytes) return;
-    const advice =
-      this.setting === undefined ? "" : `. If the program works as intended, raise ${this.setting}.`;
-    const longestQueueFirst = [...this.readers].sort((a, b) => b.pendingBytes - a.pendingBytes);
-    for (const reader of longestQueueFirst) {
+    while (this.bytes > roomBytes) {
+      const reader = this.#withLongestQueue();
+      if (reader === null) return;
+      const advice =
+        this.setting === undefined ? "" : `. If the program works as intended, raise ${this.setting}.`;
+      this.readers.delete(reader);
       reader.disconnect(
         `the client is not reading its events fast enough: ${reader.pendingBytes} bytes are queued for it, and the limit for all clients is ${this.limitBytes} bytes${advice}`,
       );
-      if (this.bytes <= roomBytes) return;
     }
+  }
+
+  #withLongestQueue(): Reader | null {
+    let longest: Reader | null = null;
+    let mostBytes = 0;
+    for (const reader of this.readers) {
+      const { pendingBytes } = reader;
+      if (pendingBytes <= mostBytes) continue;
+      longest = reader;
+      mostBytes = pendingBytes;
+    }
+    return longest;
   }
 }

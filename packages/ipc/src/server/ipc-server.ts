@@ -36,6 +36,9 @@ export interface IpcServerOptions {
   readonly nextConnectionId?: (() => number) | undefined;
 }
 
+/** The most connections that end in one turn, so that the ring keeps running when thousands of clients leave together. */
+const ENDINGS_PER_TURN = 256;
+
 let lastConnectionId = 0;
 
 /**
@@ -62,6 +65,8 @@ export class IpcServer implements TransportServer {
   readonly #connectionLimit: ConnectionLimit;
   readonly #handshakes = new Set<ServerHandshake>();
   readonly #connections = new Set<AcceptedConnection>();
+  /** The connections whose requests wait for `resume`, which may be called after each token. */
+  readonly #deferred = new Set<AcceptedConnection>();
   /** The connections that get the next turn, and those of the current one. The two arrays are swapped and reused. */
   #nextTurn: AcceptedConnection[] = [];
   #currentTurn: AcceptedConnection[] = [];
@@ -155,6 +160,11 @@ export class IpcServer implements TransportServer {
     if (this.#nextTurn.length === 1) this.loop.schedule(this.#runTurns);
   }
 
+  /** Makes the next `resume` offer the connection's deferred request again. */
+  defer(connection: AcceptedConnection): void {
+    this.#deferred.add(connection);
+  }
+
   /** Asks the handler whether to let a client in: `ACCEPTED` or a negative errno. */
   authorize(credentials: PeerCredentials | null): number {
     if (this.closing) return -Errno.ENOSYS;
@@ -183,6 +193,7 @@ export class IpcServer implements TransportServer {
   forgetConnection(connection: AcceptedConnection): void {
     this.#connectionLimit.release(connection);
     this.#connections.delete(connection);
+    this.#deferred.delete(connection);
     this.backlogLimit.readers.delete(connection);
     this.#resolveIfAllGone();
   }
@@ -205,7 +216,8 @@ export class IpcServer implements TransportServer {
   }
 
   resume(): void {
-    for (const connection of this.#connections) connection.retryDeferred();
+    for (const connection of this.#deferred) connection.retryDeferred();
+    this.#deferred.clear();
   }
 
   /** Disconnects everyone; resolves when all channels are gone. */
@@ -226,7 +238,11 @@ export class IpcServer implements TransportServer {
     const due = this.#nextTurn;
     this.#nextTurn = this.#currentTurn;
     this.#currentTurn = due;
-    for (const connection of due) connection.turn();
+    let endingsLeft = ENDINGS_PER_TURN;
+    for (const connection of due) {
+      if (connection.open || endingsLeft-- > 0) connection.turn();
+      else this.wake(connection);
+    }
     due.length = 0;
   }
 }

@@ -27,11 +27,11 @@ export interface QuorumClient {
 /** The clients of the service, and the events they get. */
 export class QuorumClients {
   readonly #clients = new Map<number, QuorumClient>();
-  /** The tracking clients in the order in which they are notified, newest first. */
-  #trackers: QuorumClient[] = [];
+  /** The tracking clients from the oldest to the newest. They are notified in reverse order. */
+  readonly #trackers = new Set<QuorumClient>();
 
   get trackerCount(): number {
-    return this.#trackers.length;
+    return this.#trackers.size;
   }
 
   opened(server: ServerConnection): void {
@@ -51,20 +51,20 @@ export class QuorumClients {
 
   startTracking(client: QuorumClient): void {
     client.tracking = true;
-    this.#trackers.unshift(client);
+    this.#trackers.add(client);
   }
 
   stopTracking(client: QuorumClient): void {
     client.tracking = false;
-    this.#trackers = this.#trackers.filter((tracker) => tracker !== client);
+    this.#trackers.delete(client);
   }
 
   notifyQuorum(quorum: QuorumNotification): void {
-    for (const tracker of this.#trackers) sendQuorum(tracker, quorum);
+    for (const tracker of [...this.#trackers].reverse()) sendQuorum(tracker, quorum);
   }
 
   notifyNodeList(change: NodeListNotification): void {
-    for (const tracker of this.#trackers) sendNodeList(tracker, change);
+    for (const tracker of [...this.#trackers].reverse()) sendNodeList(tracker, change);
   }
 }
 

@@ -1,7 +1,7 @@
 import { CsError } from "@corosync/ipc";
 import { abortable, whenAborted } from "@corosync/support";
 
-/** The list is compacted when this many of its events have been taken. */
+/** The list is compacted when at least this many, and half, of its events have been taken. */
 const COMPACT_AT = 1024;
 
 /** A source of events, such as a connection. It is paused while too many events are queued. */
@@ -68,7 +68,7 @@ export class EventBuffer<E> {
     const event = this.#events[this.#taken];
     if (event === undefined) return undefined;
     this.#taken++;
-    if (this.isEmpty || this.#taken >= COMPACT_AT) {
+    if (this.isEmpty || this.#taken >= Math.max(COMPACT_AT, this.#events.length / 2)) {
       this.#events.splice(0, this.#taken);
       this.#taken = 0;
     }

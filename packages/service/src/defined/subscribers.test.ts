@@ -1,3 +1,4 @@
+import { slowdownAt } from "@corosync/lab-process";
 import { expect, it } from "vitest";
 import { idleHost, OUTLINE } from "../../test/idle-host.ts";
 import { responseText } from "../client/call-codec.ts";
@@ -128,4 +129,16 @@ it("subscribers get unavailable once for each outage, and a late subscriber gets
     { type: "synchronized", members: [1, 2] },
     unavailable("third"),
   ]);
+});
+
+it("a subscriber is added and removed about as fast with 8,000 others as with none", () => {
+  const slowdown = slowdownAt(8000, (size) => {
+    const { subscribers, connect } = setUp(size);
+    return () => {
+      const clients = Array.from({ length: 200 }, connect);
+      for (const client of clients) subscribers.add(client);
+      for (const client of clients) subscribers.remove(client);
+    };
+  });
+  expect(slowdown).toBeLessThan(8);
 });

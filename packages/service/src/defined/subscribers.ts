@@ -44,8 +44,9 @@ interface Batch {
  * loop, so that the ring keeps running.
  */
 export class Subscribers {
-  /** The subscribed connections. The array is replaced rather than modified, because queued batches refer to it. */
-  #connections: readonly ServerConnection[] = [];
+  readonly #connections = new Set<ServerConnection>();
+  /** A copy of `#connections` that queued batches share, or null if the subscribers have changed since the last batch. */
+  #receivers: readonly ServerConnection[] | null = null;
   #first: Batch | null = null;
   #last: Batch | null = null;
   #queuedBytes = 0;
@@ -72,12 +73,13 @@ export class Subscribers {
   ) {}
 
   get isEmpty(): boolean {
-    return this.#connections.length === 0;
+    return this.#connections.size === 0;
   }
 
   add(connection: ServerConnection): void {
-    if (this.#connections.includes(connection)) return;
-    this.#connections = [...this.#connections, connection];
+    if (this.#connections.has(connection)) return;
+    this.#connections.add(connection);
+    this.#receivers = null;
     // These events bypass the queue, so that the subscriber has them before it can learn anything about the state.
     if (this.#lastLoss !== undefined) writeEvent(connection, lossReport(this.#lastLoss, false));
     if (this.#unavailable !== null) writeEvent(connection, this.#unavailable);
@@ -118,18 +120,19 @@ export class Subscribers {
   }
 
   remove(connection: ServerConnection): void {
-    this.#connections = this.#connections.filter((other) => other !== connection);
+    if (this.#connections.delete(connection)) this.#receivers = null;
   }
 
   /** Queues serialized events for all current subscribers, behind the events that are already queued. */
   emit(events: readonly string[]): void {
-    if (this.#connections.length === 0 || events.length === 0) return;
+    if (this.isEmpty || events.length === 0) return;
     if (this.#queuedBytes > QUEUE_BYTES_MAX) {
       this.lose("The service is emitting events faster than they can be written to the subscribers.");
       return;
     }
     const bytes = events.reduce((sum, text) => sum + eventBytesOf(text), 0);
-    const batch: Batch = { events, bytes, receivers: this.#connections, written: 0, next: null };
+    this.#receivers ??= [...this.#connections];
+    const batch: Batch = { events, bytes, receivers: this.#receivers, written: 0, next: null };
     if (this.#last === null) this.#first = batch;
     else this.#last.next = batch;
     this.#last = batch;
@@ -143,9 +146,10 @@ export class Subscribers {
    * @param reason a sentence for the log that says why the event cannot be sent
    */
   lose(reason: string): void {
-    const connections = this.#connections;
+    const connections = [...this.#connections];
     this.status.logRarely(`An event cannot be sent. ${reason}`);
-    this.#connections = [];
+    this.#connections.clear();
+    this.#receivers = null;
     while (this.#first !== null) this.#dequeue(this.#first);
     for (const connection of connections)
       connection.close(`An event of the service ${this.status.outline.name} cannot be sent.`);

@@ -43,7 +43,7 @@ export interface RingEvents {
 
 /** The size of an event besides its data. */
 const EVENT_BYTES = 128;
-/** The list is compacted when this many of its events have been read. */
+/** The list is compacted when at least this many, and half, of its events have been read. */
 const COMPACT_AT = 1024;
 
 /** @throws RangeError when the limit is not an integer, or is too low for even one event */
@@ -127,7 +127,7 @@ export class EventQueue {
     const event = this.#events[this.#taken]!;
     this.#taken++;
     this.#bytes -= sizeOf(event);
-    if (this.#taken === this.#events.length || this.#taken >= COMPACT_AT) {
+    if (this.#taken === this.#events.length || this.#taken >= Math.max(COMPACT_AT, this.#events.length / 2)) {
       this.#events.splice(0, this.#taken);
       this.#taken = 0;
     }

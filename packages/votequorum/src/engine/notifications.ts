@@ -20,40 +20,42 @@ export interface Tracker {
 
 /** Sends the events of votequorum to the clients that track them (spec services-quorum-cmap-cfg 3.11). */
 export class Notifications {
-  /** The clients in the order in which they are notified, newest first. */
-  #trackers: Tracker[] = [];
+  readonly #trackers = new Map<ServerConnection, Tracker>();
 
   constructor(readonly state: VoteState) {}
 
   get trackerCount(): number {
-    return this.#trackers.length;
+    return this.#trackers.size;
   }
 
   isTracking(server: ServerConnection): boolean {
-    return this.#trackers.some((tracker) => tracker.server === server);
+    return this.#trackers.has(server);
   }
 
   add(tracker: Tracker): void {
-    this.#trackers.unshift(tracker);
+    this.#trackers.set(tracker.server, tracker);
   }
 
   /** @returns whether the client was tracking */
   remove(server: ServerConnection): boolean {
-    const before = this.#trackers.length;
-    this.#trackers = this.#trackers.filter((tracker) => tracker.server !== server);
-    return this.#trackers.length < before;
+    return this.#trackers.delete(server);
+  }
+
+  /** Returns the clients in the order in which they are notified. */
+  #newestFirst(): Tracker[] {
+    return [...this.#trackers.values()].reverse();
   }
 
   notifyQuorum(): void {
-    for (const tracker of this.#trackers) this.sendQuorum(tracker);
+    for (const tracker of this.#newestFirst()) this.sendQuorum(tracker);
   }
 
   notifyNodeList(): void {
-    for (const tracker of this.#trackers) this.sendNodeList(tracker);
+    for (const tracker of this.#newestFirst()) this.sendNodeList(tracker);
   }
 
   notifyExpectedVotes(): void {
-    for (const { server, context } of this.#trackers) {
+    for (const { server, context } of this.#newestFirst()) {
       const event = reserveEvent(server, EVENT_ID.expectedVotes, EXPECTED_VOTES_EVENT_BYTES);
       writeExpectedVotesEvent(event, context, this.state.us.expectedVotes);
     }
