@@ -16,10 +16,7 @@ import { STORE_OPTIONS, type Store, StoreMap, type StoreOptions } from "./store-
  */
 export interface RateLimiterOptions
   extends StoreOptions,
-    Omit<
-      IRateLimiterStoreOptions,
-      "storeClient" | "storeType" | "dbName" | "tableName" | "tableCreated" | "blockOnConsumed"
-    > {
+    Omit<IRateLimiterStoreOptions, "storeClient" | "storeType" | "dbName" | "tableName" | "tableCreated"> {
   /**
    * This limiter refuses a new key with a `StoreFullError` while the limiters of this program have this many counters
    * in total. Defaults to one counter for each 2 KiB of the store's limit, which is 524,288 counters for 1 GiB. That
@@ -42,6 +39,7 @@ const OPTIONS: OptionSchemas<RateLimiterOptions> = {
   execEvenly: BOOLEAN,
   execEvenlyMinDelayMs: NOT_NEGATIVE,
   blockDuration: NOT_NEGATIVE,
+  blockOnConsumed: NOT_NEGATIVE,
   inMemoryBlockOnConsumed: NOT_NEGATIVE,
   inMemoryBlockDuration: NOT_NEGATIVE,
   insuranceLimiter: v.message(v.object({ consume: v.function() }), "a rate limiter"),
@@ -52,6 +50,9 @@ const OPTIONS: OptionSchemas<RateLimiterOptions> = {
  * type.
  */
 export type RateLimiter = RateLimiterStoreAbstract & Store;
+
+/** A key with its prefix. Without a prefix, the base class passes on a number as it is. */
+type Key = string | number;
 
 /** The state of a key. `ttlMs` is -1 if it never expires. */
 interface Counter {
@@ -101,17 +102,12 @@ class ClusterRateLimiter extends StoreLimiter implements Store {
     return this.#map.close();
   }
 
-  /** Adds points to a key, or replaces them and the expiry time. A duration of 0 means for ever. */
-  async _upsert(
-    name: string,
-    given: number | string,
-    durationMs: number,
-    replaces = false,
-  ): Promise<Counter> {
+  /** Adds points to a key, or replaces them and the expiry time. A duration of 0 or Infinity means for ever. */
+  async _upsert(name: Key, given: number | string, durationMs: number, replaces = false): Promise<Counter> {
     const points = numberOf(given);
-    const ttlMs = durationMs > 0 ? durationMs : null;
+    const ttlMs = durationMs > 0 && Number.isFinite(durationMs) ? durationMs : null;
     return await this.#available().request((map, limit) => {
-      const key = storedKey(map, name);
+      const key = storedKey(map, String(name));
       const write = async () => {
         if (!replaces) {
           const sum = await map.increment(key, points, { ...limit, ttlMs });
@@ -124,21 +120,23 @@ class ClusterRateLimiter extends StoreLimiter implements Store {
     });
   }
 
-  async _get(name: string): Promise<Counter | null> {
-    return await this.#available().read((map) => counterOf(map, storedKey(map, name)));
+  async _get(name: Key): Promise<Counter | null> {
+    return await this.#available().read((map) => counterOf(map, storedKey(map, String(name))));
   }
 
-  async _delete(name: string): Promise<boolean> {
-    return await this.#available().request((map, limit) => map.delete(storedKey(map, name), limit));
+  async _delete(name: Key): Promise<boolean> {
+    return await this.#available().request((map, limit) => map.delete(storedKey(map, String(name)), limit));
   }
 
   /**
    * Keeps a full store from letting requests pass. The insurance limiter is not asked, because it does not know the
    * counts. A key without remaining points gets its usual refusal, even if the store has no room for the higher count.
+   * The insurance limiter does not hide an invalid argument either.
    */
   override _handleError(...call: Parameters<Insured["_handleError"]>): void {
     const [error, method, , reject, [key]] = call;
-    if (!(error instanceof StoreFullError)) super._handleError(...call);
+    if (error instanceof TypeError) reject(error);
+    else if (!(error instanceof StoreFullError)) super._handleError(...call);
     else if (method !== "consume") reject(error);
     else
       this.get(key).then(

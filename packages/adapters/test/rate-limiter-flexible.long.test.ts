@@ -49,6 +49,29 @@ describe("rateLimiter", () => {
     expect((await three.consume("ada")).isFirstInDuration).toBe(true);
   });
 
+  it("blocks only at blockOnConsumed, and for ever if asked", async ({ expect }) => {
+    await using cluster = await openTestCluster(1);
+    const [limiter] = await open(cluster, { blockDuration: 600, blockOnConsumed: 12 });
+    const waitMs = (points: number) =>
+      limiter.consume("ada", points).catch((refusal) => refusal.msBeforeNext);
+    expect(await waitMs(11)).toBeLessThanOrEqual(60_000);
+    expect(await waitMs(1)).toBe(600_000);
+    await limiter.block("ada", Number.POSITIVE_INFINITY);
+    expect(await waitMs(1)).toBe(-1);
+  });
+
+  it("keeps numeric keys and invalid points from the insurance limiter", async ({ expect }) => {
+    await using cluster = await openTestCluster(1);
+    const insuranceLimiter = new RateLimiterMemory(TEN_A_MINUTE);
+    const [limiter] = await open(cluster, { keyPrefix: "", insuranceLimiter });
+    await limiter.consume(42);
+    expect((await limiter.consume("42")).consumedPoints).toBe(2);
+    expect((await limiter.get(42))?.consumedPoints).toBe(2);
+    expect(await limiter.delete(42)).toBe(true);
+    await expect(limiter.consume(42, Number.NaN)).rejects.toThrow(TypeError);
+    expect(await insuranceLimiter.get(42)).toBeNull();
+  });
+
   it("takes points as a string of digits, and refuses other strings", async ({ expect }) => {
     await using cluster = await openTestCluster(1);
     const [limiter] = await open(cluster);

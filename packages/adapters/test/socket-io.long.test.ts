@@ -63,6 +63,12 @@ async function start(context: TestContext, options?: SocketIoAdapterOptions) {
 
 const idsOf = (sockets: readonly { readonly id: string }[]) => sockets.map(({ id }) => id).sort();
 
+it("serves a server that has no `_opts`, as before Socket.IO 4.6", async ({ expect }) => {
+  await using cluster = await openTestCluster(1);
+  const io = Object.defineProperty(new Server(), "_opts", { value: undefined });
+  expect(await io.adapter(await socketIoAdapter(cluster.nodes[0]!)).fetchSockets()).toEqual([]);
+});
+
 describe.concurrent("broadcasts", () => {
   it("reach all clients once and in order, or all but the sender", async (context) => {
     const { one, received } = await start(context);
@@ -179,6 +185,7 @@ describe.concurrent("sockets of other servers", () => {
   it("are fetched with their details, and can be spoken to", async (context) => {
     const { all, one, two } = await start(context);
     context.expect(idsOf(await one.io.fetchSockets())).toEqual(idsOf(all.map(({ socket }) => socket)));
+    context.expect(await one.io.allSockets()).toEqual(new Set(all.map(({ socket }) => socket.id)));
     context.expect(idsOf(await one.io.local.fetchSockets())).toEqual([one.socket.id]);
     two.socket.data = { user: "ada" };
     Object.assign(two.socket.handshake, { sessionStore: two.socket });

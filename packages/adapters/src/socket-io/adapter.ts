@@ -61,7 +61,8 @@ interface Packet {
 interface Namespace {
   readonly name: string;
   readonly server: {
-    readonly _opts: { readonly connectionStateRecovery?: { maxDisconnectionDuration: number } };
+    /** Absent before Socket.IO 4.6, which introduced connection state recovery. */
+    readonly _opts?: { readonly connectionStateRecovery?: { maxDisconnectionDuration: number } };
   };
 }
 
@@ -89,7 +90,7 @@ class NamespaceAdapter extends Adapter {
     this.#group = group;
     this.#waitMs = waitMs;
     this.#namespace = nsp.name;
-    this.#recoveryMs = nsp.server._opts.connectionStateRecovery?.maxDisconnectionDuration;
+    this.#recoveryMs = nsp.server._opts?.connectionStateRecovery?.maxDisconnectionDuration;
     if (group.namespaces.has(nsp.name))
       throw new Error(
         `The adapter already serves the namespace ${nsp.name}. Call socketIoAdapter once for each server.`,
@@ -187,6 +188,12 @@ class NamespaceAdapter extends Adapter {
       );
     });
     return [...(await local), ...remote.flat()];
+  }
+
+  /** Serves `allSockets`. */
+  override async sockets(rooms: Set<Room>): Promise<Set<string>> {
+    const sockets = (await this.fetchSockets({ rooms })) as SocketDetails[];
+    return new Set(sockets.map(({ id }) => id));
   }
 
   override serverSideEmit(data: unknown[]): void {
