@@ -141,7 +141,8 @@ function lzma(): Calls {
 const DEFAULT_BZIP2_LEVEL = 9;
 
 function bzip2(): Calls {
-  const library = koffi.load("libbz2.so.1.0");
+  // Every distribution has this name. Fedora, SUSE and Alpine lack libbz2.so.1.0, which Debian's programs use.
+  const library = koffi.load("libbz2.so.1");
   const common = [BYTES, BYTES, BYTES, "uint", "int", "int"];
   const compress = library.func("BZ2_bzBuffToBuffCompress", "int", [...common, "int"]);
   const decompress = library.func("BZ2_bzBuffToBuffDecompress", "int", common);

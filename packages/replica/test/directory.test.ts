@@ -84,7 +84,9 @@ function startReader() {
 }
 
 function setVolume({ freeKib = 0, volumeKib = 10_000 }) {
-  vi.spyOn(fs, "statfsSync").mockReturnValue({ bavail: freeKib, blocks: volumeKib, bsize: 1024 } as never);
+  // As on NFS and virtiofs, the preferred transfer size differs from the unit of the counts.
+  const sizes = { frsize: 1024, bsize: 2 ** 20 };
+  vi.spyOn(fs, "statfsSync").mockReturnValue({ bavail: freeKib, blocks: volumeKib, ...sizes } as never);
   syncBuiltinESMExports();
 }
 

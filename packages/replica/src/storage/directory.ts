@@ -131,7 +131,13 @@ export class StoreDirectory implements Directory {
   }
 
   measure(): Volume {
-    const { bavail, blocks, bsize } = fs.statfsSync(this.isTemporary ? dirname(this.path) : this.path);
+    // The counts are in units of frsize, which Node 26.0 does not report.
+    const {
+      bavail,
+      blocks,
+      bsize,
+      frsize = bsize,
+    } = fs.statfsSync(this.isTemporary ? dirname(this.path) : this.path);
     const walBytes = this.#sizeOf(WAL);
     const unlimited = Number.MAX_SAFE_INTEGER;
     // Some file systems report no size at all.
@@ -141,9 +147,9 @@ export class StoreDirectory implements Directory {
       ? databaseBytes
       : this.#sizeOf(DATABASE) + walBytes + this.#reserve.bytes;
     const usedBytes = databaseBytes - this.#pagesInBytes("freelist_count");
-    const freeBytes = bavail * bsize;
+    const freeBytes = bavail * frsize;
     return {
-      volumeBytes: blocks * bsize,
+      volumeBytes: blocks * frsize,
       freeBytes,
       roomBytes: freeBytes + allocatedBytes - usedBytes,
       walBytes,

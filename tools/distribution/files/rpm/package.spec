@@ -25,8 +25,8 @@ Provides: bundled(nodejs) = @NODE@
 # Not Obsoletes, with which an ordinary update would replace a running cluster's daemon.
 Conflicts: corosync
 Recommends: logrotate
-# The daemon loads these for knet_compression_model.
-Recommends: bzip2-libs, lz4-libs, lzo, xz-libs
+# The daemon loads these for knet_compression_model. Their packages have different names on Fedora and SUSE.
+Recommends: libbz2.so.1()(64bit), liblz4.so.1()(64bit), liblzo2.so.2()(64bit), liblzma.so.5()(64bit)
 
 %description
 Corosync keeps a group of machines in agreement: who is there, and in which

@@ -123,9 +123,10 @@ function mayKillThisProcess({ uid }: PeerCredentials): boolean {
 }
 
 function freeBytesOf(directory: string): number {
-  const { blocks, bavail, bsize } = statfsSync(directory);
+  // The counts are in units of frsize, which Node 26.0 does not report.
+  const { blocks, bavail, bsize, frsize = bsize } = statfsSync(directory);
   // A tmpfs without a size limit reports zero blocks.
-  return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
+  return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * frsize;
 }
 
 function noSpace(path: string, lengthBytes: number, freeBytes: number): Error {
