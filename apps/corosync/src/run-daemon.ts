@@ -85,7 +85,7 @@ export async function runDaemon(
 
 /** Reports an error that occurs before the log is set up. The plain message goes to the starter and to syslog. */
 async function reportWithoutLog(error: DaemonExit, command: RunCommand, starter: Starter): Promise<void> {
-  starter.write(`${escapeControls(error.message, "\n")}\n`);
+  starter.write(`${escapeControls(error.message)}\n`);
   // The errors of a configuration test are shown only to the user who runs it.
   if (!command.testOnly && !isStderrJournal())
     await writeEarlyError(process.pid, error.message, LOG_DEADLINE_MS);

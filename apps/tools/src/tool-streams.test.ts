@@ -39,6 +39,14 @@ it("replaces the indicator for the next wait, and clears it after the last", () 
   expect(written.slice(3)).toEqual(["\r\u001b[K"]);
 });
 
+it("escapes control characters other than line breaks and tabs, but writes bytes unchanged", () => {
+  const { written, stdout, stderr } = terminal(false);
+  stdout("a\tb\x1b[2K\r\n");
+  stderr("\u202e\n");
+  stdout(Buffer.from("\x1b"));
+  expect(written).toEqual(["a\tb\\x1b[2K\\r\n", "\\u202e\n", "\x1b"]);
+});
+
 it("uses colour only on a terminal, and not with NO_COLOR", () => {
   expect(showsColour({ isTTY: true }, {})).toBe(true);
   expect(showsColour({ isTTY: true }, { NO_COLOR: "1" })).toBe(false);

@@ -68,7 +68,9 @@ it.each([
 });
 
 it("says that only the absence of a node is unexplained", () => {
-  const { causes } = diagnose(evidence(withheld({ waitForAll: true })));
+  const silent = withheld({ waitForAll: true });
+  expect(diagnose(evidence(silent)).causes[1]!.text).toMatch(/^This node cannot hear node 3 .* nodelist\.$/);
+  const { causes } = diagnose(evidence({ ...silent, peers: {} }));
   expect(causes[1]!.text).toMatch(/following symptoms: Not in the ring: node 3 \(n3\)\.$/);
 });
 

@@ -160,6 +160,11 @@ sytem {
     expect(nobody[0]?.reason).toContain("10.66.0.1, 10.66.1.1");
   });
 
+  it("quotes the path in a suggested command", () => {
+    const found = findingsIn(`totem {\nversion: 2\nsecauth: on\nkeyfile: /no such/$(key)\n}\n${NODELIST}`);
+    expect(found[0]?.reason).toContain(`"corosync-keygen -k '/no such/$(key)'"`);
+  });
+
   it("advises copying a missing key, and generating one only on the first node", () => {
     const found = findingsIn(`totem {\nversion: 2\nsecauth: on\nkeyfile: /nonexistent\n}\n${NODELIST}`);
     expect(short(found)).toEqual([

@@ -108,6 +108,18 @@ it("does what each command on the page about operations says", { timeout: 120_00
   expect([...notRun.keys()]).toEqual([]);
 });
 
+it("lists a key with control characters on one line, and gives a script the exact value", {
+  timeout: 120_000,
+}, async () => {
+  const { runScript, setOrder } = await startService();
+  const value = "x\u202e";
+  await setOrder("a\tb\n\x1b[2K", value);
+  const tool = "COROSYNC_SOCKET_DIR=/run/web npx corosync-map orders";
+  expect(
+    await runScript(`${tool} list & ${tool} get "$(printf 'a\\tb\\n\\033[2K')" > value; wait; cat value`),
+  ).toBe(`a\\tb\\n\\x1b[2K\t'x\\u202e'\n${value}\n`);
+});
+
 it("says that a map does not exist once corosync-map has dropped it", { timeout: 120_000 }, async () => {
   const { runScript, setOrder } = await startService();
   await setOrder("42", "paid");

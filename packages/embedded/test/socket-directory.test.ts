@@ -43,10 +43,12 @@ it("refuses a directory that another node uses, which goes on serving", async ()
 });
 
 it("refuses a directory that all users can enter, and leaves it as it is", async () => {
-  const socketDirectory = join(folder, "sockets");
+  const socketDirectory = join(folder, "web sockets");
   mkdirSync(socketDirectory);
   chmodSync(socketDirectory, 0o751);
-  await expect(open(socketDirectory)).rejects.toThrow(/^socketDirectory: .* is open to all users.*chmod o=/);
+  await expect(open(socketDirectory)).rejects.toThrow(
+    /^socketDirectory: .* is open to all users.*chmod o= '.*web sockets'/,
+  );
   expect(permissionsOf(socketDirectory)).toBe(0o751);
   expect(readdirSync(socketDirectory)).toEqual([]);
 });

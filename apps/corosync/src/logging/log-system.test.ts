@@ -106,6 +106,17 @@ describe("LogSystem", () => {
     expect(syslog).toEqual([`<28> [MAIN  ] say "hi"`]);
   });
 
+  it.each([false, true])("escapes control characters for every target (JSON: %s)", (json) => {
+    const { system, targets, stderr, main, syslog } = logTo({ json });
+    system.configure({ ...DEFAULT_LOG_SETTINGS, topLevel: QUIET, json }, targets);
+    const text = "a\x1b[2Kb\0c\x9b\u2028\u202e";
+    system.subsystem("X\x07")("error", text);
+    const recorded = Buffer.from(encodeFlightData(system.recorder!)).toString();
+    for (const line of [syslog[0], recorded]) expect(line).toContain("a\\x1b[2Kb\\x00c\\u009b\\u2028\\u202e");
+    for (const line of [stderr[0], main[0], syslog[0]]) expect(line).toMatch(/^[ -~]+$/);
+    if (json) expect(JSON.parse(main[0]!).msg).toBe(text);
+  });
+
   it("names the call site, skipping functions that forward the message", () => {
     const { system, stderr } = logTo({ fileLine: true, functionName: true });
     const forward = system.subsystem("CPG");

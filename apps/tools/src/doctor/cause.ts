@@ -1,3 +1,4 @@
+import { escapeControls, shellPath, shellWord } from "@corosync/support";
 import { PROXMOX_FILE } from "../proxmox.ts";
 import type { Evidence } from "./evidence.ts";
 
@@ -129,6 +130,7 @@ export interface Cause {
 export interface Command {
   /** The id of the node on which to run the command, or null for this node. */
   readonly node: number | null;
+  /** A line for a POSIX shell. Paths, names and addresses in it are quoted with `shellWord` or `shellPath`. */
   readonly line: string;
 }
 
@@ -154,6 +156,23 @@ export function onNode({ settings }: Evidence, node: number, line: string): Comm
   return node === settings?.nodeId ? here(line) : there(node, line);
 }
 
+/** Returns the program that edits a file. Only Debian and its derivatives have the command `editor`. */
+export function editor({ host }: Evidence): string {
+  return host.lacksEditorCommand ? "vi" : "editor";
+}
+
+/**
+ * Returns the command that copies files from another node.
+ * @param options the options of scp, each followed by a blank
+ * @param paths the files on the other node
+ */
+export function copyFromOtherNode(options: string, paths: readonly string[], target: string): string {
+  const sources = paths.map((path) => `OTHER_NODE:${path}`);
+  // Before OpenSSH 9.0, scp passes a path to the remote shell, which would parse it again. -s selects SFTP instead.
+  const sftp = sources.every((source) => shellWord(source) === source) ? "" : "-s ";
+  return `scp ${sftp}${options}${sources.map(shellWord).join(" ")} ${shellPath(target)}`;
+}
+
 /** Returns the command that opens a node's corosync.conf, or none for nodes inside a program, which have no file. */
 export function editFile(
   evidence: Evidence,
@@ -167,6 +186,6 @@ export function editFile(
   if (file?.isProxmox && daemon.state === "answers" && daemon.quorate)
     return [here(`editor ${PROXMOX_FILE}   # raise config_version, and ${change}`)];
   const later = file?.isProxmox ? `; repeat the edit in ${PROXMOX_FILE} once there is quorum` : "";
-  const line = `editor ${path}   # ${change}${later}`;
+  const line = `${editor(evidence)} ${shellPath(path)}   # ${escapeControls(change)}${later}`;
   return [node === undefined ? here(line) : onNode(evidence, node, line)];
 }

@@ -1,5 +1,8 @@
-import { expect, it } from "vitest";
-import { logEvidence } from "./daemon-log.ts";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, expect, it, vi } from "vitest";
+import { logEvidence, readDaemonLog } from "./daemon-log.ts";
 
 const NOW = new Date(2026, 11, 20, 21, 55, 42);
 
@@ -44,4 +47,37 @@ it("takes the times of rings and link failures from the log", () => {
 it("does not take a line from before the clock was set back for a recent one", () => {
   const { events } = logEvidence(["Dec 20 22:55:12 one corosync[42]:   [TOTEM ] Retransmit List: 5"], NOW);
   expect(events?.retransmissionsAgoMs[0]).toBeGreaterThan(300 * 86_400_000);
+});
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+  vi.useRealTimers();
+});
+
+/** Returns the ages of the retransmissions in a log, at 12:00:30 UTC. */
+async function agesIn(...log: Parameters<typeof readDaemonLog>) {
+  vi.useFakeTimers({ now: Date.UTC(2026, 11, 20, 12, 0, 30), toFake: ["Date"] });
+  return (await readDaemonLog(...log))?.events?.retransmissionsAgoMs;
+}
+
+it("reads the journal in a form that depends on neither the user's language nor the time zone", async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "journal-"));
+  // systemd has written the offset with and without a colon. The last line is from before the clock was set back.
+  const script = `#!/bin/sh
+case "$LC_ALL $*" in "C "*"-o short-iso-precise"*) ;; *) exit 1;; esac
+for time in 13:00:10.000000+0100 07:00:20.500000-05:00 12:01:00.000000+00:00; do
+  echo "2026-12-20T$time one corosync[42]:   [TOTEM ] Retransmit List: 5"
+done`;
+  writeFileSync(join(folder.path, "journalctl"), script, { mode: 0o755 });
+  vi.stubEnv("PATH", folder.path).stubEnv("LC_ALL", "fr_FR.UTF-8");
+  expect(await agesIn(null)).toEqual([20_000, 9500, 365 * 86_400_000]);
+});
+
+it("reads a log file in the daemon's time zone, not in the user's", async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "log-"));
+  const file = join(folder.path, "corosync.log");
+  writeFileSync(file, "Dec 20 21:00:10 [42] one corosync notice  [TOTEM ] Retransmit List: 5\n");
+  vi.stubEnv("TZ", "America/New_York");
+  expect(await agesIn(file, "Asia/Tokyo")).toEqual([20_000]);
+  expect(new Date().getHours()).toBe(7);
 });

@@ -4,6 +4,7 @@ import { output } from "./host-evidence.ts";
 
 const TAIL_BYTES = 256 * 1024;
 const JOURNAL_LINES = 2000;
+const YEAR_MS = 365 * 86_400_000;
 const ERRORS_MAX = 3;
 const NEW_RING =
   /A new membership \(.*?\) was formed\. Members(?: joined:((?: \d+)+))?(?: left:((?: \d+)+))?/;
@@ -13,16 +14,41 @@ const ERROR = /\b(error|crit|alert|emerg)\b +\[|Received config version|Killed b
 /**
  * Reads the end of the daemon's log.
  * @param file the configured log file, or null for the systemd journal
+ * @param timeZone the daemon's variable TZ, which decides the times in a file; undefined for the system's zone
  * @returns null if there is no log that this user can read
  */
-export async function readDaemonLog(file: string | null): Promise<LogEvidence | null> {
+export async function readDaemonLog(file: string | null, timeZone?: string): Promise<LogEvidence | null> {
   try {
-    if (file !== null) return logEvidence(tail(file), new Date());
-    const args = ["-u", "corosync", "-n", String(JOURNAL_LINES), "-o", "short-precise", "--no-pager", "-q"];
+    if (file !== null) return inTimeZone(timeZone, () => logEvidence(tail(file), new Date()));
+    const args = [
+      "-u",
+      "corosync",
+      "-n",
+      String(JOURNAL_LINES),
+      "-o",
+      "short-iso-precise",
+      "--no-pager",
+      "-q",
+    ];
     const text = await output("journalctl", args);
     return text ? logEvidence(text.split("\n"), new Date()) : null;
   } catch {
     return null;
+  }
+}
+
+/** Runs a function with another value of TZ. */
+function inTimeZone<T>(zone: string | undefined, run: () => T): T {
+  const own = process.env["TZ"];
+  const use = (value: string | undefined) => {
+    if (value === undefined) delete process.env["TZ"];
+    else process.env["TZ"] = value;
+  };
+  use(zone);
+  try {
+    return run();
+  } finally {
+    use(own);
   }
 }
 
@@ -85,10 +111,13 @@ export function logEvidence(allLines: readonly string[], now: Date): LogEvidence
 }
 
 /**
- * Returns the age of a line that begins with a local time such as `Dec 20 21:55:12.345`, or null. The year is not
- * logged, so a time in the future is taken to be last year's. A line from before the clock was set back is thus not recent.
+ * Returns the age of a line that begins with a time, or null. The journal's times are those of ISO 8601. A file has
+ * local times without a year, such as `Dec 20 21:55:12.345`, so a time in the future is taken to be last year's. In
+ * both cases, a line from before the clock was set back is not recent.
  */
 function ageOf(line: string, now: Date): number | null {
+  const journalMs = now.getTime() - Date.parse(/^\d{4}-\S+/.exec(line)?.[0] ?? "");
+  if (!Number.isNaN(journalMs)) return journalMs < 0 ? YEAR_MS : journalMs;
   const [, day, time] = /^([A-Z][a-z]{2} +\d+) (\d\d:\d\d:\d\d(?:\.\d{3})?)/.exec(line) ?? [];
   const inYear = (year: number) => now.getTime() - Date.parse(`${day} ${year} ${time}`);
   const agoMs = inYear(now.getFullYear());

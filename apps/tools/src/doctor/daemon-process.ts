@@ -75,8 +75,15 @@ export function configurationFile(daemon: Pick<DaemonProcess, "pid"> | null): st
  */
 export function resolveForDaemon(path: string, daemon: Pick<DaemonProcess, "pid"> | null): string | null {
   if (isAbsolute(path)) return path;
-  const variable = listOf(daemon, "environ").find((one) => one.startsWith("PWD=/"));
-  return variable === undefined ? null : resolve(variable.slice("PWD=".length), path);
+  const directory = daemonVariable(daemon, "PWD");
+  return directory?.startsWith("/") ? resolve(directory, path) : null;
+}
+
+/** Returns an environment variable of the daemon, or undefined if the variable is not set or is hidden from this user. */
+export function daemonVariable(daemon: Pick<DaemonProcess, "pid"> | null, name: string): string | undefined {
+  return listOf(daemon, "environ")
+    .find((one) => one.startsWith(`${name}=`))
+    ?.slice(name.length + 1);
 }
 
 function listOf(daemon: Pick<DaemonProcess, "pid"> | null, file: "cmdline" | "environ"): string[] {

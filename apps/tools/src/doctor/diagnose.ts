@@ -1,3 +1,4 @@
+import { shellOperand, shellWord } from "@corosync/support";
 import { CAUSES, type Cause, type CauseName, here, problem } from "./cause.ts";
 import { causesInServices } from "./defined-services.ts";
 import type { DaemonAnswers, Evidence } from "./evidence.ts";
@@ -12,6 +13,7 @@ import { quarantineCauses } from "./quarantine-causes.ts";
 import { reportedCauses } from "./reported-causes.ts";
 import { causesInSettings } from "./settings-causes.ts";
 import { sharedMacAddresses } from "./shared-mac-address.ts";
+import { silentNodes } from "./silent-nodes.ts";
 import { type Symptom, symptomsOf } from "./symptoms.ts";
 import { causesInVotes } from "./vote-causes.ts";
 import { distinct, duration, listed, nodeName } from "./wording.ts";
@@ -129,9 +131,7 @@ function unknownCause(evidence: Evidence, remaining: readonly Symptom[] | null):
   );
   return problem(
     "unknown",
-    remaining === null
-      ? "Unknown. The doctor found nothing on this node or in the other nodes' reports that explains these symptoms."
-      : `The doctor found no cause for the following symptoms: ${remaining.map(({ text }) => text).join(" ")}`,
+    unknownText(evidence, remaining),
     [
       ...silent.map(({ address }) => `No packet came from ${address} in ${duration(traffic!.listenedMs)}.`),
       ...devices.map(
@@ -140,10 +140,25 @@ function unknownCause(evidence: Evidence, remaining: readonly Symptom[] | null):
       ),
     ],
     ...devices.map(({ name }) =>
-      here(`ip -statistics -statistics link show ${name}; journalctl -k | grep ${name}`),
+      here(
+        `ip -statistics -statistics link show ${shellWord(name)}; journalctl -k | grep ${shellOperand(name)}`,
+      ),
     ),
     here("corosync-doctor   # run this on the other nodes too"),
   );
+}
+
+function unknownText(evidence: Evidence, remaining: readonly Symptom[] | null): string {
+  const silence = silentNodes(evidence, remaining?.flatMap(({ nodeIds = [] }) => nodeIds) ?? null);
+  if (remaining === null)
+    return (
+      silence?.text ??
+      "Unknown. The doctor found nothing on this node or in the other nodes' reports that explains these symptoms."
+    );
+  const rest = remaining.filter(({ nodeIds }) => !nodeIds?.every((id) => silence?.nodeIds.includes(id)));
+  const list = `The doctor found no cause for the following symptoms: ${rest.map(({ text }) => text).join(" ")}`;
+  if (silence === null) return list;
+  return rest.length === 0 ? silence.text : `${silence.text} ${list}`;
 }
 
 /** Returns the symptoms that could be neither found nor ruled out. */

@@ -56,6 +56,8 @@ export interface FileEvidence {
   readonly isRemoved: boolean;
   /** A warning about the key file, or null. */
   readonly keyWarning: string | null;
+  /** The path of the key file. Absent if the key is in corosync.conf, or cannot be read. */
+  readonly keyFile?: string;
   /** Whether the file is a copy that Proxmox VE overwrites. */
   readonly isProxmox?: boolean;
   /** The `HOST:PORT` of qnetd in the file, and in this host's corosync-qdevice. */
@@ -100,6 +102,8 @@ interface LinkMember {
 }
 
 export interface HostEvidence {
+  /** True if the command `editor` is not installed. */
+  readonly lacksEditorCommand?: boolean;
   readonly interfaces: readonly HostInterface[];
   /** Addresses on interfaces that are not running, where only the missing program `ip` could tell which. */
   readonly addressesOfUnknownInterface: readonly string[];

@@ -1,4 +1,5 @@
 import { DEVICE_RESTART } from "@corosync/config/internal";
+import { shellPath } from "@corosync/support";
 import { advice, type Cause, editFile, here, onNode, problem } from "./cause.ts";
 import type { Evidence, FileEvidence, FileFinding, NodeReport } from "./evidence.ts";
 import { isAloneOnLoopback } from "./network-causes.ts";
@@ -62,7 +63,12 @@ function causesInOwnFile(file: FileEvidence, evidence: Evidence): readonly Cause
       : "The daemon cannot start because its configuration is invalid.";
     const [text, seen] = [`${what} ${sentence(errors[0]!)}`, errors.map(findingText)];
     causes.push(
-      problem(runs ? "file-refused" : "file-error", text, seen, here(`corosync -t -c ${file.path}`)),
+      problem(
+        runs ? "file-refused" : "file-error",
+        text,
+        seen,
+        here(`corosync -t -c ${shellPath(file.path)}`),
+      ),
     );
   }
   // The C daemon does use the settings that ours ignores.
@@ -89,8 +95,9 @@ function causesInOwnFile(file: FileEvidence, evidence: Evidence): readonly Cause
   const noUuid = file.findings.find(({ text }) => text.endsWith("totem.cluster_uuid is not set"));
   if (noUuid !== undefined && !isC) causes.push(advice("no-cluster-uuid", sentence(noUuid), [noUuid.reason]));
   if (file.keyWarning !== null) {
-    const keyFile = /^Authkey (\S+)/.exec(file.keyWarning)?.[1];
-    const command = keyFile === undefined ? `chmod 600 ${file.path}` : `chmod 400 ${keyFile}`;
+    const path = shellPath(file.keyFile ?? file.path);
+    const chmod = `chmod ${file.keyFile === undefined ? 600 : 400} ${path}`;
+    const command = file.keyWarning.endsWith("belong to root.") ? `chown root ${path} && ${chmod}` : chmod;
     const risk = "Anyone who can read the key can join the cluster and decrypt its traffic.";
     causes.push(advice("key-file", file.keyWarning, [risk], here(command)));
   }
@@ -146,7 +153,7 @@ function notLoaded(evidence: Evidence): readonly Cause[] {
           "file-refused",
           `The daemon will not start with ${where}: ${compared.error.replace(/\.$/, "")}.`,
           ["The daemon is still running with the settings that it loaded earlier."],
-          onNode(evidence, nodeId, `corosync -t --explain -c ${path}`),
+          onNode(evidence, nodeId, `corosync -t --explain -c ${shellPath(`${path}`)}`),
         ),
       );
     const changed = [...new Set([...(own?.notLoaded ?? []), ...(compared?.notLoaded ?? [])])].filter(

@@ -8,6 +8,7 @@ import type { Authkey } from "@corosync/crypto";
 import { AuthkeyError } from "@corosync/crypto";
 import { authkeyFromConfig } from "@corosync/crypto/internal";
 import { boundUdpSockets, isArpUnanswered, lookUpRoute, type Route } from "@corosync/host-network";
+import { shellWord } from "@corosync/support";
 import { DEFAULT_PATHS } from "@corosync/support/defaults";
 import { bootId } from "@corosync/support/system";
 import { isProxmoxHost } from "../proxmox.ts";
@@ -16,6 +17,7 @@ import { readDaemonLog } from "./daemon-log.ts";
 import {
   configurationFile,
   type DaemonProcess,
+  daemonVariable,
   findDaemons,
   isServedByRoot,
   resolveForDaemon,
@@ -108,7 +110,7 @@ export async function gatherEvidence(
     startDirectory,
     configuration?.system.stateDirectory ?? DEFAULT_PATHS.stateDirectory,
   );
-  const { key, warning } =
+  const { key, warning, keyFile }: ReturnType<typeof keyOf> =
     configuration === null ? { key: null, warning: null } : keyOf(configuration, stateDirectory, unknown);
   if (!isRoot && findings.some(({ text }) => text.includes(DENIED)))
     unknown.push(
@@ -123,6 +125,7 @@ export async function gatherEvidence(
       findings.some(isAboutLocalNode) &&
       (await wasRemoved(filePath, startDirectory)),
     keyWarning: warning ?? (configuration && inlineKeyWarning(configuration.cmap)),
+    ...(keyFile !== undefined && { keyFile }),
     isProxmox: filePath === DEFAULT_PATHS.configFile && (await unlessStalled(isProxmoxHost(), true)),
     ...(configuration && answers && (await compareQnetd(configuration, unknown))),
     ...(written && { links: written.links }),
@@ -143,7 +146,7 @@ export async function gatherEvidence(
   ];
   const [host, log] = await Promise.all([
     readHost(directories, countsBefore),
-    hasFile ? readDaemonLog(logPath) : null,
+    hasFile ? readDaemonLog(logPath, daemonVariable(process, "TZ")) : null,
   ]);
   const daemon =
     asked.state === "absent" && hasFile
@@ -224,7 +227,7 @@ async function lookUpRoutes(peers: readonly PeerLink[], unknown: string[]): Prom
     }
     routes[`${nodeId}.${link}`] = route;
     if (route.kind !== "vrf") continue;
-    const text = `the routes, ports and packet sizes of link ${link}: ${localAddress} is in the VRF ${route.name}, and the doctor cannot tell whether the daemon runs in that VRF. Check with "ip vrf pids ${route.name}"`;
+    const text = `the routes, ports and packet sizes of link ${link}: ${localAddress} is in the VRF ${route.name}, and the doctor cannot tell whether the daemon runs in that VRF. Check with "ip vrf pids ${shellWord(route.name)}"`;
     if (!unknown.includes(text)) unknown.push(text);
   }
   return routes;
@@ -249,12 +252,13 @@ function keyOf(
   { crypto, cmap }: Configuration,
   stateDirectory: string,
   unknown: string[],
-): { readonly key: Authkey | null; readonly warning: string | null } {
+): { readonly key: Authkey | null; readonly warning: string | null; readonly keyFile?: string } {
   const { keySource } = crypto;
   if (keySource.from === "none") return { key: null, warning: null };
   if (keySource.from === "configuration") return { key: authkeyFromConfig(inlineKey(cmap)!), warning: null };
   try {
-    return readAuthkey(resolve(stateDirectory, keySource.path));
+    const keyFile = resolve(stateDirectory, keySource.path);
+    return { ...readAuthkey(keyFile), keyFile };
   } catch (error) {
     if (!(error instanceof AuthkeyError)) throw error;
     unknown.push(`whether the other nodes have the same key: ${error.message}`);

@@ -1,5 +1,6 @@
+import { shellPath } from "@corosync/support";
 import { describeExit } from "@corosync/virtual-synchrony/internal";
-import { type Cause, here, problem } from "./cause.ts";
+import { type Cause, copyFromOtherNode, here, problem } from "./cause.ts";
 import type { DaemonEvidence, DirectoryFault, Evidence } from "./evidence.ts";
 import { isAboutStateDirectory } from "./file-causes.ts";
 import { duration } from "./wording.ts";
@@ -40,7 +41,7 @@ function whyAbsent(
       "outdated-file",
       `The daemon exited because ${file.path} is out of date: it has config_version ${file.configVersion}, and the cluster has ${newest}. If the daemon is started with this file, it will exit again.`,
       [`The daemon had config_version ${own} when it tried to join the other nodes${when}.`],
-      here(`scp OTHER_NODE:${file.path} ${file.path} && systemctl start corosync`),
+      here(`${copyFromOtherNode("", [file.path], file.path)} && systemctl start corosync`),
     );
   const refusal = /parse error in config: (.*?)\.?$/m.exec(errors.join("\n"))?.[1];
   const how =
@@ -88,7 +89,8 @@ function diskCauses({ host, file }: Evidence): readonly Cause[] {
 
 function writeFaults(faults: readonly DirectoryFault[]): readonly Cause[] {
   return faults.map(({ use, path, fault }) => {
-    const command = here(`df -h ${path}; df -i ${path}; findmnt -T ${path}`);
+    const word = shellPath(path);
+    const command = here(`df -h ${word}; df -i ${word}; findmnt -T ${word}`);
     if (use === "state")
       return problem(
         "state-directory",

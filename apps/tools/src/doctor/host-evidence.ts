@@ -1,4 +1,5 @@
 import { execFile } from "node:child_process";
+import { existsSync } from "node:fs";
 import { access, constants, statfs } from "node:fs/promises";
 import { promisify } from "node:util";
 import {
@@ -47,6 +48,7 @@ export async function readHost(
   ]);
   return {
     ...network,
+    ...(!existsSync("/usr/bin/editor") && { lacksEditorCommand: true }),
     routes: {},
     directoryFaults: faults.filter((one): one is DirectoryFault => one.fault !== null),
   };
@@ -81,7 +83,9 @@ export function unlessStalled<T>(call: Promise<T>, late: T): Promise<T> {
 /** Returns a program's output, or null if the program is missing, fails or times out. */
 export async function output(program: string, args: readonly string[]): Promise<string | null> {
   try {
-    const options = { timeout: LIMIT_MS, maxBuffer: 1 << 24 };
+    // The output is parsed, so the user's language and colours must not change it.
+    const env = { ...process.env, LC_ALL: "C", SYSTEMD_COLORS: "0" };
+    const options = { timeout: LIMIT_MS, maxBuffer: 1 << 24, env };
     return (await promisify(execFile)(program, [...args], options)).stdout;
   } catch {
     return null;
@@ -124,9 +128,10 @@ function directoryFault({ use, path }: Omit<DirectoryFault, "fault">): Promise<s
   const check = async () => {
     try {
       await access(path, constants.W_OK);
-      const { bsize, blocks, bfree, files, ffree } = await statfs(path);
+      // The counts are in units of frsize, which Node 26.0 does not report.
+      const { bsize, frsize = bsize, blocks, bfree, files, ffree } = await statfs(path);
       const leastBytes = use === "shared memory" ? SHARED_MEMORY_MIN_BYTES : 1;
-      if (blocks > 0 && bfree * bsize < leastBytes) return "its file system is full";
+      if (blocks > 0 && bfree * frsize < leastBytes) return "its file system is full";
       return files > 0 && ffree === 0 ? "its file system has no free inodes" : null;
     } catch (error) {
       // If this user is not root, a denied access says nothing about the daemon's permissions.

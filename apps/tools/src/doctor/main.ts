@@ -47,6 +47,8 @@ async function run(): Promise<number> {
   const evidence = needsSecondPass(first) ? await gather() : first;
   const diagnosis = diagnose(evidence);
   const style = { all: values.all === true, colour: showsColour(process.stdout) };
-  streams.stdout(values.json ? reportJson(diagnosis, evidence) : reportText(diagnosis, evidence, style));
+  const report = values.json ? reportJson(diagnosis, evidence) : reportText(diagnosis, evidence, style);
+  // The report is escaped already, and as a string it would lose its colour.
+  streams.stdout(Buffer.from(report));
   return EXIT[diagnosis.verdict];
 }

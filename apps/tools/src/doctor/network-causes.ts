@@ -1,7 +1,8 @@
 import { isIPv4 } from "node:net";
 import { dirname } from "node:path";
 import { isLoopback } from "@corosync/config/internal";
-import { advice, type Cause, here, problem } from "./cause.ts";
+import { shellOperand, shellWord } from "@corosync/support";
+import { advice, type Cause, copyFromOtherNode, editor, here, problem } from "./cause.ts";
 import type { Evidence, FileFinding, HostInterface } from "./evidence.ts";
 import { isSuspect, type PeerLink, peerLinks } from "./peer-link.ts";
 import { distinct, nodeNames } from "./wording.ts";
@@ -49,7 +50,7 @@ function loopbackOnly(evidence: Evidence): readonly Cause[] {
       `No other machine can join this node, because it is the only node in its nodelist and has the loopback address ${settings?.links[0]?.localAddress}.`,
       ["The example corosync.conf of a newly installed package configures such a single node."],
       here(
-        `scp -p OTHER_NODE:${file.path} OTHER_NODE:/etc/corosync/authkey ${dirname(file.path)} && systemctl restart corosync   # if a cluster lists this host`,
+        `${copyFromOtherNode("-p ", [file.path, "/etc/corosync/authkey"], dirname(file.path))} && systemctl restart corosync   # if a cluster lists this host`,
       ),
       here("man 8 corosync-cluster   # otherwise, to create a new cluster"),
     ),
@@ -87,7 +88,7 @@ function addressCauses(evidence: Evidence, onlyLink?: number): readonly Cause[] 
         [
           "This node's host name in the nodelist resolves to a loopback address. Check /etc/hosts: Debian maps the host name to 127.0.1.1.",
         ],
-        here("getent ahosts $(hostname); editor /etc/hosts"),
+        here(`getent ahosts "$(uname -n)"; ${editor(evidence)} /etc/hosts`),
       );
     const found = interfacesWith(evidence, localAddress);
     if (found.some(({ state }) => state === "up")) return [];
@@ -127,13 +128,13 @@ function interfaceFault({ name, state }: HostInterface, role: string): Cause {
       "interface-down",
       `Interface ${name} is disabled. ${role}`,
       [`"ip link" does not show the flag UP for ${name}.`],
-      here(`ip link set ${name} up`),
+      here(`ip link set ${shellWord(name)} up`),
     );
   return problem(
     "no-carrier",
     `Interface ${name} has no carrier: check its cable, the switch port, or the host at the other end. ${role}`,
     [`${name} is enabled, but "ip link" shows NO-CARRIER.`],
-    here(`ip link show ${name}; ethtool ${name}`),
+    here(`ip link show ${shellWord(name)}; ethtool ${shellWord(name)}`),
   );
 }
 
@@ -153,7 +154,7 @@ function stalledInterface(peer: PeerLink): RouteFault | null {
         `Interface ${name} sent no packet during the measurement, while ${stuckBytes} bytes were waiting in the send queues of its sockets.`,
       ],
       here(
-        `tc -statistics qdisc show dev ${name}; ethtool --statistics ${name}; journalctl -k | grep ${name}`,
+        `tc -statistics qdisc show dev ${shellWord(name)}; ethtool --statistics ${shellWord(name)}; journalctl -k | grep ${shellOperand(name)}`,
       ),
     );
 }
@@ -166,7 +167,9 @@ function routeFault(peer: PeerLink, evidence: Evidence): RouteFault | null {
   // Otherwise the fault is that of the address.
   if (route === null || intended === undefined) return null;
   const lookUp = ({ address }: PeerLink) =>
-    here(`ip route get ${address} from ${localAddress}; ip rule; ip route show table all`);
+    here(
+      `ip route get ${shellWord(address)} from ${shellWord(`${localAddress}`)}; ip rule; ip route show table all`,
+    );
   if (route.kind === "unreachable" && isSuspect(peer))
     return (who, example) =>
       problem(

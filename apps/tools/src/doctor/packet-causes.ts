@@ -1,4 +1,5 @@
 import { isIPv6 } from "node:net";
+import { shellWord } from "@corosync/support";
 import {
   advice,
   type Cause,
@@ -132,7 +133,7 @@ function otherSettings(peer: PeerLink, settings: Settings): Found | null {
   const expected = settings.transport === "knet" ? "knet" : "totem";
   const localCrypto = settings.hash === "none" ? "none" : `${settings.cipher}/${settings.hash}`;
   const found = (name: CauseName, text: Found["text"], seen: string, keys: string): Found => {
-    const command = there(peer.nodeId, `grep -E '${keys}' /etc/corosync/corosync.conf`);
+    const command = there(peer.nodeId, `grep -E ${shellWord(keys)} /etc/corosync/corosync.conf`);
     const evidence = [`${total} packets came from ${peer.address}${seen}.`];
     return { name, text, evidence, commands: [command] };
   };

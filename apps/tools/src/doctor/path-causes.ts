@@ -1,3 +1,4 @@
+import { shellOperand, shellWord } from "@corosync/support";
 import { type Cause, type CauseName, here, onNode, problem } from "./cause.ts";
 import type { DaemonAnswers, Evidence, LinkReport, NodeReport } from "./evidence.ts";
 import { hasMember, isBroken, isDelayed, peerLinks, reportOf, reportsOf, STALL_MS } from "./peer-link.ts";
@@ -144,7 +145,9 @@ function interfaceErrors(
       "interface-errors",
       `Interface ${name} of this machine is losing packets: check its cable, its switch port and the network card.`,
       [`The error counters of interface ${name} rose by ${newErrors} during the measurement.`],
-      here(`ip -statistics -statistics link show ${name}; ethtool --statistics ${name}`),
+      here(
+        `ip -statistics -statistics link show ${shellWord(name)}; ethtool --statistics ${shellWord(name)}`,
+      ),
     ),
   );
 }
@@ -223,7 +226,7 @@ function largePackets(evidence: Evidence): readonly Cause[] {
     `The path to ${who} on link ${links} drops packets as large as the MTU of ${name}, ${mtuBytes} bytes.`,
     ["Small test packets were answered, but test packets of the full MTU were not."],
     here(
-      `ping -M do -s ${mtuBytes - 48} ${first.address}   # then set the same MTU on all interfaces and switches`,
+      `ping -M do -s ${mtuBytes - 48} ${shellOperand(first.address)}   # then set the same MTU on all interfaces and switches`,
     ),
   );
   return [{ ...cause, nodeIds: distinct(found.map(({ nodeId }) => nodeId)) }];

@@ -1,3 +1,4 @@
+import { shellWord } from "@corosync/support";
 import { type Cause, type CauseName, here, onNode, problem, there } from "./cause.ts";
 import type { DaemonAnswers, Evidence, Settings } from "./evidence.ts";
 import { hasKnownNetworkFault } from "./network-causes.ts";
@@ -81,6 +82,7 @@ function whyBroken(
 function wrongHardwareAddress({ nodeId, address, localAddress, traffic }: PeerLink): Found | null {
   if (traffic?.isForOtherHost !== true || !traffic.received.localAddresses.includes(localAddress ?? ""))
     return null;
+  const word = shellWord(`${localAddress}`);
   return {
     name: "duplicate-address",
     text: (who) =>
@@ -88,7 +90,7 @@ function wrongHardwareAddress({ nodeId, address, localAddress, traffic }: PeerLi
     evidence: [
       `All ${traffic.received.total} packets from ${address} were in Ethernet frames addressed to another interface.`,
     ],
-    commands: [there(nodeId, `ip neighbor show ${localAddress}; arping -c 3 ${localAddress}`)],
+    commands: [there(nodeId, `ip neighbor show ${word}; arping -c 3 ${word}`)],
   };
 }
 
@@ -148,7 +150,9 @@ function oneWay(peer: PeerLink, evidence: Evidence, own: DaemonAnswers): Found |
         `Packets from ${who} reach this machine, but this machine sends no replies. Check this machine's firewall and routes.`,
       evidence: [`${received.pings} pings came from ${peer.address}, and none was answered.`],
       commands: [
-        here(`nft list ruleset; iptables-save; ip route get ${peer.address}; sysctl -a -r rp_filter`),
+        here(
+          `nft list ruleset; iptables-save; ip route get ${shellWord(peer.address)}; sysctl -a -r rp_filter`,
+        ),
       ],
     };
   // Without knet's pings, only our daemon can tell that a node which is heard does not hear it.

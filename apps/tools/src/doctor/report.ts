@@ -1,4 +1,6 @@
 import { styleText } from "node:util";
+import { escapeControls } from "@corosync/support";
+import { jsonLine } from "../tool-failure.ts";
 import type { Cause } from "./cause.ts";
 import { serviceLines } from "./defined-services.ts";
 import type { Diagnosis } from "./diagnose.ts";
@@ -9,7 +11,10 @@ import { listed } from "./wording.ts";
 
 const VERDICT_COLOUR = { healthy: "green", problem: "red", unknown: "yellow" } as const;
 
-/** Formats the report: the verdict, the symptoms, the first cause with its evidence, and the other causes in brief. */
+/**
+ * Formats the report: the verdict, the symptoms, the first cause with its evidence, and the other causes in brief. Its
+ * only control characters are its own line breaks and the verdict's colour.
+ */
 export function reportText(
   diagnosis: Diagnosis,
   evidence: Evidence,
@@ -25,7 +30,7 @@ export function reportText(
   }[verdict];
   const [first, ...others] = causes;
   const shown = colour ? styleText(VERDICT_COLOUR[verdict], answer, { validateStream: false }) : answer;
-  const blocks = [`${shown} ${situation(evidence)}`.trim()];
+  const blocks = [`${shown} ${escapeControls(situation(evidence))}`.trim()];
   if (symptoms.length > 0)
     blocks.push(
       list(
@@ -46,7 +51,7 @@ export function reportText(
     );
   // These are choices and no faults, so they do not change the verdict.
   for (const note of [distance?.text, evidence.file?.unencrypted])
-    if (note !== undefined) blocks.push(`Note: ${note}`);
+    if (note !== undefined) blocks.push(`Note: ${escapeControls(note)}`);
   const services = serviceLines(evidence);
   if (services.length > 0) blocks.push(list("Services", services));
   blocks.push(...failureSection(earlier, evidence, all));
@@ -55,7 +60,7 @@ export function reportText(
 }
 
 function list(title: string, items: readonly string[]): string {
-  return `${title}:\n${items.map((text) => `  - ${text}`).join("\n")}`;
+  return `${title}:\n${items.map((text) => `  - ${escapeControls(text)}`).join("\n")}`;
 }
 
 /** No measurement explains a fault that is over, but the membership history may. */
@@ -91,7 +96,9 @@ function failureSection(
     );
   }
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "the local time zone";
-  return lines.length === 0 ? [] : [[`Earlier failures (times in ${zone}):`, ...lines].join("\n  ")];
+  return lines.length === 0
+    ? []
+    : [[`Earlier failures (times in ${zone}):`, ...lines.map((line) => escapeControls(line))].join("\n  ")];
 }
 
 function causeText({ severity, text, evidence, commands }: Cause): string {
@@ -101,7 +108,9 @@ function causeText({ severity, text, evidence, commands }: Cause): string {
     `${severity === "problem" ? "Cause" : "Advice"}: ${text}`,
     ...seen,
     ...(lines.length > 0 ? ["Run:", ...lines] : []),
-  ].join("\n");
+  ]
+    .map((line) => escapeControls(line))
+    .join("\n");
 }
 
 /** Summarizes the membership as the daemon sees it. */
@@ -116,5 +125,5 @@ function situation({ daemon }: Evidence): string {
 /** Formats the diagnosis, the earlier failures and all evidence as one line of JSON. */
 export function reportJson(diagnosis: Diagnosis, evidence: Evidence): string {
   const earlier = earlierFailures(evidence, Date.now());
-  return `${JSON.stringify({ ...diagnosis, earlier, evidence })}\n`;
+  return jsonLine({ ...diagnosis, earlier, evidence });
 }

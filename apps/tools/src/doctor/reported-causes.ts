@@ -1,3 +1,4 @@
+import { shellPath } from "@corosync/support";
 import { type Cause, onNode, problem } from "./cause.ts";
 import type { DaemonAnswers, Evidence, NodeReport } from "./evidence.ts";
 import { isAlarming, isDuring, longPauses, unplannedRings } from "./history.ts";
@@ -58,7 +59,7 @@ function causesOf(report: NodeReport, evidence: Evidence, daemon: DaemonAnswers,
       "state-directory",
       `The disk of the state directory on ${who} is not responding: a write to ${stall.path} has been waiting for ${duration(stall.ms)}.`,
       ["The node cannot join a new ring until the write has finished."],
-      `findmnt -T ${stall.path}; dmesg | tail`,
+      `findmnt -T ${shellPath(stall.path)}; dmesg | tail`,
     );
   const unresolved = report.nodes.flatMap((node) =>
     node.addresses.some(({ used }) => used === null) ? node.nodeId : [],
