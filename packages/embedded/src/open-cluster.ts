@@ -3,7 +3,15 @@ import { checkSecrets } from "@corosync/crypto/internal";
 import { CsError } from "@corosync/ipc";
 import { storeDirectory, storeSettings } from "@corosync/replica/internal";
 import { memoryStorage } from "@corosync/service/internal";
-import { BOOLEAN, CHECKED_LATER, checkOptions, type OptionSchemas, SIGNAL, STRING } from "@corosync/support";
+import {
+  BOOLEAN,
+  CHECKED_LATER,
+  checkOptions,
+  type OptionSchemas,
+  SIGNAL,
+  STRING,
+  secretWarnings,
+} from "@corosync/support";
 import { emitWarning, lockDirectory } from "@corosync/support/system";
 import type { Logger, TotemSettings } from "@corosync/totem";
 import * as v from "valibot";
@@ -251,6 +259,7 @@ async function openPeer(options: PeerOptions): Promise<EmbeddedCluster> {
   const self = parsePeer(options.self, "self");
   const peers = parsePeers(options.peers);
   const secret = checkSecrets(options.secret, options.insecure);
+  for (const text of secretWarnings(secret)) emitWarning(text, "ClusterWarning");
   const stateDirectory = checkDirectory(options.stateDirectory);
   const { settings = {}, socketDirectory, leaseMs, maxStoreBytes, tcpPort = self.port } = options;
   if (leaseMs !== undefined) checkLease(leaseMs);

@@ -33,6 +33,7 @@ export { onceItLasts } from "./lasting-fault.ts";
 export { LOG_LEVELS, type LogLevel } from "./log-level.ts";
 export { LogLimiter, type PeerError } from "./log-limiter.ts";
 export { Probation } from "./probation.ts";
+export { invisibleCharacter, isInQuotes, savedText, secretWarnings, UTF16_HINT } from "./saved-text.ts";
 export { shellOperand, shellPath, shellWord } from "./shell-quote.ts";
 export { errorNumber, strerror, strerrorWithNumber } from "./strerror.ts";
 export { Waiters } from "./waiters.ts";

@@ -47,6 +47,16 @@ describe("createRing with a secret", () => {
     },
   );
 
+  it("warns of a secret in quotes", async () => {
+    using warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+    const transport = udpu({ port: await freePort("127.0.0.1") });
+    const ring = await createRing({ nodeId: 1, members, transport, settings, secret: `"${SECRET}"` });
+    await ring.close();
+    expect(warn.mock.calls.map(([text]) => text)).toContainEqual(
+      expect.stringMatching(/^secret: is in quotes/),
+    );
+  });
+
   it("forms a ring of members that use different libraries", async () => {
     const noble = vi.spyOn(CRYPTO_LIBRARIES, "noble");
     onTestFinished(() => noble.mockRestore());

@@ -1,8 +1,10 @@
 import { BlockList, isIP, isIPv6 } from "node:net";
 import type { CryptoLibrary } from "@corosync/crypto";
 import { CRYPTO_LIBRARIES, checkSecrets, secretEnvelope } from "@corosync/crypto/internal";
+import { secretWarnings } from "@corosync/support";
 import { SYSTEM_DEFAULTS } from "@corosync/support/defaults";
 import type { Member, OpenTransport, Transport, TransportInput } from "../transport/transport.ts";
+import { emitClusterWarning } from "./sender-warnings.ts";
 
 const LOOPBACK = new BlockList();
 LOOPBACK.addSubnet("127.0.0.0", 8);
@@ -48,6 +50,7 @@ export function protectedTransport(
   if (!Object.hasOwn(CRYPTO_LIBRARIES, cryptoLibrary))
     throw new RangeError(`cryptoLibrary must be "openssl" or "noble", but is "${cryptoLibrary}"`);
   const secrets = checkSecrets(secret, false);
+  for (const text of secretWarnings(secrets)) emitClusterWarning(text);
   return async (input) => {
     let isTaken = false;
     const transport = await open({
