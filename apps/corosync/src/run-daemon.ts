@@ -122,6 +122,7 @@ class Daemon {
     if (configuration === null) await this.#end(null, await this.#stop.reason);
     else if (!testOnly) {
       const warn = (text: string) => this.#log("warning", text);
+      for (const text of configuration.valueErrors) this.#log("error", text);
       for (const text of settingWarnings(configuration)) warn(text);
       for (const risk of [fipsWarning(), ...(await libqbWarnings(configuration.cmap))])
         if (risk !== null) warn(`${risk.text}. ${risk.reason}`);

@@ -77,7 +77,11 @@ describe("a configuration that cannot be read", () => {
 
 describe("a configuration with unusual content", () => {
   it.each([
-    ["a NUL byte", "totem {\nversion: 2\0\n", ":2: Line contains a NUL byte"],
+    [
+      "a NUL byte",
+      "totem {\nversion: 2\0\n",
+      ":2: Line contains a NUL byte. The file was probably saved as UTF-16. Save it as UTF-8",
+    ],
     [
       "a line of a megabyte",
       `# comment\na: ${"x".repeat(1 << 20)}\n`,
@@ -85,7 +89,11 @@ describe("a configuration with unusual content", () => {
     ],
     ["a comment of a megabyte", `#${"x".repeat(1 << 20)}\n`, ":1: The line is longer than 510 bytes"],
     ["a megabyte of braces", "a {\n".repeat(1 << 18), ":128: The full name of the section is too long"],
-    ["nothing but bytes", "\x01\x02\x7f\n", ":1: The line needs a colon or a brace"],
+    [
+      "nothing but bytes",
+      "\x01\x02\x7f\n",
+      ":1: The line needs a colon or a brace. The line contains an invisible character (U+0001)",
+    ],
   ])("%s", (_what, content, reason) => {
     writeFileSync(path, content);
     expect(test(path)).toEqual(refusal(`parser error: ${path}${reason}\n`));
@@ -99,7 +107,11 @@ describe("a configuration with unusual content", () => {
     );
     expect(test(path)).toEqual({ exit: 0, stdout: "", stderr: ACCEPTED });
     writeFileSync(path, Buffer.concat([bytes(GOOD), bytes("own {\nk\xff: 1\n}\n")]));
-    expect(test(path)).toEqual(refusal(`parser error: ${path}:20: "own.k\ufffd" is not a valid key name\n`));
+    expect(test(path)).toEqual(
+      refusal(
+        `parser error: ${path}:20: "own.k\ufffd" is not a valid key name. The line contains a byte that is not UTF-8\n`,
+      ),
+    );
   });
 
   it("a hundred thousand keys are accepted", () => {
@@ -125,7 +137,9 @@ describe("a configuration with unusual content", () => {
     }
     writeFileSync(join(folder, "uidgid.d/wrong"), "uidgid {\nuid: 1\0\n}\n");
     expect(test(path)).toEqual(
-      refusal(`parser error: ${folder}/uidgid.d/wrong:2: Line contains a NUL byte\n`),
+      refusal(
+        `parser error: ${folder}/uidgid.d/wrong:2: Line contains a NUL byte. The file was probably saved as UTF-16. Save it as UTF-8\n`,
+      ),
     );
   });
 });

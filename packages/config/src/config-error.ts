@@ -1,3 +1,4 @@
+import { hiddenCharacter, valueFlaw } from "./hidden-character.ts";
 import { hideEnd, misplacedKey } from "./misplaced-key.ts";
 
 /** The startup step in which a configuration failed (spec config 3.1). */
@@ -121,20 +122,39 @@ export class ConfigError extends Error {
   /** The error message without its prefix, such as "parse error in config: " or the file name and line number. */
   readonly summary: string;
 
-  /** @param prefix what is printed before the summary, such as "parse error in config: " */
+  /**
+   * @param prefix what is printed before the summary, such as "parse error in config: "
+   * @param source the text of the line that caused a syntax error
+   */
   constructor(
     readonly step: ConfigStep,
     readonly code: ConfigErrorCode,
     summary: string,
     readonly details: ConfigErrorDetails = {},
     prefix = "",
+    source = "",
   ) {
     // A comment after a value is quoted as part of it, and may hold a key.
-    const shown = hideEnd(summary, misplacedKey(summary));
+    const shown = withCause(hideEnd(summary, misplacedKey(summary)), details, source);
     super(prefix + shown);
     this.summary = shown;
     this.exitCode = EXIT_CODES[step];
   }
+}
+
+/** Adds a likely cause that the message would not show, such as a no-break space after a correct value. */
+function withCause(
+  summary: string,
+  { value = "", section = "" }: ConfigErrorDetails,
+  source: string,
+): string {
+  const causes = [
+    ["The value", valueFlaw(value)],
+    ["The line contains", hiddenCharacter(source)],
+    ["The name of the section contains", hiddenCharacter(section)],
+  ];
+  const cause = causes.find(([, found]) => found !== null);
+  return cause === undefined ? summary : `${summary.replace(/\.$/, "")}. ${cause.join(" ")}`;
 }
 
 /** The prefix of most errors that are found after parsing. corosync-doctor looks for it in the log. */

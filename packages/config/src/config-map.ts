@@ -11,7 +11,7 @@ const SECRET_KEY = "totem.key";
 /** The read-only part of `ConfigMap`. */
 export type ReadonlyConfigMap = Omit<
   ConfigMap,
-  "set" | "delete" | "setNumber" | "setU64" | "setString" | "store" | "addService"
+  "set" | "delete" | "setNumber" | "setU64" | "setString" | "store" | "addService" | "addMarkedFile"
 >;
 
 /** A line of the configuration file that has no effect, because a later line sets the same key to a different value. */
@@ -24,6 +24,8 @@ interface Entry {
   readonly value: IcmapValue;
   /** Undefined for a value that no line of a file gives. */
   readonly position: FilePosition | undefined;
+  /** The entry of an earlier line that has set the same key. */
+  readonly earlier: Entry | undefined;
 }
 
 /**
@@ -37,6 +39,7 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
   readonly #entries = new Map<string, Entry>();
   readonly #services: ServiceSection[] = [];
   readonly #replaced: ReplacedValue[] = [];
+  readonly #markedFiles: string[] = [];
   /** The cached result of `keys`, or null if a key has been added or removed since. */
   #sorted: readonly string[] | null = null;
 
@@ -65,6 +68,16 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
     return this.#replaced;
   }
 
+  /** The paths of the files that begin with a byte order mark. C Corosync refuses such a file. */
+  get markedFiles(): readonly string[] {
+    return this.#markedFiles;
+  }
+
+  /** Appends a path to `markedFiles`. */
+  addMarkedFile(path: string): void {
+    this.#markedFiles.push(path);
+  }
+
   /** Appends a `service` section to `services`. */
   addService(section: ServiceSection): void {
     this.#services.push(section);
@@ -80,8 +93,9 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
    * @param position the file and line that set the value; omit it for a value that does not come from a file
    */
   set(key: string, value: IcmapValue, position?: FilePosition): void {
-    if (!this.#entries.has(key)) this.#sorted = null;
-    this.#entries.set(key, { value, position });
+    const present = this.#entries.get(key);
+    if (present === undefined) this.#sorted = null;
+    this.#entries.set(key, { value, position, earlier: position && present });
   }
 
   /** Returns an independent copy of the map. */
@@ -90,6 +104,8 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
     for (const [key, entry] of this.#entries) map.#entries.set(key, entry);
     for (const section of this.#services) map.addService(section);
     for (const one of this.#replaced) map.#replaced.push(one);
+    for (const path of this.#markedFiles) map.addMarkedFile(path);
+    map.#sorted = this.#sorted;
     return map;
   }
 
@@ -105,6 +121,14 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
    */
   position(key: string): FilePosition | undefined {
     return this.#entries.get(key)?.position;
+  }
+
+  /** Returns the positions of all lines that have set a key, beginning with the line that takes effect. */
+  positions(key: string): readonly FilePosition[] {
+    const positions: FilePosition[] = [];
+    for (let entry = this.#entries.get(key); entry?.position !== undefined; entry = entry.earlier)
+      positions.push(entry.position);
+    return positions;
   }
 
   /**

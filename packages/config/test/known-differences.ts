@@ -32,6 +32,14 @@ export const knownDifferences: Readonly<Record<string, KnownDifference>> = {
     documented: "A line that begins with a colon gets the colon as its key",
     outcome: refused(3, "The key needs a name"),
   },
+  "gram-bom": {
+    documented: "A file that begins with a byte order mark is refused",
+    outcome: {
+      exit: 0,
+      stderr: `warning [MAIN  ] /etc/corosync/corosync.conf begins with a byte order mark, which C Corosync refuses. This daemon ignores the mark. Save the file as UTF-8 without a byte order mark.
+${ACCEPTED.stderr}`,
+    },
+  },
   "gram-node-subsection": {
     documented: "A section within a `node` loses its name",
     cmap: {

@@ -15,6 +15,7 @@ export { openFailureReason } from "./envelope/open-failure-reason.ts";
 export { isOpenFailure } from "./envelope/packet-envelope.ts";
 export { suiteFingerprint } from "./envelope/suite-fingerprint.ts";
 export { withoutLabels } from "./envelope/without-labels.ts";
+export { type KeyFlaw, keyFlaw } from "./key-flaw.ts";
 export { encryptAuthkey, KeyRecipient } from "./key-transfer.ts";
 export { NONCE_BYTES } from "./replay/challenge-nonces.ts";
 export { CounterWindow } from "./replay/counter-window.ts";

@@ -62,7 +62,7 @@ describe("startFaults", () => {
   });
 
   it("says that C nodes cannot join an encrypted ring", async () => {
-    expect(await findingsOf("", `crypto_hash: sha256\nkey: ${"k".repeat(128)}\n`)).toEqual([
+    expect(await findingsOf("", `crypto_hash: sha256\nkey: ${"0123456789abcdef".repeat(8)}\n`)).toEqual([
       "note 4: C Corosync nodes cannot join a ring that is encrypted with transport udpu",
     ]);
   });

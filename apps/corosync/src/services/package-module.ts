@@ -2,6 +2,7 @@ import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { savedText } from "@corosync/support";
 
 /** Where administrators install services. It is the folder of `npm install -g --prefix /usr/local`. */
 const SERVICES_FOLDER = "/usr/local/lib/node_modules";
@@ -31,7 +32,7 @@ export function packageModule(name: string, folder = SERVICES_FOLDER): string {
 function fileOrFolder(path: string): string {
   if (!statSync(path).isDirectory()) return path;
   const manifest = join(path, "package.json");
-  const { name, exports } = JSON.parse(readFileSync(manifest, "utf8")) as {
+  const { name, exports } = JSON.parse(savedText(manifest, readFileSync(manifest))) as {
     readonly name?: unknown;
     readonly exports?: unknown;
   };

@@ -1,29 +1,29 @@
 import { defaultDeviceVotes } from "@corosync/support/defaults";
 import type { ReadonlyConfigMap } from "../config-map.ts";
-import { parseConfig } from "../parser/parse-config.ts";
-import { setValue } from "./set-value.ts";
+import type { ParsedText } from "../parser/parse-config.ts";
+import { withKey } from "./set-value.ts";
 
 /**
  * Adapts `two_node`, `expected_votes` and the votes of an `lms` quorum device to a nodelist that has been changed.
- * @param nodeVotes the votes of each node that the text has now
+ * @param nodeVotes the votes of each node that the file has now
  * @param addedVotes the votes that the nodelist has gained; negative if it has lost some
  */
-export function adaptQuorum(text: string, nodeVotes: readonly number[], addedVotes: number): string {
-  const keys = parseConfig(text);
-  if (keys.string("quorum.provider") !== "corosync_votequorum") return text;
-  let edited = text;
+export function adaptQuorum(file: ParsedText, nodeVotes: readonly number[], addedVotes: number): ParsedText {
+  const { keys } = file;
+  if (keys.string("quorum.provider") !== "corosync_votequorum") return file;
+  let edited = file;
   let gained = addedVotes;
   const deviceVotes = keys.number("quorum.device.votes");
   if (deviceVotes !== undefined && keys.string("quorum.device.net.algorithm") === "lms") {
     const votes = lmsDeviceVotes(deviceVotes, nodeVotes, addedVotes);
-    edited = setValue(edited, "quorum.device.votes", votes);
+    edited = withKey(edited, "quorum.device.votes", votes);
     gained += votes - deviceVotes;
   }
   const expected = keys.number("quorum.expected_votes");
-  if (expected) edited = setValue(edited, "quorum.expected_votes", Math.max(1, expected + gained));
+  if (expected) edited = withKey(edited, "quorum.expected_votes", Math.max(1, expected + gained));
   // An administrator who has turned it off may have no fencing, without which two_node is unsafe.
   if (keys.number("quorum.two_node") === 0) return edited;
-  return setValue(edited, "quorum.two_node", needsTwoNode(keys, nodeVotes) ? 1 : null);
+  return withKey(edited, "quorum.two_node", needsTwoNode(keys, nodeVotes) ? 1 : null);
 }
 
 /**

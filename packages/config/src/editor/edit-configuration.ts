@@ -3,13 +3,13 @@ import { checkArgument, checkOptions, expecting, STRING, STRINGS } from "@corosy
 import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
 import { INTEGER_RANGES } from "../catalogue/catalogue-key.ts";
 import { ringAddresses } from "../evaluation/node-keys.ts";
-import { parseConfig, parseText } from "../parser/parse-config.ts";
+import { type ParsedText, parseConfig, parseText } from "../parser/parse-config.ts";
 import { adaptQuorum } from "./adapt-quorum.ts";
 import { ConfigEditError } from "./config-edit-error.ts";
-import { HIGHEST_NODE_ID, highestNodeId, keepHighestNodeId } from "./highest-node-id.ts";
+import { HIGHEST_NODE_ID, highestNodeId, withHighestNodeId } from "./highest-node-id.ts";
 import { indentOf, indentWithin, lineAt, spliced } from "./lines.ts";
-import { findNode, type ListedNode, listNodes, nodeNames, nodesOf, positionsOf } from "./listed-nodes.ts";
-import { setValue } from "./set-value.ts";
+import { findNode, type ListedNode, nodeNames, nodesOf, positionsOf } from "./listed-nodes.ts";
+import { setValue, withKey } from "./set-value.ts";
 
 // Edits of the text of corosync.conf. They keep comments, order and indentation, and change only the lines concerned.
 // All of them throw the ConfigError of `parseConfig` for malformed text.
@@ -43,7 +43,7 @@ export function addNode(text: string, node: NewNode): string {
   const nodes = nodesOf(keys);
   const last = sections.findLast(({ path }) => path === NODE_SECTION);
   if (last === undefined) throw new ConfigEditError("invalid", "corosync.conf has no nodelist.");
-  const highest = highestNodeId(text);
+  const highest = highestNodeId(keys);
   const nodeId = node.nodeId ?? highest + 1;
   const links = Array.from(ringAddresses(keys, positionsOf(keys).at(-1) ?? 0), (one) => one.linkNumber);
   checkNewNode(node, nodes, links.length);
@@ -63,7 +63,7 @@ export function addNode(text: string, node: NewNode): string {
   const wanted = [...nodes, { name: node.name, nodeId, addresses: node.addresses, votes }];
   const edited = afterNodelistChange(spliced(text, last.end + 1, 0, added), wanted, votes);
   // The id is recorded at once, so that it is known even if the node is later removed by hand.
-  return setValue(edited, HIGHEST_NODE_ID, Math.max(highest, nodeId));
+  return withKey(edited, HIGHEST_NODE_ID, Math.max(highest, nodeId)).text;
 }
 
 /**
@@ -96,9 +96,9 @@ export function removeNode(text: string, name: string): string {
   for (const key of ["quorum.auto_tie_breaker_node", "quorum.device.net.tie_breaker"]) {
     const tieBreakers = keys.string(key)?.split(/\s+/) ?? [];
     const remaining = tieBreakers.filter((id) => Number.parseInt(id, 10) !== node.nodeId);
-    if (remaining.length < tieBreakers.length) edited = setValue(edited, key, remaining.join(" ") || null);
+    if (remaining.length < tieBreakers.length) edited = withKey(edited, key, remaining.join(" ") || null);
   }
-  return keepHighestNodeId(text, edited);
+  return withHighestNodeId(edited, highestNodeId(keys)).text;
 }
 
 /** Returns `totem.config_version`, or 0 if the file has none. */
@@ -147,9 +147,11 @@ function checkNewNode(node: NewNode, nodes: readonly ListedNode[], linkCount: nu
  * Checks that an edited text has exactly the wanted nodes, raises its version, and adapts its quorum section.
  * @param addedVotes the votes that the nodelist has gained; negative if it has lost some
  */
-function afterNodelistChange(text: string, wanted: readonly ListedNode[], addedVotes: number): string {
-  if (JSON.stringify(listNodes(text)) !== JSON.stringify(wanted))
+function afterNodelistChange(text: string, wanted: readonly ListedNode[], addedVotes: number): ParsedText {
+  const file = parseText(text);
+  if (JSON.stringify(nodesOf(file.keys)) !== JSON.stringify(wanted))
     throw new ConfigEditError("invalid", "The edit would change other nodes. Put all nodes in one nodelist.");
   const nodeVotes = wanted.map(({ votes }) => votes);
-  return adaptQuorum(withConfigVersion(text, configVersion(text) + 1n), nodeVotes, addedVotes);
+  const version = (file.keys.u64("totem.config_version") ?? 0n) + 1n;
+  return adaptQuorum(withKey(file, "totem.config_version", version), nodeVotes, addedVotes);
 }

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
+import { parseConfig } from "../parser/parse-config.ts";
 import { addNode, removeNode } from "./edit-configuration.ts";
 import { HIGHEST_NODE_ID, highestNodeId, keepHighestNodeId } from "./highest-node-id.ts";
 import { listNodes } from "./listed-nodes.ts";
@@ -25,7 +26,7 @@ it("gives no node an id that was used before, however nodes are removed", async 
           used.add(idsOf(text).at(-1)!);
         } else if (kind === "remove") text = removeNode(text, `${chosen}`);
         else text = keepHighestNodeId(text, fileOf(ids.filter((id) => id !== chosen)));
-        expect(highestNodeId(text)).toBe(Math.max(...used));
+        expect(highestNodeId(parseConfig(text))).toBe(Math.max(...used));
       }
     }),
     { numRuns: 30 },
@@ -34,7 +35,7 @@ it("gives no node an id that was used before, however nodes are removed", async 
 
 it("gives a node a used id on request, and keeps the record", () => {
   const text = addNode(setValue(fileOf([1]), HIGHEST_NODE_ID, 7), { name: "b", addresses: ["b"], nodeId: 2 });
-  expect([idsOf(text), highestNodeId(text)]).toEqual([[1, 2], 7]);
+  expect([idsOf(text), highestNodeId(parseConfig(text))]).toEqual([[1, 2], 7]);
 });
 
 it.each([fileOf([2]), TOTEM])("adds no record to %j, which needs none", (text) => {

@@ -1,9 +1,9 @@
 import { checkArgument, expecting } from "@corosync/support";
 import { keyName, sectionOf } from "../catalogue/key-catalogue.ts";
 import { differingKeys, valueText } from "../config-map.ts";
-import { parseConfig, parseText } from "../parser/parse-config.ts";
+import { type ParsedText, parseText } from "../parser/parse-config.ts";
 import { ConfigEditError } from "./config-edit-error.ts";
-import { indentStep, indentWithin, lineAt, spliced } from "./lines.ts";
+import { indentStep, indentWithin, lineAt, spliced, withoutLines } from "./lines.ts";
 
 const KEY = /^[\w/-]+(\.[\w/-]+)+$/;
 /** The sections of which a file may have several, with the key that tells them apart. */
@@ -52,18 +52,24 @@ const VALUE_SCHEMA = expecting(
 export function setValue(text: string, key: string, value: string | number | bigint | null): string {
   checkArgument("key", key, KEY_SCHEMA);
   checkArgument("value", value, VALUE_SCHEMA);
+  return withKey(parseText(text), key, value).text;
+}
+
+/** Like `setValue`, for a file that has been parsed. The result is parsed once, and only if the text has changed. */
+export function withKey(file: ParsedText, key: string, value: string | number | bigint | null): ParsedText {
   const refusal = (reason: string) => new ConfigEditError("invalid", `Cannot change ${key}: ${reason}.`);
   if (/[\r\n{]/.test(`${value}`)) throw refusal('a value must not contain a line break or "{"');
-  const { keys, sections } = parseText(text);
+  const { keys, sections } = file;
   const isAsked = (other: string) => other === key || (value === null && other.startsWith(`${key}.`));
   if (NOT_IN_MAP.some((pattern) => pattern.test(key)) && !keys.keys().some(isAsked))
     throw refusal("name the key as parseConfig does, as in nodelist.node.0.name or totem.interface.1.ttl");
   if (key.startsWith("service.") && sections.filter(({ path }) => path === "service").length > 1)
     throw refusal("the file has several service sections, so the key is ambiguous");
-  if (value !== null && valueText(keys, key) === `${value}`) return text;
+  if (value !== null && valueText(keys, key) === `${value}`) return file;
 
-  const edited = value === null ? without(text, key) : withValue(text, key, `${value}`);
-  const result = parseConfig(edited);
+  const text = value === null ? without(file, key) : withValue(file, key, `${value}`);
+  const edited = text === file.text ? file : parseText(text);
+  const result = edited.keys;
   // A number is not compared, because it has several spellings, such as af41 for ip_dscp. The keys of uidgid are the
   // exception: their value is always 1, whatever was asked.
   const isNumber = result.number(key) !== undefined && !key.startsWith("uidgid.");
@@ -84,22 +90,18 @@ function namingKeyBeside(key: string): string | null {
   return name === undefined ? null : `${prefix}.${name}`;
 }
 
-/**
- * Removes the sections with this name, or else the lines of the key. The parser reports only the line that takes effect,
- * so the lines of a repeated key are removed one by one.
- */
-function without(text: string, key: string): string {
-  const { keys, sections } = parseText(text);
+/** Removes the sections with this name, or else all lines of the key. */
+function without({ text, keys, sections }: ParsedText, key: string): string {
   const named = sections.filter(({ path, prefix }) => path === key || prefix === key);
-  if (named.length > 0)
-    return named.reduceRight((rest, { start, end }) => spliced(rest, start, end + 1 - start), text);
-  const position = keys.position(key);
-  return position === undefined ? text : without(spliced(text, position.line, 1), key);
+  const ranges =
+    named.length > 0 ? named : keys.positions(key).map(({ line }) => ({ start: line, end: line }));
+  return ranges.length === 0 ? text : withoutLines(text, ranges);
 }
 
 /** Replaces the value on the line that takes effect, or adds a line if the key is absent. */
-function withValue(text: string, key: string, value: string): string {
-  const line = parseConfig(text).position(key)?.line;
+function withValue(file: ParsedText, key: string, value: string): string {
+  const { text, keys } = file;
+  const line = keys.position(key)?.line;
   if (line !== undefined) {
     const replaced = lineAt(text, line).replace(/(:[ \t]*).*?(?=[ \t]*\r?$)/s, (_, colon) => colon + value);
     return text
@@ -109,19 +111,22 @@ function withValue(text: string, key: string, value: string): string {
   }
   // The map has the line `uid: 5` as the key `uidgid.config.uid.5`.
   const [, kind, id] = /^uidgid\.config\.([ug]id)\.(\d+)$/.exec(key) ?? [];
-  if (kind !== undefined) return inserted(text, "uidgid", [`${kind}: ${id}`]);
-  return inserted(text, sectionOf(key), [`${keyName(key)}: ${value}`]);
+  if (kind !== undefined) return inserted(file, "uidgid", [`${kind}: ${id}`]);
+  return inserted(file, sectionOf(key), [`${keyName(key)}: ${value}`]);
 }
 
 /** Adds lines at the end of the section whose keys have this prefix, and adds that section if it is missing. */
-function inserted(text: string, prefix: string, lines: readonly string[]): string {
+function inserted(file: ParsedText, prefix: string, lines: readonly string[]): string {
+  const { text, sections } = file;
   if (prefix === "") {
-    const lastNonEmptyLine = text.split(/\r?\n/).findLastIndex((line) => line !== "") + 1;
+    const lastNonEmptyLine =
+      text.split(/\r?\n/).findLastIndex((line) => line !== "" && line !== "\ufeff") + 1;
     return spliced(text, lastNonEmptyLine + 1, 0, lines);
   }
-  const section = parseText(text).sections.findLast((one) => one.prefix === prefix);
+  const section = sections.findLast((one) => one.prefix === prefix);
   if (section !== undefined) {
-    const indented = lines.map((line) => indentWithin(text, section) + line);
+    const indent = indentWithin(text, section);
+    const indented = lines.map((line) => indent + line);
     return spliced(text, section.end, 0, indented);
   }
   const naming = NAMING_KEYS.get(sectionOf(prefix));
@@ -129,5 +134,5 @@ function inserted(text: string, prefix: string, lines: readonly string[]): strin
   if (/\.\d+$/.test(path)) throw new ConfigEditError("invalid", `The configuration has no section ${path}.`);
   const content = naming === undefined ? lines : [`${naming}: ${keyName(prefix)}`, ...lines];
   const indented = content.map((line) => indentStep(text) + line);
-  return inserted(text, sectionOf(path), [`${keyName(path)} {`, ...indented, "}"]);
+  return inserted(file, sectionOf(path), [`${keyName(path)} {`, ...indented, "}"]);
 }

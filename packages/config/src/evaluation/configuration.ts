@@ -123,13 +123,18 @@ export interface Configuration {
    */
   readonly unusedKeyWarnings: readonly string[];
   /**
+   * Messages about values that are accepted, but not read as they seem, such as `secauth: On`, which means "off". The
+   * daemon logs them as errors at startup and at each reload, and continues; C Corosync does not give these messages.
+   */
+  readonly valueErrors: readonly string[];
+  /**
    * Warnings about settings that put the cluster at risk. The daemon logs them at startup and at each reload; C
    * Corosync does not give these warnings.
    */
   readonly riskWarnings: readonly string[];
   /**
-   * Warnings about outdated settings in the `totem` section. The daemon logs them in this order, under the subsystem
-   * MAIN.
+   * Warnings about outdated settings in the `totem` section, and about byte order marks. The daemon logs them in this
+   * order, under the subsystem MAIN.
    */
   readonly warnings: readonly string[];
 }

@@ -1,3 +1,4 @@
+import type { KeyFlaw } from "@corosync/crypto/internal";
 import type { IpAddress } from "./addresses/ip-address.ts";
 
 /** One address of a network interface of this machine. */
@@ -13,9 +14,10 @@ export interface InterfaceAddress {
   readonly hostName: string | null;
 }
 
-/** The result of reading a key file: its length, or the system's message for the failure. */
+/** The result of reading a key file: its length and any flaw of the key, or the system's message for the failure. */
 export type KeyFileResult =
-  { readonly lengthBytes: number } | { readonly failed: "open" | "read"; readonly reason: string };
+  | { readonly lengthBytes: number; readonly flaw?: KeyFlaw | null }
+  | { readonly failed: "open" | "read"; readonly reason: string };
 
 /** Why a log file cannot be opened: the system's message and the error number. */
 export interface LogFileFailure {

@@ -3,9 +3,12 @@ import { invariantViolated } from "@corosync/support";
 import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { ConfigError } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
+import { byteOrderMarkWarnings } from "../warnings/byte-order-marks.ts";
 import { ineffectiveSettingWarnings } from "../warnings/ineffective-settings.ts";
+import { misreadValueMessages } from "../warnings/misread-values.ts";
 import { riskySettings } from "../warnings/risky-settings.ts";
 import { unusedKeys, unusedKeyWarnings } from "../warnings/unused-keys.ts";
+import { weakKey } from "../warnings/weak-key.ts";
 import { findBindAddress } from "./addresses/bind-address.ts";
 import type { IpAddress } from "./addresses/ip-address.ts";
 import type { Configuration, ConfiguredMember, LinkSettings, MulticastSettings } from "./configuration.ts";
@@ -74,7 +77,7 @@ export function evaluate(
     const stateDirectory = readStateDirectory(map, environment);
     checkStateDirectory(stateDirectory, environment);
     const reading = readTotem(map, environment, stateDirectory, allowUnresolved);
-    warnings = totemWarnings(reading.draft.warnings).map(({ text }) => text);
+    warnings = readingWarnings(reading.draft);
     validateTotem(reading.draft, reading.totem);
     const system = readSystem(map, environment, testOnly);
     return { configuration: assembleConfiguration(reading, logging, system, warnings), error: null };
@@ -82,6 +85,11 @@ export function evaluate(
     if (!(error instanceof ConfigError)) throw error;
     return { configuration: null, error, logging, warnings };
   }
+}
+
+/** Returns the warnings that `corosync -t` prints too. */
+export function readingWarnings({ map, warnings }: TotemDraft): readonly string[] {
+  return [...byteOrderMarkWarnings(map), ...totemWarnings(warnings).map(({ text }) => text)];
 }
 
 /** Puts the results of an evaluation's parts together. */
@@ -120,7 +128,10 @@ export function assembleConfiguration(
     services: map.services,
     cmap: map,
     unusedKeyWarnings: [...unusedKeyWarnings(unusedKeys(map)), ...ineffectiveSettingWarnings(map)],
-    riskWarnings: riskySettings(map).map(({ text, reason }) => `${text}. ${reason}`),
+    valueErrors: misreadValueMessages(map),
+    riskWarnings: [...weakKey(draft, crypto), ...riskySettings(map)].map(
+      ({ text, reason }) => `${text}. ${reason}`,
+    ),
     warnings,
   };
 }

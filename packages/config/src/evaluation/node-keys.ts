@@ -11,6 +11,13 @@ export interface NodeKey {
   readonly name: string;
 }
 
+/** A `ringX_addr` key with its value. */
+export interface RingAddress {
+  readonly key: string;
+  readonly linkNumber: number;
+  readonly address: string;
+}
+
 const RING_ADDRESS = /^ring(?<link>[0-9]+)_addr$/;
 
 /** The keys of all nodes in the order of cmap, in which node 10 comes before node 2 (spec config 1.5). */
@@ -43,10 +50,7 @@ export function isRingAddress(name: string): boolean {
 }
 
 /** The addresses of one node: `ringX_addr` with X in decimal, in the order of cmap. */
-export function* ringAddresses(
-  map: ReadonlyConfigMap,
-  position: number,
-): Generator<{ readonly key: string; readonly linkNumber: number; readonly address: string }> {
+export function* ringAddresses(map: ReadonlyConfigMap, position: number): Generator<RingAddress> {
   const prefix = nodeKey(position, "");
   for (const key of map.keysUnder(prefix)) {
     const { link } = RING_ADDRESS.exec(key.slice(prefix.length))?.groups ?? {};

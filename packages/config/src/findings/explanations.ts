@@ -75,7 +75,11 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
     mark: "end",
     reason: `A line must be at most ${MAX_LINE_BYTES} bytes long, even if it is a comment.`,
   },
-  "nul-byte": { mark: "line", reason: "A text file must not contain NUL bytes. The file may be corrupt." },
+  "nul-byte": {
+    mark: "line",
+    reason:
+      "Windows PowerShell writes UTF-16 by default. A file that is not in UTF-16 may have been damaged, for example by a crash.",
+  },
   "invalid-line": {
     mark: "line",
     reason: 'Expected "key: value", "section {", "}" or a comment that begins with #.',

@@ -7,7 +7,9 @@ import { evaluate } from "../evaluation/evaluate.ts";
 import { readTotem } from "../evaluation/totem/read-totem.ts";
 import { totemWarnings } from "../evaluation/totem/totem-warnings.ts";
 import type { ConfigurationFiles, SkippedFile } from "../parser/parse-configuration.ts";
+import { byteOrderMarks } from "../warnings/byte-order-marks.ts";
 import { notableSettings, riskySettings } from "../warnings/risky-settings.ts";
+import { weakKey } from "../warnings/weak-key.ts";
 import { wrongHostName } from "../warnings/wrong-host-name.ts";
 import { type ErrorContext, EXPLANATIONS, UNREADABLE_FILE } from "./explanations.ts";
 import { type Finding, NO_LINE, type Severity, type StartFault } from "./finding.ts";
@@ -17,7 +19,7 @@ import { type Mark, markedPart } from "./marked-part.ts";
 import { SourceLines } from "./source-lines.ts";
 
 /** The maximum number of findings for one file. */
-const MAX_FINDINGS = 100;
+export const MAX_FINDINGS = 100;
 
 type Location = Pick<Finding, "file" | "line" | "column" | "length" | "source">;
 
@@ -34,11 +36,13 @@ export function findAll(
   environment: ConfigEnvironment,
   startFaults: readonly StartFault[] = [],
 ): readonly Finding[] {
-  const checker = new Checker(files, environment);
-  const errors = [
-    ...syntaxErrors.map((error) => checker.explain(checker.context(error, map))),
-    ...checker.evaluate(map, syntaxErrors),
-  ];
+  const lastShown = syntaxErrors[MAX_FINDINGS - 1];
+  const checker = new Checker(files, environment, lastShown?.details.position);
+  const errors = syntaxErrors
+    .slice(0, MAX_FINDINGS)
+    .map((error) => checker.explain(checker.context(error, map)));
+  if (lastShown !== undefined) return errors.map((finding) => checker.redact(finding));
+  errors.push(...checker.evaluate(map, syntaxErrors));
   const atStartup = startFaults.map(({ position, ...fault }) => ({
     ...fault,
     ...checker.locate(position, "value"),
@@ -50,9 +54,13 @@ export function findAll(
       ...checker.locate(position ?? map.position(lint.key), mark),
     }))
     // An error on the same line already explains the `#`.
-    .filter(({ reason, line }) => reason !== COMMENT_HINT || !errorLines.has(line));
+    .filter(({ reason, line }) => reason !== COMMENT_HINT || !errorLines.has(line))
+    .take(MAX_FINDINGS);
+  const marks = byteOrderMarks(map).map(
+    (mark): Finding => ({ severity: "warning", ...mark, ...NO_LINE, key: null, suggestion: null }),
+  );
   const skipped = (files.skipped ?? []).map(skippedFileFinding);
-  const findings = [...errors, ...atStartup, ...skipped, ...lints];
+  const findings = [...errors, ...atStartup, ...marks, ...skipped, ...lints];
   return findings.slice(0, MAX_FINDINGS).map((finding) => checker.redact(finding));
 }
 
@@ -91,10 +99,11 @@ class Checker {
   readonly #files: ConfigurationFiles;
   readonly #environment: ConfigEnvironment;
 
-  constructor(files: ConfigurationFiles, environment: ConfigEnvironment) {
+  /** @param last the position after which no line has a finding */
+  constructor(files: ConfigurationFiles, environment: ConfigEnvironment, last?: FilePosition) {
     this.#files = files;
     this.#environment = environment;
-    this.#lines = new SourceLines(files);
+    this.#lines = new SourceLines(files, last);
   }
 
   /** Evaluation stops at the first error, so it is repeated, each time with the last error taken out of the map. */
@@ -153,7 +162,7 @@ class Checker {
     const reasons = [
       typeof reason === "string" ? reason : reason(context),
       withoutComment === null ? null : COMMENT_HINT,
-      invisibleCharacterHint(source),
+      code === "nul-byte" ? null : invisibleCharacterHint(source),
     ];
     return {
       severity: "error",
@@ -187,10 +196,15 @@ class Checker {
 
   #warnings(map: ConfigMap, { cmap, system }: Configuration): readonly Finding[] {
     // A configuration has only the texts of these warnings. Reading totem again gives their keys too.
-    const { draft } = readTotem(map.copy(), this.#environment, system.stateDirectory);
+    const { draft, crypto } = readTotem(map.copy(), this.#environment, system.stateDirectory);
     const reason = "Since Corosync 3, the nodelist replaces bindnetaddr, member sections and totem.nodeid.";
     const outdated = totemWarnings(draft.warnings).map((warning) => ({ ...warning, reason }));
-    const warnings = [...outdated, ...riskySettings(cmap), ...wrongHostName(map, this.#environment)];
+    const warnings = [
+      ...outdated,
+      ...weakKey(draft, crypto),
+      ...riskySettings(cmap),
+      ...wrongHostName(map, this.#environment),
+    ];
     const finding = (severity: Severity, warning: Pick<Finding, "key" | "text" | "reason">): Finding => ({
       severity,
       ...this.locate(positionOf(map, warning.key), "line"),

@@ -1,18 +1,11 @@
-/** Characters that are invisible or look blank, other than space and tab. */
-const INVISIBLE = /[^\P{Z} ]|\p{Cf}/u;
-const CHARACTER_NAMES: ReadonlyMap<number, string> = new Map([
-  [0xa0, "a no-break space"],
-  [0x200b, "a zero-width space"],
-  [0xfeff, "a byte order mark"],
-]);
+import { invisibleCharacter } from "@corosync/support";
 
-/** Points out an invisible character in a line, or returns null. */
+/** Says what to do about an invisible character in a line, or returns null. */
 export function invisibleCharacterHint(line: string): string | null {
-  const code = INVISIBLE.exec(line)?.[0].codePointAt(0);
-  if (code === undefined) return null;
-  const name = CHARACTER_NAMES.get(code) ?? "an invisible character";
-  const number = code.toString(16).toUpperCase().padStart(4, "0");
-  return `The line contains ${name} (U+${number}), which is not treated as whitespace. Retype the line.`;
+  const character = invisibleCharacter(line.replace(/\r$/, ""));
+  return (
+    character && `Only spaces and tabs count as white space, and the line has ${character}. Retype the line.`
+  );
 }
 
 /** If a value contains what looks like a trailing comment, returns the part before it, and otherwise null. */

@@ -15,10 +15,9 @@ import { ConfigMap, type ReadonlyConfigMap } from "../config-map.ts";
 import { nodeKeys, nodePositions } from "../evaluation/node-keys.ts";
 import { readTotemTimers } from "../evaluation/totem/totem-timers.ts";
 import { type IneffectiveSetting, ineffectiveSettings } from "../warnings/ineffective-settings.ts";
+import { misreadValues } from "../warnings/misread-values.ts";
 import { type KnownUnusedKey, unusedKeys } from "../warnings/unused-keys.ts";
-import { beforeComment, COMMENT_HINT } from "./line-hints.ts";
 import type { Mark } from "./marked-part.ts";
-import { meantChoice } from "./meant-value.ts";
 import { nearest } from "./nearest.ts";
 
 /** A warning or note about a key that the C daemon silently ignores. */
@@ -33,38 +32,27 @@ export interface KeyLint {
   readonly suggestion: string | null;
 }
 
-/** Keys that take a fixed set of values, which neither the parser nor evaluation checks. */
-const UNCHECKED_CHOICES = new Set([
-  "totem.secauth",
-  "totem.clear_node_high_bit",
-  "totem.block_unlisted_ips",
-  "totem.trust_port_unreachable",
-  "totem.cancel_token_hold_on_retransmit",
-  "totem.interface.broadcast",
-  "system.accept_remote_config",
-]);
-
 /** Keys of a link for which 0 selects the default. */
 const LINK_KEY_WITHOUT_ZERO = /^totem\.interface\.knet_(link_priority|ping_\w+|pong_count)$/;
 
-/** Reports keys that are unknown, have no effect, or have a value that is not read as it seems, and missing heuristics. */
-export function lintKeys(map: ReadonlyConfigMap): readonly KeyLint[] {
+/**
+ * Reports keys that are unknown, have no effect, or have a value that is not read as it seems, and missing heuristics.
+ * The search for suggestions is costly, so it is made only for the lints that the caller takes.
+ */
+export function* lintKeys(map: ReadonlyConfigMap): Generator<KeyLint, void, undefined> {
   // Unknown keys are handled below, where they get a suggestion.
-  const unused = unusedKeys(map).filter((one) => one.kind !== "unknown");
-  const lints = [...unused.map(unusedKey), ...ineffectiveSettings(map).map(ineffectiveSetting)];
+  for (const unused of unusedKeys(map)) if (unused.kind !== "unknown") yield unusedKey(unused);
+  yield* ineffectiveSettings(map).map(ineffectiveSetting);
   for (const key of map.keys()) {
     if (map.position(key) === undefined) continue;
     const path = filePath(key);
     const entry = catalogueKey(path);
-    const lint =
-      entry === undefined
-        ? unknownKey(key, path)
-        : (ignoredChoice(map, key, entry) ?? replacedZero(map, key, entry));
-    if (lint !== null) lints.push(lint);
-    const value = beforeComment(map.string(key) ?? "");
-    if (value !== null) lints.push(commentInValue(key, value));
+    const lint = entry === undefined ? unknownKey(key, path) : replacedZero(map, key, entry);
+    if (lint !== null) yield lint;
+    for (const { subject, problem, reason, suggestion } of misreadValues(map, key))
+      yield { severity: "warning", key, mark: "value", text: `${subject} ${problem}`, reason, suggestion };
   }
-  return [...lints, ...missingHeuristics(map)];
+  yield* missingHeuristics(map);
 }
 
 function missingHeuristics(map: ReadonlyConfigMap): readonly KeyLint[] {
@@ -76,11 +64,6 @@ function missingHeuristics(map: ReadonlyConfigMap): readonly KeyLint[] {
   const reason =
     "The device cannot tell which of two nodes is healthy. See heuristics in corosync-qdevice(8).";
   return [{ severity: "note", key, mark: "line", text, reason, suggestion: null }];
-}
-
-function commentInValue(key: string, value: string): KeyLint {
-  const text = `the value of ${key} includes the text after #`;
-  return { severity: "warning", key, mark: "value", text, reason: COMMENT_HINT, suggestion: value };
 }
 
 function unusedKey({ key, kind, meaning }: KnownUnusedKey): KeyLint {
@@ -112,25 +95,6 @@ function unknownKey(key: string, path: string): KeyLint | null {
     return { severity, key, mark: "key", text: `unknown key ${key}`, reason: stored, suggestion: meant };
   const reason = meant === null ? stored : `${stored} Did you mean the section ${meant}?`;
   return { severity, key, mark: "key", text: `unknown section in ${key}`, reason, suggestion: null };
-}
-
-/** Reports an invalid value for which C silently uses the default. */
-function ignoredChoice(
-  map: ReadonlyConfigMap,
-  key: string,
-  { choices, fallback, path }: CatalogueKey,
-): KeyLint | null {
-  const value = map.string(key);
-  if (!UNCHECKED_CHOICES.has(path) || choices === undefined) return null;
-  if (value === undefined || choices.includes(value)) return null;
-  return {
-    severity: "warning",
-    key,
-    mark: "value",
-    text: `${key} must be one of ${choices.join(", ")}, but is "${value}"`,
-    reason: `The default is used instead: ${fallback ?? "none"}.`,
-    suggestion: meantChoice(value, choices),
-  };
 }
 
 /** Reports a 0 that looks like "lowest" or "off", but has the same effect as the default. */

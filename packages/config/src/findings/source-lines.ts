@@ -1,11 +1,10 @@
 import type { FilePosition } from "../config-error.ts";
 import { HIDDEN } from "../misplaced-key.ts";
+import { displayText } from "../parser/byte-text.ts";
 import type { FileContent } from "../parser/file-outline.ts";
 import { cutLines, MAX_LINE_BYTES } from "../parser/grammar.ts";
 import type { ConfigurationFiles } from "../parser/parse-configuration.ts";
 import { secretPieces, withoutSecret } from "./secret-lines.ts";
-
-const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** The minimum length of a secret that is hidden in messages about other lines. A shorter one could match by chance. */
 const LONG_PIECE_CHARACTERS = 8;
@@ -13,11 +12,14 @@ const LONG_PIECE_CHARACTERS = 8;
 /** The original lines of the files for display, with encryption keys hidden. */
 export class SourceLines {
   readonly #files: readonly FileContent[];
-  readonly #lines = new Map<string, readonly Uint8Array[]>();
+  readonly #lines = new Map<string, readonly string[]>();
+  readonly #last: FilePosition | undefined;
 
   #secrets: readonly string[] | null = null;
 
-  constructor(files: ConfigurationFiles) {
+  /** @param last the last line that is needed of its file. By default, all lines are needed. */
+  constructor(files: ConfigurationFiles, last?: FilePosition) {
+    this.#last = last;
     this.#files = [files.main, ...files.uidgid];
   }
 
@@ -39,11 +41,9 @@ export class SourceLines {
    */
   #secretsBeforeBraces(): readonly string[] {
     const pieces = new Set<string>();
-    for (const { content } of this.#files) {
-      for (const bytes of cutLines(content)) {
-        const text = decodeLine(bytes);
-        if (!text.includes("{")) continue;
-        for (const piece of secretPieces(text)) pieces.add(piece);
+    for (const file of this.#files) {
+      for (const line of this.#linesOf(file)) {
+        if (line.includes("{")) for (const piece of secretPieces(decodeLine(line))) pieces.add(piece);
       }
     }
     return [...pieces].filter((piece) => piece.length >= LONG_PIECE_CHARACTERS);
@@ -53,16 +53,19 @@ export class SourceLines {
     if (position === undefined) return "";
     let lines = this.#lines.get(position.file);
     if (lines === undefined) {
-      const content = this.#files.find(({ path }) => path === position.file)?.content;
-      lines = content === undefined ? [] : [...cutLines(content)];
+      const file = this.#files.find(({ path }) => path === position.file);
+      lines = file === undefined ? [] : [...this.#linesOf(file)];
       this.#lines.set(position.file, lines);
     }
-    const bytes = lines[position.line - 1] ?? new Uint8Array(0);
-    return decodeLine(bytes);
+    return decodeLine(lines[position.line - 1] ?? "");
+  }
+
+  #linesOf({ path, content }: FileContent): Iterable<string> {
+    return cutLines(content).take(path === this.#last?.file ? this.#last.line : Number.POSITIVE_INFINITY);
   }
 }
 
 /** Of a line that is too long, the first byte beyond the limit is kept, so that a finding can point at it. */
-function decodeLine(bytes: Uint8Array): string {
-  return utf8.decode(bytes.subarray(0, MAX_LINE_BYTES + 1));
+function decodeLine(line: string): string {
+  return displayText(line.slice(0, MAX_LINE_BYTES + 1));
 }

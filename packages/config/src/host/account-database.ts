@@ -2,9 +2,9 @@ import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { promisify } from "node:util";
 import { strerror } from "@corosync/support";
-import { ConfigError, LineError } from "../config-error.ts";
+import { LineError } from "../config-error.ts";
 import type { AccountLookup } from "../parser/accounts.ts";
-import { type ConfigurationFiles, parseConfiguration } from "../parser/parse-configuration.ts";
+import { type ConfigurationFiles, parseWithErrors } from "../parser/parse-configuration.ts";
 
 type Database = "passwd" | "group";
 /** An id, null for an unknown name, or why the lookup has failed. */
@@ -21,32 +21,27 @@ const NOT_A_NAME = /^\s*(-|\+?[0-9]*$)/;
 /**
  * Looks up in advance the users and groups that the files name, in the host's name service. Node has no getpwnam, so
  * getent(1) asks, which also keeps a slow directory from blocking this process.
- * @param skipsErrors whether the caller's parser continues after an error
+ * @param maxErrors the number of errors at which the caller's parser stops
  * @returns a promise only if there are names. If a lookup has failed, asking for that name throws a LineError.
  */
 export function hostAccounts(
   files: ConfigurationFiles,
-  { skipsErrors = false } = {},
+  { maxErrors = 1 } = {},
 ): AccountLookup | Promise<AccountLookup> {
-  const names = namesInFiles(files, skipsErrors);
+  const names = namesInFiles(files, maxErrors);
   return names.passwd.size + names.group.size === 0 ? accountLookup(() => null) : lookUp(names);
 }
 
 /** Parses the files only to collect the names that the parser asks for. */
-function namesInFiles(files: ConfigurationFiles, skipsErrors: boolean): Names {
+function namesInFiles(files: ConfigurationFiles, maxErrors: number): Names {
   const names: Names = { passwd: new Set(), group: new Set() };
   const collector = accountLookup((database, name) => {
     names[database].add(name);
     // Any id lets the parser continue.
     return 0;
   });
-  const ignoreError = () => {};
-  try {
-    parseConfiguration(files, collector, skipsErrors ? ignoreError : undefined);
-  } catch (error) {
-    // The caller's parser reports it, unless an unknown name comes first.
-    if (!(error instanceof ConfigError)) throw error;
-  }
+  // The caller's parser reports the errors.
+  parseWithErrors(files, collector, maxErrors);
   return names;
 }
 

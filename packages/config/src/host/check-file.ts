@@ -1,11 +1,11 @@
 import { checkArgument, checkOptions, FUNCTION, type OptionSchemas, STRING } from "@corosync/support";
 import { ConfigError } from "../config-error.ts";
-import type { ReadonlyConfigMap } from "../config-map.ts";
+import { ConfigMap, type ReadonlyConfigMap } from "../config-map.ts";
 import type { Configuration } from "../evaluation/configuration.ts";
 import { evaluate } from "../evaluation/evaluate.ts";
-import { findAll, unreadableFileFinding } from "../findings/find-all.ts";
+import { findAll, MAX_FINDINGS, unreadableFileFinding } from "../findings/find-all.ts";
 import type { Finding, StartFault } from "../findings/finding.ts";
-import { parseConfiguration } from "../parser/parse-configuration.ts";
+import { parseWithErrors } from "../parser/parse-configuration.ts";
 import { hostAccounts } from "./account-database.ts";
 import { readConfigurationFiles } from "./configuration-files.ts";
 import { libqbWarnings } from "./libqb.ts";
@@ -53,9 +53,12 @@ export async function checkFile(path: string, options: CheckFileOptions = {}): P
   checkOptions(options, CHECK_OPTIONS);
   try {
     const files = readConfigurationFiles(path, options.content);
-    const errors: ConfigError[] = [];
-    const accounts = options.accounts ?? (await hostAccounts(files, { skipsErrors: true }));
-    const map = parseConfiguration(files, accounts, (error) => errors.push(error));
+    const accounts = options.accounts ?? (await hostAccounts(files, { maxErrors: MAX_FINDINGS }));
+    const { map, errors } = parseWithErrors(files, accounts, MAX_FINDINGS);
+    if (map === null) {
+      const noKeys = new ConfigMap();
+      return findAll(files, noKeys, errors, await environmentFor(noKeys, options));
+    }
     const environment = await environmentFor(map, options);
     const { configuration } = evaluate(map.copy(), environment);
     const validConfiguration = errors.length === 0 ? configuration : null;

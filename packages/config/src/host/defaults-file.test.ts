@@ -30,6 +30,14 @@ describe("checkDefaultsFiles", () => {
     expect(await check(text)).toEqual({ asked: [["-c", "/etc/other.conf", "-f"]], reported: [] });
   });
 
+  it.each([
+    ["\ufeffCOROSYNC_OPTIONS=-f\n", "the line contains a byte order mark (U+FEFF)"],
+    ["# a\u00a0b\r\nCOROSYNC_OPTIONS=-f\u00a0\r\n", "the line contains a no-break space (U+00A0)"],
+    [[..."COROSYNC_OPTIONS=-f\n"].join("\0"), "contains a NUL byte"],
+  ])("names what is hidden in %j", async (content, text) => {
+    expect((await check(content)).reported).toMatchObject([{ text }]);
+  });
+
   it("reports unknown variables, invalid options and timeouts, with their lines", async () => {
     const text = "OPTIONS=x\n COROSYNC_OPTION=-f\r\nCOROSYNC_OPTIONS=-x\nCOROSYNC_INIT_TIMEOUT=soon\n";
     expect((await check(text)).reported).toMatchObject([

@@ -1,6 +1,6 @@
 /// <reference path="./ini.d.ts" />
 import { readFile } from "node:fs/promises";
-import { strerror } from "@corosync/support";
+import { invisibleCharacter, strerror, UTF16_HINT } from "@corosync/support";
 import { parse } from "ini";
 import { type Finding, NO_LINE } from "../findings/finding.ts";
 import { nearest } from "../findings/nearest.ts";
@@ -50,13 +50,26 @@ function checkDefaults(
   text: string,
   optionFault: (args: readonly string[]) => string | null,
 ): readonly Finding[] {
-  const findings: Finding[] = [];
+  if (text.includes("\0"))
+    return [fileFinding(path, { text: "contains a NUL byte", reason: `${UTF16_HINT}.` })];
+  const findings = invisibleCharacterFindings(path, text);
   for (const [name, value] of Object.entries(parse(text))) {
     if (typeof value !== "string") continue;
     const fault = variableFault(name, value, optionFault);
     if (fault !== null) findings.push(variableFinding(path, text, name, fault));
   }
   return findings;
+}
+
+/** The parser of this check takes such characters for white space, but systemd and the shell do not. */
+function invisibleCharacterFindings(path: string, text: string): Finding[] {
+  return text.split(/\r?\n/).flatMap((source, index) => {
+    const character = /^[ \t]*#/.test(source) ? null : invisibleCharacter(source);
+    if (character === null) return [];
+    const reason = "A service manager does not treat this character as white space. Retype the line.";
+    const finding = fileFinding(path, { text: `the line contains ${character}`, reason });
+    return { ...finding, line: index + 1, column: 1, length: source.length, source };
+  });
 }
 
 interface Fault {

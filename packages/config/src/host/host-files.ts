@@ -1,6 +1,6 @@
 import { accessSync, closeSync, constants, lstatSync, openSync, readlinkSync, statSync } from "node:fs";
 import { dirname, isAbsolute, resolve } from "node:path";
-import { MAX_AUTHKEY_BYTES } from "@corosync/crypto/internal";
+import { keyFlaw, MAX_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { errorNumber, strerror } from "@corosync/support";
 import type { ConfigEnvironment, KeyFileResult, LogFileFailure } from "../evaluation/environment.ts";
 import { readUpTo } from "./authkey-file.ts";
@@ -15,7 +15,7 @@ export const hostFiles: Pick<ConfigEnvironment, "readKeyFile" | "checkLogFile" |
       return { failed: "open", reason: strerror(error) };
     }
     try {
-      return { lengthBytes: countBytes(descriptor) };
+      return examineKey(descriptor);
     } catch (error) {
       return { failed: "read", reason: strerror(error) };
     } finally {
@@ -59,11 +59,12 @@ function checkAppendable(path: string): void {
   } else accessSync(`${dirname(path)}/.`, constants.W_OK);
 }
 
-/** Only the length of the key is needed here. Code that uses the key reads the file again. */
-function countBytes(descriptor: number): number {
+/** The key is not kept. Code that uses the key reads the file again. */
+function examineKey(descriptor: number): KeyFileResult {
   const content = new Uint8Array(MAX_AUTHKEY_BYTES);
   try {
-    return readUpTo(descriptor, content);
+    const lengthBytes = readUpTo(descriptor, content);
+    return { lengthBytes, flaw: keyFlaw(content.subarray(0, lengthBytes)) };
   } finally {
     content.fill(0);
   }

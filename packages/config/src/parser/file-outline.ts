@@ -41,19 +41,24 @@ export function fileOutline(file: FileContent): FileOutline {
 }
 
 /**
- * Returns the keys as text, under their paths in the file, up to the first syntax error. The parser reports that. If the
+ * Returns `totem.transport` and a key of the nodelist, up to the first syntax error. The parser reports that. If the
  * error comes after the beginning of a nodelist, that list only seems to be empty.
  */
 function scan({ path, content }: FileContent): { keys: ReadonlyConfigMap; brokeOffInNodelist: boolean } {
   const keys = new ConfigMap();
   let hasNodelist = false;
+  let hasNodeKey = false;
   const collector: SectionReader<null> = {
     topLevel: null,
     enter: (section) => {
       hasNodelist ||= section === "nodelist";
       return null;
     },
-    item: (key, value) => keys.set(key, rawString(value)),
+    item: (key, value) => {
+      const isFirstOfNodelist = !hasNodeKey && key.startsWith("nodelist.");
+      hasNodeKey ||= isFirstOfNodelist;
+      if (isFirstOfNodelist || key === "totem.transport") keys.set(key, rawString(value));
+    },
     leave: () => {},
   };
   try {

@@ -68,7 +68,11 @@ describe("readSections", () => {
     { text: "a {\n} b\n", line: 2, reason: "A closing brace has other text on its line" },
     { text: " {\n}\n", line: 1, reason: "The section needs a name" },
     { text: "\n\nword\n", line: 3, reason: "The line needs a colon or a brace" },
-    { text: "a: \0\n", line: 1, reason: "Line contains a NUL byte" },
+    {
+      text: "a: \0\n",
+      line: 1,
+      reason: "Line contains a NUL byte. The file was probably saved as UTF-16. Save it as UTF-8",
+    },
     { text: `ok: 1\n${"x".repeat(511)}`, line: 2, reason: "The line is longer than 510 bytes" },
     {
       text: `${"s".repeat(200)} {\n${"k".repeat(60)}: v\n}\n`,

@@ -1,6 +1,7 @@
+import { UTF16_HINT } from "@corosync/support";
 import { ConfigError, type FilePosition, LineError } from "../config-error.ts";
 import { MAX_KEY_CHARACTERS } from "../config-map.ts";
-import { byteText, displayText } from "./byte-text.ts";
+import { displayText } from "./byte-text.ts";
 
 const TOP_LEVEL_PATH = "";
 const BEFORE_FIRST_LINE = 0;
@@ -10,7 +11,8 @@ const BEFORE_FIRST_LINE = 0;
  */
 export const MAX_LINE_BYTES = 510;
 const NEWLINE = 0x0a;
-const CARRIAGE_RETURN = 0x0d;
+/** U+FEFF in UTF-8, with one character for each byte. */
+const BYTE_ORDER_MARK = "\xef\xbb\xbf";
 
 /**
  * The callbacks that `readSections` calls for the sections and keys of a file. Every method may throw a `LineError`.
@@ -68,22 +70,22 @@ export function readSections<S>(
 ): void {
   let line = BEFORE_FIRST_LINE;
   const sections = new OpenSections(reader);
-  const attempt = (step: () => void): void => {
+  const attempt = (text: string, step: () => void): void => {
     const section = sections.innermost.path;
     try {
       step();
     } catch (error) {
       if (!(error instanceof LineError)) throw error;
-      const fault = parserError(file, line, section, error);
+      const fault = parserError({ file, line }, section, text, error);
       if (tolerate === undefined) throw fault;
       tolerate(fault);
     }
   };
-  for (const bytes of cutLines(content)) {
+  for (const text of cutLines(content)) {
     line++;
-    attempt(() => sections.readLine(lineText(bytes), { file, line }));
+    attempt(text, () => sections.readLine(checkedLine(text), { file, line }));
   }
-  attempt(() => sections.end());
+  attempt("", () => sections.end());
 }
 
 /** The sections that are open at the current line. The content of a section that failed to open is skipped. */
@@ -198,33 +200,45 @@ function isBlank(character: string | undefined): boolean {
   return character === " " || character === "\t";
 }
 
-function parserError(file: string, line: number, section: string, error: LineError): ConfigError {
+function parserError(position: FilePosition, section: string, line: string, error: LineError): ConfigError {
   const { code, message, details } = error;
-  const prefix = `parser error: ${file}:${line}: `;
-  const decoded = { ...details, section: displayText(section), position: { file, line } };
+  const prefix = `parser error: ${position.file}:${position.line}: `;
+  const decoded = { ...details, section: displayText(section), position };
   if (details.key !== undefined) decoded.key = displayText(details.key);
   if (details.value !== undefined) decoded.value = displayText(details.value);
-  return new ConfigError("file", code, displayText(message), decoded, prefix);
+  const source = code === "nul-byte" ? "" : displayText(withoutCarriageReturn(line).slice(0, MAX_LINE_BYTES));
+  // A long line may have been cut in the middle of a character.
+  const whole = line.length > MAX_LINE_BYTES ? source.replace(/\ufffd$/, "") : source;
+  return new ConfigError("file", code, displayText(message), decoded, prefix, whole);
 }
 
-/** Splits a file into lines, without their newlines. */
-export function* cutLines(content: Uint8Array): Generator<Uint8Array> {
-  for (let start = 0; start < content.length;) {
-    const newline = content.indexOf(NEWLINE, start);
-    const end = newline === -1 ? content.length : newline;
-    yield content.subarray(start, end);
+/** Whether a file begins with the byte order mark of UTF-8. */
+export function hasByteOrderMark(content: Uint8Array): boolean {
+  return Buffer.from(content.subarray(0, BYTE_ORDER_MARK.length)).toString("latin1") === BYTE_ORDER_MARK;
+}
+
+/** Yields the lines of a file with one character for each byte, without newlines and without a byte order mark. */
+export function* cutLines(content: Uint8Array): Generator<string, void, undefined> {
+  const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
+  for (let start = hasByteOrderMark(content) ? BYTE_ORDER_MARK.length : 0; start < bytes.length;) {
+    const newline = bytes.indexOf(NEWLINE, start);
+    const end = newline === -1 ? bytes.length : newline;
+    yield bytes.toString("latin1", start, end);
     start = end + 1;
   }
 }
 
 /**
- * The text of a line, without a carriage return at its end.
- * @throws LineError for a line of more than 510 bytes and for one with a NUL byte
+ * Returns a line without a carriage return at its end.
+ * @throws LineError for a line with a NUL byte, and for one of more than 510 bytes
  */
-function lineText(line: Uint8Array): string {
+function checkedLine(line: string): string {
+  if (line.includes("\0")) throw new LineError("nul-byte", `Line contains a NUL byte. ${UTF16_HINT}`);
   if (line.length > MAX_LINE_BYTES)
     throw new LineError("line-too-long", `The line is longer than ${MAX_LINE_BYTES} bytes`);
-  const text = byteText(line.at(-1) === CARRIAGE_RETURN ? line.subarray(0, -1) : line);
-  if (text.includes("\0")) throw new LineError("nul-byte", "Line contains a NUL byte");
-  return text;
+  return withoutCarriageReturn(line);
+}
+
+function withoutCarriageReturn(line: string): string {
+  return line.endsWith("\r") ? line.slice(0, -1) : line;
 }

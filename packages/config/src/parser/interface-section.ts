@@ -23,7 +23,7 @@ const INTERFACE_TEXTS: ReadonlySet<string> = new Set([
 export class InterfaceSection {
   #linkNumber: number | null = null;
   #ringNumber = 0;
-  readonly #values = new Map<string, { value: IcmapValue; position: FilePosition }>();
+  readonly #values: { name: string; value: IcmapValue; position: FilePosition }[] = [];
   readonly #members: { address: string; position: FilePosition }[] = [];
   readonly #usesRingNumbers: boolean;
 
@@ -43,7 +43,7 @@ export class InterfaceSection {
     if (type !== "str" && type !== "u64") {
       const value = parseInteger(path, text, type, maximum);
       if (name === "linknumber") this.#linkNumber = value;
-      else this.#values.set(name, { value: numberValue(type, value), position });
+      else this.#values.push({ name, value: numberValue(type, value), position });
       return true;
     }
     if (this.#usesRingNumbers && name === "ringnumber" && /^[0-9]$/.test(text) && Number(text) < MAX_LINKS) {
@@ -51,7 +51,7 @@ export class InterfaceSection {
       return true;
     }
     if (!INTERFACE_TEXTS.has(name)) return false;
-    this.#values.set(name, { value: rawString(text), position });
+    this.#values.push({ name, value: rawString(text), position });
     return true;
   }
 
@@ -72,7 +72,7 @@ export class InterfaceSection {
   /** Stores the collected keys, and returns their prefix. Members are numbered from the last one, as C does. */
   store(map: ConfigMap): string {
     const link = `${SECTION}${this.#linkNumber ?? this.#ringNumber}`;
-    for (const [name, { value, position }] of this.#values) map.store(`${link}.${name}`, value, position);
+    for (const { name, value, position } of this.#values) map.store(`${link}.${name}`, value, position);
     this.#members.toReversed().forEach(({ address, position }, index) => {
       map.set(`${link}.member.${index}`, rawString(address), position);
     });

@@ -23,8 +23,15 @@ export function parseConfig(text: string): ReadonlyConfigMap {
   return parseText(text).keys;
 }
 
+/** The text of a corosync.conf, with its keys and the lines of its sections. */
+export interface ParsedText {
+  readonly text: string;
+  readonly keys: ReadonlyConfigMap;
+  readonly sections: readonly Section[];
+}
+
 /** Like `parseConfig`, but also returns where the sections are. */
-export function parseText(text: string): { keys: ConfigMap; sections: readonly Section[] } {
+export function parseText(text: string): ParsedText {
   checkArgument("text", text, STRING);
   const main = { path: "corosync.conf", content: new TextEncoder().encode(text) };
   const keys = new ConfigMap();
@@ -32,5 +39,5 @@ export function parseText(text: string): { keys: ConfigMap; sections: readonly S
   readSections(main.path, main.content, reader, (error) => {
     if (error.code !== "unknown-account") throw error;
   });
-  return { keys, sections: reader.sections };
+  return { text, keys, sections: reader.sections };
 }

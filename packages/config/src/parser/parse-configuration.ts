@@ -2,7 +2,7 @@ import { type ConfigError, type FilePosition, LineError } from "../config-error.
 import { ConfigMap } from "../config-map.ts";
 import { type AccountLookup, storeAccount } from "./accounts.ts";
 import { type FileContent, fileOutline } from "./file-outline.ts";
-import { readSections, type SectionReader } from "./grammar.ts";
+import { hasByteOrderMark, readSections, type SectionReader } from "./grammar.ts";
 import { MainFileReader } from "./main-file.ts";
 
 /** An entry of `uidgid.d` that is not a file or cannot be read, and why. */
@@ -36,7 +36,30 @@ export function parseConfiguration(
   for (const { path, content } of files.uidgid) {
     readSections(path, content, new UidgidFileReader(map, accounts), tolerate);
   }
+  for (const { path, content } of [files.main, ...files.uidgid])
+    if (hasByteOrderMark(content)) map.addMarkedFile(path);
   return map;
+}
+
+/**
+ * Like `parseConfiguration`, but skips the lines that have errors, and stops when it has found `maxErrors`.
+ * @returns the errors, and the keys of the other lines. The map is null if the parser has stopped.
+ */
+export function parseWithErrors(
+  files: ConfigurationFiles,
+  accounts: AccountLookup,
+  maxErrors: number,
+): { readonly map: ConfigMap | null; readonly errors: readonly ConfigError[] } {
+  const errors: ConfigError[] = [];
+  try {
+    const map = parseConfiguration(files, accounts, (error) => {
+      if (errors.push(error) === maxErrors) throw error;
+    });
+    return { map, errors };
+  } catch (error) {
+    if (error !== errors.at(-1)) throw error;
+    return { map: null, errors };
+  }
 }
 
 /** Reads a file of `uidgid.d` (spec config 1.9). */

@@ -2,12 +2,11 @@ import { ConfigError } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import type { Configuration } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
-import { assembleConfiguration } from "../evaluation/evaluate.ts";
+import { assembleConfiguration, readingWarnings } from "../evaluation/evaluate.ts";
 import { type LogSettings, readLogging } from "../evaluation/logging.ts";
 import { readCrypto } from "../evaluation/totem/crypto-settings.ts";
 import { rereadRing } from "../evaluation/totem/read-totem.ts";
 import { validateTotem } from "../evaluation/totem/totem-validation.ts";
-import { totemWarnings } from "../evaluation/totem/totem-warnings.ts";
 
 /** The step at which a reload failed; the C daemon's log tells them apart (spec config 8). */
 export type ReloadStage = "interfaces" | "crypto" | "validation";
@@ -41,7 +40,7 @@ export function evaluateReload(
     stage = "validation";
     validateTotem(draft, totem);
     const { logging, error } = logSettings(map, environment, running);
-    const warnings = totemWarnings(draft.warnings).map(({ text }) => text);
+    const warnings = readingWarnings(draft);
     return {
       configuration: assembleConfiguration({ draft, crypto, totem }, logging, running.system, warnings),
       loggingError: error,

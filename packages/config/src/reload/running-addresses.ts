@@ -50,6 +50,7 @@ export function addressChanges(
 ): { readonly changes: readonly string[]; readonly nodeIds: ReadonlySet<number> } {
   const changes: string[] = [];
   const nodeIds = new Set<number>();
+  const currentById = new Map(current.map((member) => [member.nodeId, member]));
   for (const link of next.links) {
     const before = running.links.find(({ linkNumber }) => linkNumber === link.linkNumber);
     if (before === undefined) continue;
@@ -59,10 +60,11 @@ export function addressChanges(
         `Link ${linkNumber} keeps its knet_transport, although the file sets a different transport.`,
       );
     }
+    const listedById = new Map(before.members.map((member) => [member.nodeId, member]));
     for (const { nodeId, hostName, address } of link.members) {
-      const listed = before.members.find((member) => member.nodeId === nodeId);
+      const listed = listedById.get(nodeId);
       if (listed === undefined || (hostName !== null && hostName === listed.hostName)) continue;
-      const addresses = current.find((member) => member.nodeId === nodeId)?.addresses;
+      const addresses = currentById.get(nodeId)?.addresses;
       // With udp and udpu, the ring numbers its only link 0.
       const ringLink = running.transport === "knet" ? linkNumber : 0;
       const inUse = addresses?.[ringLink] ?? null;

@@ -27,6 +27,7 @@ type Problem = Pick<IneffectiveSetting, "at" | "message" | "reason">;
 export function ineffectiveSettings(map: ReadonlyConfigMap): readonly IneffectiveSetting[] {
   const transport = transportOf(map);
   const repeated = repeatedAddresses(map);
+  const hasNodelist = map.keysUnder("nodelist.node.").some((name) => name.endsWith(".ring0_addr"));
   const settings: IneffectiveSetting[] = [];
   for (const key of map.keys()) {
     const position = map.position(key);
@@ -36,7 +37,7 @@ export function ineffectiveSettings(map: ReadonlyConfigMap): readonly Ineffectiv
       knetProblem(key, transport) ??
       multicastProblem(map, key, transport) ??
       valueProblem(map, key) ??
-      quorumProblem(map, key) ??
+      quorumProblem(map, key, hasNodelist) ??
       overruledProblem(map, key);
     if (problem !== null) settings.push({ key, position, ...problem });
   }
@@ -63,7 +64,7 @@ function replacedValues(map: ReadonlyConfigMap): readonly IneffectiveSetting[] {
     const last = map.position(key);
     if (last === undefined) return [];
     const reason = key.startsWith("totem.interface.")
-      ? "Each interface section needs its own linknumber. A section without linknumber configures link 0."
+      ? "Only the last value for a link is used. Each interface section needs its own linknumber. A section without linknumber configures link 0."
       : "Only the last value of a key is used. Remove one of the two lines.";
     return {
       key,
@@ -132,7 +133,7 @@ function valueProblem(map: ReadonlyConfigMap, key: string): Problem | null {
 }
 
 /** Checks the quorum settings that depend on the presence or absence of another key. */
-function quorumProblem(map: ReadonlyConfigMap, key: string): Problem | null {
+function quorumProblem(map: ReadonlyConfigMap, key: string, hasNodelist: boolean): Problem | null {
   if (!key.startsWith("quorum.") || key === "quorum.provider") return null;
   const without = (name: string, reason: string): Problem => {
     return { at: "key", message: `has no effect without ${name}`, reason };
@@ -157,7 +158,6 @@ function quorumProblem(map: ReadonlyConfigMap, key: string): Problem | null {
       "This key sets how long last_man_standing waits before it lowers the expected votes.",
     );
   }
-  const hasNodelist = map.keysUnder("nodelist.node.").some((name) => name.endsWith(".ring0_addr"));
   if (key === "quorum.votes" && hasNodelist) {
     const reason = "A node's votes come from quorum_votes in its node section, and default to 1.";
     return { at: "key", message: "has no effect with a nodelist", reason };

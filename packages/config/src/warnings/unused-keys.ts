@@ -25,10 +25,11 @@ export type UnusedKey = KnownUnusedKey | (KeyInFile & { readonly kind: "unknown"
 /** The keys of the file that have no effect here, in sections that Corosync knows. */
 export function unusedKeys(map: ReadonlyConfigMap): readonly UnusedKey[] {
   const unused: UnusedKey[] = [];
+  const ofServices = serviceKeys(map);
   for (const key of map.keys()) {
     const position = map.position(key);
     if (position === undefined) continue;
-    if (isOfService(map, key, position)) continue;
+    if (ofServices.has(key)) continue;
     const path = filePath(key);
     const entry = catalogueKey(path);
     const legacy = entry === undefined ? legacyMeaning(path) : null;
@@ -41,13 +42,14 @@ export function unusedKeys(map: ReadonlyConfigMap): readonly UnusedKey[] {
   return unused;
 }
 
-/** Whether a key loads the package of a service, or is for the service itself. */
-function isOfService(map: ReadonlyConfigMap, key: string, { line }: FilePosition): boolean {
-  if (!key.startsWith("service.")) return false;
-  const name = key.slice("service.".length);
-  return map.services.some(
-    ({ position, settings }) => settings.has(name) || (name === "name" && position.line === line),
-  );
+/** Returns the keys that load the package of a service, or are for the service itself. */
+function serviceKeys(map: ReadonlyConfigMap): ReadonlySet<string> {
+  const nameLine = map.position("service.name")?.line;
+  const names = map.services.flatMap(({ position, settings }) => [
+    ...settings.keys(),
+    ...(position.line === nameLine ? ["name"] : []),
+  ]);
+  return new Set(names.map((name) => `service.${name}`));
 }
 
 /** Returns the warnings about unused keys that are logged at startup. */

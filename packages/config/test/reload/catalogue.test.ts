@@ -9,7 +9,7 @@ const environment = environmentOf("g1", ["10.66.0.1", "10.66.1.1"]);
 const BASE = { "totem.cluster_name": "gold", "quorum.provider": "corosync_votequorum" };
 
 /** All settings of a configuration, without the lines that they come from. */
-function effects({ cmap, quorum, warnings, unusedKeyWarnings, ...settings }: Configuration) {
+function effects({ cmap, quorum, warnings, unusedKeyWarnings, valueErrors, ...settings }: Configuration) {
   return settings;
 }
 

@@ -2,9 +2,8 @@ import type { CipherName, HashName } from "@corosync/crypto";
 import { CIPHER_NAMES, HASH_NAMES, MAX_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { stringBytes } from "@corosync/icmap/internal";
 import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
-import type { ConfigMap, ReadonlyConfigMap } from "../../config-map.ts";
+import type { ReadonlyConfigMap } from "../../config-map.ts";
 import { shownValue } from "../../findings/secret-lines.ts";
-import type { ConfigEnvironment } from "../environment.ts";
 import type { TotemDraft } from "./totem-draft.ts";
 import { totemError } from "./totem-errors.ts";
 import { isWithoutNodelist } from "./without-nodelist.ts";
@@ -33,10 +32,8 @@ export interface CryptoSettings {
  * one is reported now, but it is not kept.
  * @throws ConfigError of step "totem"
  */
-export function readCrypto(
-  { map, environment, withoutNodelist, warnings }: TotemDraft,
-  stateDirectory: string,
-): CryptoSettings {
+export function readCrypto(draft: TotemDraft, stateDirectory: string): CryptoSettings {
+  const { map, withoutNodelist, warnings } = draft;
   const { cipher, hash } = cipherSuite(map);
   const isUnset = (name: string) => map.get(`totem.${name}`) === undefined;
   if (withoutNodelist && isUnset("secauth")) {
@@ -59,7 +56,7 @@ export function readCrypto(
     model: map.string("totem.crypto_model") ?? TOTEM_DEFAULTS.crypto_model,
     cipher,
     hash,
-    keySource: needsKey ? findKey(map, environment, stateDirectory) : { from: "none" },
+    keySource: needsKey ? findKey(draft, stateDirectory) : { from: "none" },
   };
 }
 
@@ -78,7 +75,8 @@ export function cipherSuite(map: ReadonlyConfigMap): {
   return { secauth, cipher, hash };
 }
 
-function findKey(map: ConfigMap, environment: ConfigEnvironment, stateDirectory: string): KeySource {
+function findKey(draft: TotemDraft, stateDirectory: string): KeySource {
+  const { map, environment } = draft;
   const configured = map.string("totem.keyfile");
   const inline = inlineKey(map);
   if (configured === undefined && inline !== null) {
@@ -106,6 +104,7 @@ function findKey(map: ConfigMap, environment: ConfigEnvironment, stateDirectory:
     const bits = found.lengthBytes * 8;
     throw unusable(`The key in ${path} has ${bits} bits, but needs at least ${MIN_AUTHKEY_BYTES * 8}.`);
   }
+  draft.keyFileFlaw = found.flaw ?? null;
   return { from: "file", path };
 }
 

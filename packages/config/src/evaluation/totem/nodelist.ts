@@ -3,7 +3,7 @@ import type { ConfigError } from "../../config-error.ts";
 import type { ReadonlyConfigMap } from "../../config-map.ts";
 import { automaticNodeId } from "../addresses/automatic-node-id.ts";
 import { isHostName, resolveAddress } from "../addresses/name-resolution.ts";
-import { nodePositions, ringAddresses } from "../node-keys.ts";
+import { nodePositions, type RingAddress, ringAddresses } from "../node-keys.ts";
 import { type Link, type LinkMember, MAX_MEMBERS, NO_NODE_ID, type TotemDraft } from "./totem-draft.ts";
 import { totemError } from "./totem-errors.ts";
 
@@ -20,7 +20,13 @@ export function readNodelist(draft: TotemDraft, localPosition: number | null): v
   if (localPosition !== null) readLocalNodeId(draft, localPosition);
   // The nodelist replaces what member sections have listed.
   for (const link of draft.links) link.members = [];
-  for (const position of nodePositions(draft.map)) readNode(draft, position, position === localPosition);
+  // The addresses are listed first. Reading a node can add its id to the map, which then has to sort its keys again.
+  const nodes = nodePositions(draft.map).map((position) => ({
+    position,
+    addresses: [...ringAddresses(draft.map, position)],
+  }));
+  for (const { position, addresses } of nodes)
+    readNode(draft, position, addresses, position === localPosition);
   if (localPosition !== null) readLocalAddresses(draft, localPosition);
 }
 
@@ -43,12 +49,17 @@ function readLocalNodeId(draft: TotemDraft, position: number): void {
   draft.nodeId = nodeId;
 }
 
-function readNode(draft: TotemDraft, position: number, isLocal: boolean): void {
+function readNode(
+  draft: TotemDraft,
+  position: number,
+  addresses: readonly RingAddress[],
+  isLocal: boolean,
+): void {
   const { map, transport, ipVersion, environment } = draft;
   // Only a node with a configured id may change its address: an id derived from the address would change with it.
   const hasOwnId = configuredNodeId(map, position) !== NO_NODE_ID;
   const mayMove = hasOwnId && !isLocal && transport !== "udp";
-  for (const { key, linkNumber, address } of ringAddresses(map, position)) {
+  for (const { key, linkNumber, address } of addresses) {
     const link = draft.link(linkNumber);
     const nodeId = memberNodeId(draft, position, address);
     const isNamed = mayMove && isHostName(address);

@@ -1,3 +1,4 @@
+import type { KeyFlaw } from "@corosync/crypto/internal";
 import { LINK_DEFAULTS, MAX_LINKS, TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { PARSE_ERROR_PREFIX } from "../../config-error.ts";
 import type { ConfigMap, ReadonlyConfigMap } from "../../config-map.ts";
@@ -20,6 +21,8 @@ export class TotemDraft {
   broadcast = false;
   /** The kinds of warnings found. Each is reported once when reading is done. */
   readonly warnings = new Set<WarningKind>();
+  /** What is wrong with the key in the key file, if that file is used. */
+  keyFileFlaw: KeyFlaw | null = null;
 
   constructor(
     readonly map: ConfigMap,

@@ -7,6 +7,7 @@ import {
   invalidChoice,
 } from "../../config-error.ts";
 import { type ReadonlyConfigMap, valueText } from "../../config-map.ts";
+import { valueFlaw } from "../../hidden-character.ts";
 import { localNodeCandidates } from "../addresses/local-node.ts";
 import { nodePositions, ringKeys } from "../node-keys.ts";
 import { isMulticastAddress } from "./interface-links.ts";
@@ -29,8 +30,7 @@ export function validateTotem(draft: TotemDraft, totem: TotemTimers): void {
   if (firstLink === undefined)
     throw validationError("no-links", "No link is configured. Give each node a ring0_addr");
   if (!withoutNodelist && map.number("nodelist.local_node_pos", "u32") === undefined) {
-    const relatedKeys = localNodeCandidates(map).map(({ key }) => key);
-    throw validationError("local-node-not-found", "This host is not in the nodelist", { relatedKeys });
+    throw localNodeNotFound(map);
   }
   for (const link of configuredLinks) validateLink(draft, link);
   if (map.number("totem.version", "u32") !== 2) {
@@ -46,6 +46,14 @@ export function validateTotem(draft: TotemDraft, totem: TotemTimers): void {
   for (const link of configuredLinks) validateFamilies(map, link);
   validateNodeIds(map);
   validateLinkMode(map);
+}
+
+function localNodeNotFound(map: ReadonlyConfigMap): ConfigError {
+  const candidates = localNodeCandidates(map);
+  const flawed = candidates.find(({ text }) => valueFlaw(text) !== null);
+  const cause = flawed === undefined ? "" : `. The value of ${flawed.key} ${valueFlaw(flawed.text)}`;
+  const relatedKeys = candidates.map(({ key }) => key);
+  return validationError("local-node-not-found", `This host is not in the nodelist${cause}`, { relatedKeys });
 }
 
 function validateLinkMode(map: ReadonlyConfigMap): void {
@@ -161,7 +169,8 @@ function validateFamilies(map: ReadonlyConfigMap, { linkNumber, members }: Link)
 function oddLinkKey(map: ReadonlyConfigMap, links: readonly Link[]): string {
   const smallest = links.reduce((a, b) => (b.members.length < a.members.length ? b : a));
   const { linkNumber, members } = smallest;
-  const lacking = nodePositions(map).filter((at) => !members.some(({ position }) => position === at));
+  const onLink = new Set(members.map(({ position }) => position));
+  const lacking = nodePositions(map).filter((position) => !onLink.has(position));
   const adding = [...ringKeys(map, linkNumber), ...map.keysUnder(`totem.interface.${linkNumber}.`)];
   const mostLackIt = lacking.length > members.length;
   const keys = mostLackIt ? adding : map.keysUnder(`nodelist.node.${lacking[0]}.`);
