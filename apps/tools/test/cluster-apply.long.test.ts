@@ -114,6 +114,29 @@ describe("corosync-cluster with a daemon", () => {
     },
   );
 
+  it("logs misread values at the start and at a reload, and distributes no byte order mark", async () => {
+    const logs = mkdtempSync(join(tmpdir(), "corosync-log-"));
+    onTestFinished(() => rmSync(logs, { recursive: true }));
+    const logging = `}\nlogging {\nto_logfile: yes\nlogfile: ${logs}/log\n}\ntotem {`;
+    const { folder, path, cluster, context, read } = await start(
+      `secauth: On\ncrypto_cipher: aes256\ncrypto_hash: sha256\n${logging}`,
+    );
+    const logged = (line: RegExp) => waitFor(() => expect(readFileSync(`${logs}/log`, "utf8")).toMatch(line));
+    await logged(/error +\[MAIN +\] totem\.secauth .* but is "On"/);
+    writeFileSync(path, `\ufeff${read()}`);
+    await cluster.cfg.reload();
+    await logged(/error +\[CFG +\] totem\.secauth .* but is "On"/);
+    await logged(/warning +\[CFG +\] .* begins with a byte order mark/);
+    await rotateKey(FLAGS, context);
+    expect(read()).not.toContain("\ufeff");
+    const next = `\ufeff# next\n${read()}`;
+    writeFileSync(join(folder, "new.conf"), next, "utf16le");
+    await expect(apply(join(folder, "new.conf"), FLAGS, context)).rejects.toThrow("saved as UTF-16");
+    writeFileSync(join(folder, "new.conf"), next);
+    await apply(join(folder, "new.conf"), FLAGS, context);
+    expect(read()).toMatch(/^# next\n/);
+  });
+
   it("edits no file in Latin-1, restores its bytes in a rollback, and takes a converted copy", async () => {
     const { folder, path, cluster, context, read } = await start();
     const text = `# café\n${read()}site {\nname: Zürich\n}\n`;

@@ -244,6 +244,15 @@ describe("corosync-cmapctl values, JSON and tracking", () => {
     },
   );
 
+  it.each([
+    ["c.n str x\u00a0\n", 0, "changes: line 1 contains a no-break space (U+00A0)"],
+    ["\nc.n\tstr\tx\n", 1, "changes: line 2 contains a tab"],
+    [[..."^^c.\r\n"].join("\0"), 1, "changes contains a NUL byte. The file was probably saved as UTF-16"],
+  ])("names what is hidden in the file %j", async (changes, exit, text) => {
+    const result = await run(["-p", "changes"], node, { files: { changes } });
+    expect(result).toMatchObject({ exit, stderr: expect.stringContaining(text) });
+  });
+
   it("fails in JSON when there is no file for -p", async () => {
     expect(await run(["-p", "/none", "--json"], node)).toEqual({
       exit: 1,

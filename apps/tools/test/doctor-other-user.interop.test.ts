@@ -24,7 +24,7 @@ async function startDaemon({ onTestFinished }: TestContext, uid: number, sockets
   const path = join(folder, "corosync.conf");
   writeFileSync(
     path,
-    `totem {\nversion: 2\ncluster_name: one\nsecauth: on\nkey: ${"k".repeat(127)}\n}
+    `totem {\nversion: 2\ncluster_name: one\nsecauth: on\nkey: ${"0123456789abcdef".repeat(8)}\n}
 nodelist {\nnode {\nnodeid: 1\nring0_addr: 127.0.0.1\n}\n}\nlogging {\nto_syslog: no\n}
 system {\nstate_dir: ${folder}\nsched_rr: no\n${sockets === "files" ? `ipc_socket_dir: ${folder}` : ""}\n}\n`,
   );

@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { strerror } from "@corosync/support";
+import { strerror, UTF16_HINT } from "@corosync/support";
 import { type ChangeContext, type ChangeFlags, runChange } from "./change-command.ts";
 import { ChangeError } from "./change-error.ts";
 
@@ -16,6 +16,7 @@ async function readText(path: string): Promise<string> {
   const bytes = await readFile(path).catch((cause: unknown) => {
     throw new ChangeError("invalid", `Cannot read ${path}: ${strerror(cause)}.`, { cause });
   });
+  if (bytes.includes(0)) throw new ChangeError("invalid", `${path} contains a NUL byte. ${UTF16_HINT}.`);
   const text = bytes.toString();
   if (!bytes.equals(Buffer.from(text)))
     throw new ChangeError("invalid", `${path} is not encoded in UTF-8. Convert the file to UTF-8.`);

@@ -128,7 +128,8 @@ class Change {
     this.#firstDigest ??= state.stamp.digest;
     if (state.ring === 0) return "another change is in progress, or the membership keeps changing";
     if (!options.isWholeFile) await checkEditable(state);
-    const edited = options.edit(state.text);
+    // C Corosync and earlier releases refuse a file that begins with a byte order mark.
+    const edited = options.edit(state.text).replace(/^\ufeff/, "");
     const least = BigInt(state.highestVersion) + 1n;
     const given = parseText(edited).u64("totem.config_version") ?? 0n;
     const text = keepHighestNodeId(state.text, given < least ? withConfigVersion(edited, least) : edited);

@@ -14,7 +14,7 @@ import { readToken } from "./read-token.ts";
 import { notAcceptedText } from "./remote-config.ts";
 import { checkReplaceable, finishSetup, reportSetup, type SetupResult, undoSetup } from "./setup.ts";
 import { type Subcommand, usageFailure } from "./subcommand.ts";
-import { parseToken, type Token } from "./token.ts";
+import { parseToken, type Token, tokenFault } from "./token.ts";
 
 const MAX_NODE_ID = 0xffff_ffff;
 const MEMBER_TIMEOUT_MS = 15_000;
@@ -49,10 +49,7 @@ export const join: Subcommand = (command, streams) =>
           "No invitation token was given. Run the command on a terminal, or pass the token on standard input or with --token-file.",
         );
       const token = parseToken(text);
-      if (token === null)
-        throw usageFailure(
-          "The invitation token is not valid. Check that the whole token was copied, without a line break.",
-        );
+      if (token === null) throw usageFailure(tokenFault(text));
       streams.waitFor("the cluster");
       const result = await withHostLock(() => joinCluster(host, token, node, { force: values.force }));
       await reportSetup(result, values, streams);

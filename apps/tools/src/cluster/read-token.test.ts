@@ -1,6 +1,10 @@
 import { PassThrough, Readable } from "node:stream";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { readToken } from "./read-token.ts";
+import { formatToken, parseToken, tokenFault } from "./token.ts";
+
+const TOKEN = "192.0.2.1-5405-00112233445566778899aabbccddeeff";
 
 /** Types keys at a terminal. `events` has the changes of the terminal's mode, and all that is shown. */
 function typed(keys: string) {
@@ -39,4 +43,32 @@ it.each(["secret\n", "\n\nsecret\nmore", "\ufeffsecret\r\n"])(
 it.each(["x", "\n"])("stops reading an endless input of %j", async (character) => {
   const endless = new Readable({ read: () => void endless.push(character.repeat(100)) });
   expect(await readToken(endless, new PassThrough())).toMatch(/^x*$/);
+});
+
+it("ignores white space anywhere in a token from a pipe that stays open", async () => {
+  const blank = fc.constantFrom("\n", "\r\n", "\n\n  ", " ", "\t", "\u00a0", "\u200b", "\ufeff");
+  await fc.assert(
+    fc.asyncProperty(fc.array(fc.tuple(fc.nat(TOKEN.length - 1), blank)), async (insertions) => {
+      const characters = [...TOKEN];
+      for (const [index, text] of insertions) characters[index] = text + characters[index];
+      const input = new PassThrough();
+      input.write(`${characters.join("")}\nmore`);
+      expect(formatToken(parseToken(await readToken(input, new PassThrough()))!)).toBe(TOKEN);
+    }),
+  );
+});
+
+it("reads the rest of a wrapped token from a terminal, until an empty line", async () => {
+  const start = TOKEN.slice(0, 30);
+  expect(await typed(`${start}\r${TOKEN.slice(30)}\r`).token).toBe(TOKEN);
+  expect(await typed(`${start}\r\r`).token).toBe(start);
+});
+
+it.each([
+  [Buffer.from(`\ufeff${TOKEN}\r\n`, "utf16le"), "UTF-16"],
+  [Buffer.from(`"${TOKEN}"\n`), "in quotes"],
+  [Buffer.from(`${TOKEN.slice(0, -1)}\n`), "the whole token"],
+])("says why a token is not valid: %#", async (bytes, cause) => {
+  const text = await readToken(new PassThrough().end(bytes), new PassThrough());
+  expect([parseToken(text), tokenFault(text)]).toEqual([null, expect.stringContaining(cause)]);
 });

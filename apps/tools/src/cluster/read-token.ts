@@ -1,12 +1,13 @@
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { ToolFailure } from "../tool-failure.ts";
+import { compact, isPartOfToken } from "./token.ts";
 
 const MAX_CHARACTERS = 1024;
 
 /**
- * Returns the first line of an input that is not blank, or "" if there is none. On a terminal, asks for the token and
- * does not echo it.
+ * Returns the first line of an input that is not blank, or "" if there is none. If that line is only the beginning of a
+ * token, the following lines are appended. On a terminal, asks for the token and does not echo it.
  * @param prompts where the question is written
  * @throws ToolFailure if the user presses Ctrl-C or Ctrl-D at the question
  */
@@ -14,7 +15,7 @@ export function readToken(
   input: Readable & { readonly isTTY?: boolean },
   prompts: Writable,
 ): Promise<string> {
-  return input.isTTY ? askForToken(input, prompts) : firstLine(input);
+  return input.isTTY ? askForToken(input, prompts) : pipedToken(input);
 }
 
 async function askForToken(input: Readable, prompts: Writable): Promise<string> {
@@ -22,7 +23,13 @@ async function askForToken(input: Readable, prompts: Writable): Promise<string> 
   const terminal = createInterface({ input, terminal: true, historySize: 0 });
   prompts.write("Paste the invitation token (it is not shown), and press Enter: ");
   try {
-    for await (const line of terminal) if (line.trim() !== "") return line;
+    let text = "";
+    for await (const line of terminal) {
+      text += compact(line);
+      if (text === "") continue;
+      if (line === "" || !isPartOfToken(text)) return text;
+      prompts.write("\nThe token is not complete yet. Paste the rest, or press Enter to give up: ");
+    }
     throw new ToolFailure("Nothing was changed, because no token was entered.", "CS_ERR_INTERRUPT");
   } finally {
     terminal.close();
@@ -30,11 +37,19 @@ async function askForToken(input: Readable, prompts: Writable): Promise<string> 
   }
 }
 
-async function firstLine(input: Readable): Promise<string> {
+/** A pipe may stay open after the token, so reading stops at the end of the token's last line. */
+async function pipedToken(input: Readable): Promise<string> {
   let text = "";
+  let characters = 0;
   for await (const chunk of input.setEncoding("utf8")) {
-    text += chunk;
-    if (text.trimStart().includes("\n") || text.length > MAX_CHARACTERS) break;
+    for (const character of chunk) {
+      if (++characters > MAX_CHARACTERS) return text;
+      if (character !== "\n") text += character;
+      else {
+        text = compact(text);
+        if (text !== "" && !isPartOfToken(text)) return text;
+      }
+    }
   }
-  return text.trimStart().split("\n", 1)[0]!;
+  return compact(text);
 }

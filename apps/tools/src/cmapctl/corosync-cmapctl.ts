@@ -1,5 +1,5 @@
 import { type Cluster, type CmapClient, CsError, type CsErrorName } from "@corosync/client";
-import { getopt, strerror } from "@corosync/support";
+import { getopt, strerror, UTF16_HINT } from "@corosync/support";
 import { attempt, cannotConnect } from "../daemon-call.ts";
 import { jsonLine, SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
 import { type Action, type CmapctlCommand, readCommand, SYNTAX, USAGE } from "./options.ts";
@@ -183,7 +183,9 @@ class Cmapctl {
       this.io.stderr(`${failure.message}\n`);
       return;
     }
-    for (const { key, type, value } of settingsIn(content)) {
+    if (content.includes(0)) throw invalid(`${path} contains a NUL byte. ${UTF16_HINT}.`);
+    for (const { key, type, value, warning } of settingsIn(content)) {
+      if (warning !== null) this.io.stderr(`${path}: ${warning}.\n`);
       if (key.startsWith("^^")) await this.#deletePrefix(key.slice(2));
       else if (key.startsWith("^")) await this.#tryDelete(key.slice(1));
       else if (type === undefined || value === undefined)

@@ -11,16 +11,8 @@ it.each([
   ["a.b str hello world  again\n", [["a.b", "str", "hello"]]],
   ["  \ta.b str   x", [["a.b", "str", "x"]]],
   ["a.b str caf\xe9\n", [["a.b", "str", "caf\xe9"]]],
-  ["a.b str x\r\n", [["a.b", "str", "x\r"]]],
   ["a.b str x\ty\n", [["a.b", "str", "x\ty"]]],
   ["a.b\tstr\tx\n", [["a.b\tstr\tx", undefined, undefined]]],
-  [
-    "a.b str a\0b c\na.c u8 1\n",
-    [
-      ["a.b", "str", "a"],
-      ["a.c", "u8", "1"],
-    ],
-  ],
   ["a.b str #x\n #a.c str y\n\n \t\n", [["a.b", "str", "#x"]]],
   [
     "^a.b\n^^a.\n",
@@ -32,3 +24,9 @@ it.each([
 ])("reads %j as C does", (text, settings) => {
   expect(read(text)).toEqual(settings);
 });
+
+it.each([
+  "a.b str x\r\n\r\n^a.c\r\n",
+  "\xef\xbb\xbf# note\na.b str x \t\n^a.c\t",
+  "\xef\xbb\xbfa.b str x\n^a.c",
+])("reads %j like a clean file", (text) => expect(read(text)).toEqual(read("a.b str x\n^a.c\n")));

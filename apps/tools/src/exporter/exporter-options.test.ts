@@ -47,6 +47,12 @@ describe("the exporter's command line", () => {
     });
     expect(() => read(args.slice(0, 3))).toThrow("192.0.2.1:443 is reachable from other machines");
     expect(() => read(args.slice(0, 7))).toThrow("must be given together");
+    file("token", "\ufeffcorrect horse battery\u00a0\r\n");
+    expect(read(args)).toMatchObject({ remote: { token: "correct horse battery" } });
+    file("token", "correct horse\r\nbattery");
+    expect(() => read(args)).toThrow("the token contains a carriage return");
+    file("token", [..."correct horse battery"].join("\0"));
+    expect(() => read(args)).toThrow("saved as UTF-16");
     file("token", "short\n");
     expect(() => read(args)).toThrow(
       `${secrets["--token-file"]}: the token must have at least 16 characters`,

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import type { Command } from "@commander-js/extra-typings";
+import { invisibleCharacter, savedText } from "@corosync/support";
 import { isLoopback } from "./access.ts";
 import type { RemoteAccess } from "./corosync-exporter.ts";
 
@@ -58,10 +59,22 @@ export function readExporterOptions(command: Command, args: readonly string[]): 
   }
   if (cert === undefined || key === undefined || tokenFile === undefined)
     throw new Error("--tls-cert, --tls-key and --token-file must be given together");
-  const token = readFileSync(tokenFile, "utf8").trim();
+  const token = readText(tokenFile).trim();
+  const character = invisibleCharacter(token);
+  if (character !== null)
+    throw new Error(`${tokenFile}: the token contains ${character}. Remove that character`);
   if (token.length < TOKEN_MIN_LENGTH)
     throw new Error(
       `${tokenFile}: the token must have at least ${TOKEN_MIN_LENGTH} characters, but has ${token.length}`,
     );
-  return { host, port, page, remote: { cert: readFileSync(cert), key: readFileSync(key), token } };
+  return {
+    host,
+    port,
+    page,
+    remote: { cert: Buffer.from(readText(cert)), key: Buffer.from(readText(key)), token },
+  };
+}
+
+function readText(path: string): string {
+  return savedText(path, readFileSync(path));
 }

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { Option, Command as Parser } from "@commander-js/extra-typings";
-import { shellWord } from "@corosync/support";
+import { savedText, shellWord } from "@corosync/support";
 import type { Fault } from "../faults/fault.ts";
 import { parseSchedule } from "../faults/schedule-file.ts";
 import { PROFILE_OPTIONS, PROFILES, type Profile, type ProfileName } from "../profile.ts";
@@ -108,7 +108,7 @@ function readSchedule(source: string, nodes: number, durationMs: number): Fault[
   if (/^\s*[[{]/.test(source)) return parseSchedule(source, "--schedule", nodes, durationMs);
   let text: string;
   try {
-    text = readFileSync(source, "utf8");
+    text = savedText("the file", readFileSync(source));
   } catch (error) {
     throw new Error(`--schedule: ${source} cannot be read: ${(error as Error).message}`, { cause: error });
   }
