@@ -167,6 +167,14 @@ describe("a value that is misread", () => {
     expect(configuration?.valueErrors).toEqual([]);
   });
 
+  it("is reported in each of several service sections", async () => {
+    const text = `${CLEAN}service {\nname: "a"\nqueue: x\u00a0\n}\nservice {\nname: b\nqueue: y\n}\n`;
+    for (const report of [(await start(text)).log, await explained(text)]) {
+      expect(report).toMatch(/service\.name .*is in quotes/);
+      expect(report).toMatch(/service\.queue .*contains a no-break space/);
+    }
+  });
+
   it("quotes are named if they keep this host from finding its node", async () => {
     expect((await start(CLEAN.replace("n1", '"n1"'))).log).toContain("nodelist.node.0.name is in quotes");
   });

@@ -38,6 +38,7 @@ describe("a dump is refused", () => {
     ["Line 3 of the dump is not valid: ttlMs must be", LINES.with(2, '{"key":"a","value":"\'","ttlMs":-1}')],
     ["Line 3 of the dump is not valid: Invalid input", LINES.with(2, entryLine("a", "[[5]]"))],
     ["Line 3 of the dump is not valid", LINES.with(2, '{"key":"a",')],
+    ["contains a no-break space", LINES.with(2, entryLine("a").replace(",", ",\u00a0"))],
     ["Line 2 of the dump is longer than 32.0 MiB", [DUMP_START, ...Array(33).fill(Buffer.alloc(2 ** 20))]],
   ])("with the message: %s", async (message, source) => {
     await expect(keysOf(source)).rejects.toThrow(message);

@@ -15,7 +15,7 @@ import { ConfigMap, type ReadonlyConfigMap } from "../config-map.ts";
 import { nodeKeys, nodePositions } from "../evaluation/node-keys.ts";
 import { readTotemTimers } from "../evaluation/totem/totem-timers.ts";
 import { type IneffectiveSetting, ineffectiveSettings } from "../warnings/ineffective-settings.ts";
-import { misreadValues } from "../warnings/misread-values.ts";
+import { misreadServiceValues, misreadValues } from "../warnings/misread-values.ts";
 import { type KnownUnusedKey, unusedKeys } from "../warnings/unused-keys.ts";
 import type { Mark } from "./marked-part.ts";
 import { nearest } from "./nearest.ts";
@@ -52,6 +52,16 @@ export function* lintKeys(map: ReadonlyConfigMap): Generator<KeyLint, void, unde
     for (const { subject, problem, reason, suggestion } of misreadValues(map, key))
       yield { severity: "warning", key, mark: "value", text: `${subject} ${problem}`, reason, suggestion };
   }
+  for (const { key, position, subject, problem, reason } of misreadServiceValues(map))
+    yield {
+      severity: "warning",
+      key,
+      position,
+      mark: "line",
+      text: `${subject} ${problem}`,
+      reason,
+      suggestion: null,
+    };
   yield* missingHeuristics(map);
 }
 

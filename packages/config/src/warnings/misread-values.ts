@@ -3,6 +3,7 @@
 // they are reported, and neither corrected nor refused.
 import { isInQuotes } from "@corosync/support";
 import { catalogueKey, filePath } from "../catalogue/key-catalogue.ts";
+import type { FilePosition } from "../config-error.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { cipherSuite } from "../evaluation/totem/crypto-settings.ts";
 import { beforeComment, COMMENT_HINT } from "../findings/line-hints.ts";
@@ -37,6 +38,8 @@ export interface MisreadValue {
   readonly suggestion: string | null;
 }
 
+type LocatedValue = MisreadValue & { readonly key: string; readonly position: FilePosition };
+
 /** Returns the ways in which the value of a key is misread. Only the values of a few public keys are quoted. */
 export function misreadValues(map: ReadonlyConfigMap, key: string): readonly MisreadValue[] {
   const value = map.string(key);
@@ -45,16 +48,29 @@ export function misreadValues(map: ReadonlyConfigMap, key: string): readonly Mis
   return found.filter((one) => one !== null);
 }
 
+/**
+ * Returns the misread values of `service` sections that the map does not have, because a later section sets the same
+ * key. The position is that of the section's name.
+ */
+export function* misreadServiceValues(map: ReadonlyConfigMap): Generator<LocatedValue> {
+  for (const { name, settings, position } of map.services) {
+    for (const [setting, value] of new Map(settings).set("name", name)) {
+      const key = `service.${setting}`;
+      if (map.string(key) !== value) for (const one of strayText(key, value)) yield { ...one, key, position };
+    }
+  }
+}
+
 /** Returns the messages about misread values that the daemon logs, at its start and after each reload. */
 export function misreadValueMessages(map: ReadonlyConfigMap): readonly string[] {
-  const messages = map.keys().flatMap((key) => {
+  const ofKeys = map.keys().flatMap((key) => {
     const position = map.position(key);
-    if (position === undefined) return [];
-    return misreadValues(map, key).map(
-      ({ subject, problem, reason }) =>
-        `${subject.replace(/^the/, "The")} (${position.file}:${position.line}) ${problem}. ${reason}`,
-    );
+    return position === undefined ? [] : misreadValues(map, key).map((one) => ({ ...one, position }));
   });
+  const messages = [...ofKeys, ...misreadServiceValues(map)].map(
+    ({ subject, position, problem, reason }) =>
+      `${subject.replace(/^the/, "The")} (${position.file}:${position.line}) ${problem}. ${reason}`,
+  );
   if (messages.length <= LOGGED_MAX) return messages;
   const more = `${messages.length - LOGGED_MAX} more values are misread. Run "corosync -t --explain" to see them.`;
   return [...messages.slice(0, LOGGED_MAX), more];

@@ -4,7 +4,7 @@
  */
 import { isUtf8 } from "node:buffer";
 import { FORMATS, unreadableFormat } from "@corosync/codec/internal";
-import { checkArgument, STRING, STRING_OR_BYTES } from "@corosync/support";
+import { checkArgument, invisibleCharacter, STRING, STRING_OR_BYTES } from "@corosync/support";
 import { LineTooLongError, readLines } from "@corosync/support/system";
 import * as v from "valibot";
 import { inMib } from "../store/store-limits.ts";
@@ -101,7 +101,9 @@ function parseEntry(line: string, number: number): DumpEntry | SyntaxError {
     return [key, restoredText(key, value), ttlMs];
   } catch (cause) {
     const problem = `Line ${number} of the dump is not valid: ${(cause as Error).message}`;
-    return refusal(problem, "Correct or remove the line.", { cause });
+    const character = cause instanceof SyntaxError ? invisibleCharacter(line) : null;
+    const hint = character === null ? "" : `The line contains ${character}. `;
+    return refusal(problem, `${hint}Correct or remove the line.`, { cause });
   }
 }
 
