@@ -22,10 +22,11 @@ function move(): string[] {
 }
 
 describe("moveToRootCgroup", () => {
-  it("writes the pid to tasks with cgroup v1, if that limits real-time scheduling", () => {
-    for (const path of ["cpu/cpu.rt_runtime_us", "cpu/tasks", "cgroup.procs"]) create(path);
+  it("moves all threads through cgroup.procs with cgroup v1, if that limits real-time scheduling", () => {
+    for (const path of ["cpu/cpu.rt_runtime_us", "cpu/tasks", "cpu/cgroup.procs", "cgroup.procs"])
+      create(path);
     expect(move()).toEqual(["debug Entering the root cgroup (v1)"]);
-    expect(readFileSync(join(mountPoint, "cpu/tasks"), "latin1")).toBe("77\n");
+    expect(readFileSync(join(mountPoint, "cpu/cgroup.procs"), "latin1")).toBe("77\n");
     expect(readFileSync(join(mountPoint, "cgroup.procs"), "latin1")).toBe("");
   });
 
@@ -41,8 +42,8 @@ describe("moveToRootCgroup", () => {
 
   it("logs the reason when it fails", () => {
     create("cpu/cpu.rt_runtime_us");
-    mkdirSync(join(mountPoint, "cpu/tasks"));
-    const path = join(mountPoint, "cpu/tasks");
+    mkdirSync(join(mountPoint, "cpu/cgroup.procs"));
+    const path = join(mountPoint, "cpu/cgroup.procs");
     expect(move()[1]).toBe(`warning Cannot enter the root cgroup through ${path}: Is a directory`);
   });
 });

@@ -85,10 +85,13 @@ function niceValue({ realtimeScheduling, priority }: Scheduling): number | null 
 /** Where every distribution mounts the hierarchy. */
 const MOUNT_POINT = "/sys/fs/cgroup";
 
-/** For each cgroup version, the file that shows it is mounted and the file that the pid is written to. */
+/**
+ * For each cgroup version, the file that shows it is mounted and the file that the pid is written to.
+ * In version 1, the file `tasks` would move only the main thread.
+ */
 const HIERARCHIES = [
-  { version: "v1", mark: "cpu/cpu.rt_runtime_us", tasks: "cpu/tasks" },
-  { version: "v2", mark: "cgroup.procs", tasks: "cgroup.procs" },
+  { version: "v1", mark: "cpu/cpu.rt_runtime_us", processes: "cpu/cgroup.procs" },
+  { version: "v2", mark: "cgroup.procs", processes: "cgroup.procs" },
 ] as const;
 
 /**
@@ -103,7 +106,7 @@ export function moveToRootCgroup(log: SubsystemLog, pid = process.pid, mountPoin
     return;
   }
   log("debug", `Entering the root cgroup (${found.version})`);
-  const path = join(mountPoint, found.tasks);
+  const path = join(mountPoint, found.processes);
   try {
     writeFileSync(path, `${pid}\n`);
   } catch (error) {
