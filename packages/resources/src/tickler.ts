@@ -1,13 +1,14 @@
 import type { ServiceHost } from "@corosync/service";
+import { strerror } from "@corosync/support";
 import { RESOURCE_DEFAULTS } from "@corosync/support/defaults";
 
 /** An open watchdog device, which resets the machine unless `tickle` is called before each timeout. */
 export interface Watchdog {
   /** Requests a timeout, in seconds. @returns the timeout now in effect, or null if the device does not report it */
   setTimeout(seconds: number): number | null;
-  /** Restarts the watchdog's countdown. */
+  /** Restarts the watchdog's countdown. @throws the system's error */
   tickle(): void;
-  /** Disarms and closes the watchdog, so that the machine keeps running. */
+  /** Disarms and closes the watchdog, so that the machine keeps running. @throws the system's error */
   close(): void;
 }
 
@@ -32,6 +33,8 @@ const RELOADING = "config.reload_in_progress";
 const DEVICE_KEY = "resources.watchdog_device";
 const MIN_TIMEOUT_S = 2;
 const MAX_TIMEOUT_S = 120;
+/** The wait after a failed tickle. After the usual half of the timeout, the watchdog would have expired. */
+const RETRY_MS = 250;
 
 /**
  * Tickles the watchdog, as long as all resources are well (spec services-quorum-cmap-cfg 7.2). The timer
@@ -41,6 +44,7 @@ export class Tickler {
   #watchdog: Watchdog | null = null;
   #timeoutS: number = RESOURCE_DEFAULTS.watchdog_timeout;
   #healthy = true;
+  #hasLastTickleFailed = false;
   #cancelTimer: () => void = () => undefined;
   readonly #ends: readonly (() => void)[];
 
@@ -88,7 +92,11 @@ export class Tickler {
       return;
     }
     this.host.log("info", "Disarming the watchdog.");
-    this.#watchdog.close();
+    try {
+      this.#watchdog.close();
+    } catch (error) {
+      this.host.log("alert", `Cannot disarm the watchdog, which may reset this host: ${strerror(error)}`);
+    }
     this.#watchdog = null;
   }
 
@@ -148,13 +156,31 @@ export class Tickler {
 
   #wait(): void {
     this.#cancelTimer();
-    this.#cancelTimer = this.host.setTimer(this.#timeoutS * 500, () => this.#tickle());
+    const delayMs = this.#hasLastTickleFailed ? RETRY_MS : this.#timeoutS * 500;
+    this.#cancelTimer = this.host.setTimer(delayMs, () => this.#tickle());
   }
 
   #tickle(): void {
     if (this.#healthy) {
-      this.#watchdog?.tickle();
+      this.#tickleDevice();
       this.#wait();
     } else this.host.log("alert", "A resource has failed, so the watchdog is left to expire");
+  }
+
+  /** A write can fail for a moment, as while the management controller of an IPMI watchdog restarts. */
+  #tickleDevice(): void {
+    const { log } = this.host;
+    try {
+      this.#watchdog?.tickle();
+      if (this.#hasLastTickleFailed) log("notice", "The watchdog is working again.");
+      this.#hasLastTickleFailed = false;
+    } catch (error) {
+      if (!this.#hasLastTickleFailed)
+        log(
+          "error",
+          `Cannot write to the watchdog: ${strerror(error)}. The write is repeated until it succeeds, or the watchdog resets this host.`,
+        );
+      this.#hasLastTickleFailed = true;
+    }
   }
 }

@@ -9,7 +9,7 @@ let node: TestNode;
 let engine: ServiceEngine;
 /** The actions that the engine has taken on the machine. */
 let deeds: string[];
-let device: "missing" | "refused" | "well" | "untrained";
+let device: "missing" | "refused" | "well" | "untrained" | "failing";
 beforeEach(() => {
   node = new TestNode();
   deeds = [];
@@ -30,9 +30,14 @@ function watchdog(): Watchdog {
       deeds.push(`timeout ${seconds}`);
       return device === "untrained" ? 60 : seconds;
     },
-    tickle: () => deeds.push(`tickle ${node.nowMs}`),
-    close: () => deeds.push("close"),
+    tickle: () => write(`tickle ${node.nowMs}`),
+    close: () => write("close"),
   };
+}
+
+function write(deed: string): void {
+  deeds.push(deed);
+  if (device === "failing") throw new Error("busy");
 }
 
 const start = () => node.start(engine);
@@ -105,6 +110,31 @@ describe("the watchdog (spec services-quorum-cmap-cfg 7.2)", () => {
       ["info Disarming the watchdog."],
       0,
     ]);
+  });
+
+  it("is tickled again soon after a failed write, which is logged once", () => {
+    node.map.setString("resources.watchdog_device", "/dev/w");
+    start();
+    done();
+    node.log.splice(0);
+    device = "failing";
+    node.pass(3250);
+    device = "well";
+    node.pass(3250);
+    expect(done()).toEqual(["tickle 3000", "tickle 3250", "tickle 3500", "tickle 6500"]);
+    expect(node.log).toEqual([
+      expect.stringMatching(/^error Cannot write to the watchdog: busy\. /),
+      "notice The watchdog is working again.",
+    ]);
+  });
+
+  it("does not prevent an orderly shutdown if it cannot be disarmed", async () => {
+    node.map.setString("resources.watchdog_device", "/dev/w");
+    start();
+    device = "failing";
+    await engine.prepareStop!();
+    engine.stop!();
+    expect(node.log.at(-1)).toBe("alert Cannot disarm the watchdog, which may reset this host: busy");
   });
 
   it("is tickled according to its own timeout when that cannot be changed", () => {

@@ -2,11 +2,13 @@ import { spawnSync } from "node:child_process";
 import { pbkdf2 } from "node:crypto";
 import {
   closeSync,
+  constants,
   mkdirSync,
   mkdtempSync,
   openSync,
   read,
   readFileSync,
+  readSync,
   renameSync,
   rmSync,
   symlinkSync,
@@ -148,6 +150,37 @@ describe("FileTarget", () => {
     expect(() => new FileTarget(fifo, report)).toThrow(/ENXIO/);
   });
 
+  it.each(["kept", "replaced"])(
+    "continues when the reader of a pipe has restarted and %s the pipe",
+    async (how) => {
+      const fifo = join(folder, "fifo");
+      const first = newPipe(fifo);
+      const target = new FileTarget(fifo, report, { retryMs: 5 });
+      closeSync(first);
+      target.write("one");
+      await waitFor(() => expect(events).toEqual(["failed: Broken pipe (32)"]));
+      if (how === "replaced") rmSync(fifo);
+      const second = how === "replaced" ? newPipe(fifo) : openReader(fifo);
+      target.write("two");
+      await waitFor(() => expect(events).toEqual(["failed: Broken pipe (32)", "recovered"]));
+      await target.close(2_000);
+      const bytes = Buffer.alloc(100);
+      expect(bytes.toString("utf8", 0, readSync(second, bytes))).toBe("one\ntwo\n");
+      closeSync(second);
+    },
+  );
+
+  it("reports a target that takes nothing, and leaves the thread pool to others however many there are", async () => {
+    const fifo = join(folder, "fifo");
+    const reader = newPipe(fifo);
+    const targets = Array.from({ length: 8 }, () => new FileTarget(fifo, report, { stalledAfterMs: 40 }));
+    for (const target of targets) target.write("x".repeat(500_000));
+    await waitFor(() => expect(events).toEqual(Array(8).fill("failed: nothing could be written for 0.04 s")));
+    await promisify(pbkdf2)("", "", 1, 64, "sha512");
+    closeSync(reader);
+    await Promise.all(targets.map((target) => target.close(2_000)));
+  });
+
   it("never blocks on a stalled reader: drops lines, and reports the count when the reader resumes", async () => {
     const fifo = join(folder, "fifo");
     expect(spawnSync("mkfifo", [fifo]).status).toBe(0);
@@ -163,6 +196,14 @@ describe("FileTarget", () => {
     expect(kept + dropped).toBe(500);
   });
 });
+
+const openReader = (fifo: string) => openSync(fifo, constants.O_RDONLY | constants.O_NONBLOCK);
+
+/** Makes a named pipe, and returns its reader. */
+function newPipe(fifo: string): number {
+  expect(spawnSync("mkfifo", [fifo]).status).toBe(0);
+  return openReader(fifo);
+}
 
 async function readUntilReport(fd: number): Promise<{ text: string; dropped: number }> {
   const buffer = Buffer.alloc(65_536);

@@ -1,4 +1,12 @@
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -39,7 +47,7 @@ describe("SyslogTarget", () => {
     target.write("<29>  [MAIN  ] two");
     await target.close(5_000);
     expect(readFileSync(output, "utf8")).toBe(
-      "--prio-prefix --tag corosync[77]\n<29>  [MAIN  ] one\n<29>  [MAIN  ] two\n",
+      "--prio-prefix --socket-errors=on --tag corosync[77]\n<29>  [MAIN  ] one\n<29>  [MAIN  ] two\n",
     );
     expect(events).toEqual([]);
   });
@@ -52,6 +60,22 @@ describe("SyslogTarget", () => {
     await sleep(50);
     await target.close(1_000);
     expect(events).toEqual([expect.stringMatching(/ENOENT/)]);
+  });
+
+  it("reports an error that spawn throws, and tries again", async () => {
+    // A path that leads through a file gives ENOTDIR, which is thrown like ENOMEM.
+    writeFileSync(join(folder, "bin"), "");
+    const target = new SyslogTarget(1, reports, {
+      socketPath,
+      program: join(folder, "bin/logger"),
+      retryMs: 5,
+    });
+    expect(events).toEqual([expect.stringMatching(/ENOTDIR/)]);
+    program("cat > /dev/null");
+    rmSync(join(folder, "bin"));
+    symlinkSync(folder, join(folder, "bin"));
+    await waitFor(() => expect(events.at(-1)).toBe("recovered"));
+    await target.close(5_000);
   });
 
   it("waits for a syslog daemon, then starts the program and reports how many lines were lost", async () => {

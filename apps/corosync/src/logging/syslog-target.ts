@@ -45,7 +45,8 @@ export class SyslogTarget implements LineTarget {
 
   constructor(pid: number, reports: SyslogReports, options: SyslogOptions = {}) {
     // With --id, a logger of root sends as that process. Without CAP_SYS_ADMIN, as under our unit, every line is lost.
-    this.#args = ["--prio-prefix", "--tag", `corosync[${pid}]`];
+    // Without --socket-errors, logger silently discards the lines if no daemon is behind the socket file.
+    this.#args = ["--prio-prefix", "--socket-errors=on", "--tag", `corosync[${pid}]`];
     this.#program = options.program ?? "logger";
     this.#socketPath = options.socketPath ?? DEFAULT_SOCKET;
     this.#retryMs = options.retryMs ?? RETRY_MS;
@@ -76,7 +77,7 @@ export class SyslogTarget implements LineTarget {
     if (child === null) return Promise.resolve();
     return new Promise((resolve) => {
       const timer = setTimeout(() => {
-        child.kill("SIGKILL");
+        if (child.pid !== undefined) child.kill("SIGKILL");
         resolve();
       }, deadlineMs);
       child.once("close", () => {
@@ -92,7 +93,14 @@ export class SyslogTarget implements LineTarget {
       this.#failed(`nothing is listening on ${this.#socketPath}`);
       return;
     }
-    const child = spawn(this.#program, this.#args, { stdio: ["pipe", "ignore", "ignore"] });
+    let child: ChildProcess;
+    try {
+      child = spawn(this.#program, this.#args, { stdio: ["pipe", "ignore", "ignore"] });
+    } catch (error) {
+      // `spawn` throws some errors, such as a lack of memory, and emits the others.
+      this.#failed((error as Error).message);
+      return;
+    }
     this.#child = child;
     // The child must not keep the daemon alive.
     child.unref();
@@ -101,7 +109,7 @@ export class SyslogTarget implements LineTarget {
       this.#child = null;
       this.#failed(reason);
     };
-    child.once("error", (error) => gone(error.message));
+    child.on("error", (error) => gone(error.message));
     child.once("exit", (code, signal) => gone(`${this.#program} exited with ${signal ?? code}`));
     child.stdin?.on("error", (error) => gone(error.message));
     if (this.#failing) this.#later(() => this.#succeeded());

@@ -19,7 +19,8 @@ type StartMessage = { readonly stderr: string } | { readonly ready: true };
  * @returns 0 once the daemon is ready, or the code that it ended with
  */
 export function startInBackground(entryPath: string, args: readonly string[]): Promise<number> {
-  return new Promise((resolve) => {
+  // `spawn` throws some errors, such as a lack of memory, and emits the others.
+  return new Promise<number>((resolve, reject) => {
     const child = spawn(process.execPath, [...process.execArgv, entryPath, "-f", ...args], {
       detached: true,
       stdio: ["ignore", "ignore", "ignore", "ipc"],
@@ -28,18 +29,18 @@ export function startInBackground(entryPath: string, args: readonly string[]): P
     });
     child.on("message", (message: StartMessage) => {
       if ("stderr" in message) {
-        process.stderr.write(message.stderr);
+        writeToStderr(message.stderr);
         return;
       }
       child.disconnect();
       child.unref();
       resolve(EXIT.normal);
     });
-    child.once("error", (error) => {
-      process.stderr.write(`Can't start in the background: ${error.message}\n`);
-      resolve(EXIT.fork);
-    });
+    child.on("error", reject);
     child.once("exit", (code) => resolve(code ?? EXIT.abort));
+  }).catch((error: Error) => {
+    writeToStderr(`Can't start in the background: ${error.message}\n`);
+    return EXIT.fork;
   });
 }
 
@@ -56,7 +57,7 @@ export interface Starter {
 /** The starter of this process, found out from the environment that `startInBackground` set. */
 export function starterOfThisProcess(): Starter {
   if (process.env[BACKGROUND_VARIABLE] === undefined || process.send === undefined) {
-    return { write: (text) => void process.stderr.write(text), background: false, ready: () => undefined };
+    return { write: writeToStderr, background: false, ready: () => undefined };
   }
   delete process.env[BACKGROUND_VARIABLE];
   const post = (message: StartMessage, sent: () => void = () => undefined) => {
@@ -68,6 +69,12 @@ export function starterOfThisProcess(): Starter {
     background: true,
     ready: () => post({ ready: true }),
   };
+}
+
+/** A stderr that has lost its reader must not change the exit code. */
+function writeToStderr(text: string): void {
+  if (process.stderr.listenerCount("error") === 0) process.stderr.on("error", () => undefined);
+  process.stderr.write(text);
 }
 
 /**

@@ -50,6 +50,12 @@ describe("systemdReady", () => {
     expect(failures).toEqual([]);
   });
 
+  it("reports an error that spawn throws", () => {
+    vi.stubEnv("TOO_LONG", "x".repeat(4 * 1024 * 1024));
+    expect(ready()).toBeNull();
+    expect(failures).toEqual(["Can't notify systemd: spawn E2BIG"]);
+  });
+
   it("reports that the program failed or is missing", async () => {
     script(1);
     ready()!();

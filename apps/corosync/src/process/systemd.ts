@@ -1,5 +1,5 @@
 import { spawn } from "node:child_process";
-import { closeSync, fstatSync, write } from "node:fs";
+import { close, fstatSync, write } from "node:fs";
 import { loadUnixSockets } from "@corosync/native/unix-socket";
 import { strerror } from "@corosync/support";
 
@@ -24,7 +24,13 @@ export function systemdReady(
   const address = process.env["NOTIFY_SOCKET"];
   if (!address) return null;
   const fail = (reason: string) => failed(`Can't notify systemd: ${reason}`);
-  return hasKoffi ? socketNotifier(address, pid, fail) : programNotifier(program, pid, fail);
+  try {
+    return hasKoffi ? socketNotifier(address, pid, fail) : programNotifier(program, pid, fail);
+  } catch (error) {
+    // `spawn` throws some errors, such as a lack of memory, and emits the others.
+    fail((error as Error).message);
+    return null;
+  }
 }
 
 /** @param address a path, or an abstract name that begins with `@`; see sd_notify(3) */
@@ -36,7 +42,7 @@ function socketNotifier(address: string, pid: number, fail: (reason: string) => 
       const socket = connect(address.replace(/^@/, "\0"));
       // If the queue of a busy systemd is full, this waits in the thread pool.
       write(socket, `READY=1\nMAINPID=${pid}`, (error) => {
-        closeSync(socket);
+        close(socket, () => undefined);
         if (error !== null) report(error);
       });
     } catch (error) {
@@ -53,14 +59,14 @@ function programNotifier(program: string, pid: number, fail: (reason: string) =>
   const args = ["-c", WAIT_FOR_LINE, "corosync-notify", program, "--ready", `--pid=${pid}`];
   const child = spawn("/bin/sh", args, { stdio: ["pipe", "ignore", "ignore"] });
   child.unref();
-  child.once("error", (error) => fail(error.message));
+  child.on("error", (error) => fail(error.message));
   child.once("exit", (code, signal) => {
     if (code !== 0) fail(`${program} exited with ${signal ?? code}`);
   });
-  // The pipe breaks only if the process has ended, which is reported above.
-  child.stdin.on("error", () => undefined);
+  // The pipe breaks only if the process has ended, which is reported above. Without free descriptors there is no pipe.
+  child.stdin?.on("error", () => undefined);
   return () => {
-    if (child.stdin.writable) child.stdin.end("\n");
+    if (child.stdin?.writable) child.stdin.end("\n");
   };
 }
 

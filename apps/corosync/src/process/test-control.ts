@@ -37,7 +37,7 @@ export function openTestControl(parentGone: () => void): TestControl | null {
   process.once("disconnect", parentGone);
   return {
     ready: () => {
-      if (process.connected) process.send?.({ ready: true });
+      if (process.connected) process.send?.({ ready: true }, () => undefined);
     },
     control: (block) => {
       act = block;

@@ -108,7 +108,11 @@ class OpenWatchdog implements Watchdog {
   }
 
   close(): void {
-    writeSync(this.descriptor, "V");
-    closeSync(this.descriptor);
+    try {
+      writeSync(this.descriptor, "V");
+    } finally {
+      // Linux notes the "V" before it calls the driver, so closing may disarm the device even after an error.
+      closeSync(this.descriptor);
+    }
   }
 }
