@@ -4,6 +4,7 @@ import { disableDebugSignal } from "@corosync/support/system";
 import { parseCommandLine } from "./command-line.ts";
 import { EXIT } from "./exit.ts";
 import { starterOfThisProcess, startInBackground } from "./process/background.ts";
+import { exitDaemon } from "./process/exit-daemon.ts";
 import { nameProcess } from "./process/process-title.ts";
 import { processIds, setIdRefusal } from "./process/set-id.ts";
 import { raiseStartupPriority } from "./process/startup-priority.ts";
@@ -45,7 +46,7 @@ if (refusal !== null) {
     const { reportConfiguration } = await import("./config-check/configuration-report.ts");
     exitCode = await reportConfiguration(command.configPath, command.report, exitCode);
   }
-  process.exit(exitCode);
+  exitDaemon(exitCode);
 } else {
   process.exitCode = await startInBackground(entryPath, args);
 }

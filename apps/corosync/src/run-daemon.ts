@@ -67,10 +67,8 @@ export async function runDaemon(
   const targets = new TargetOpener(logs, starter);
   const crash = new Crash(logs, targets, starter);
   const daemon = new Daemon(command, starter, logs, targets, crash);
-  let isNormal = false;
   try {
     await daemon.run(restorePriority);
-    isNormal = true;
     return EXIT.normal;
   } catch (error) {
     if (!(error instanceof DaemonExit)) return crash.end(error);
@@ -79,7 +77,6 @@ export async function runDaemon(
     return error.exitCode;
   } finally {
     await targets.close(LOG_DEADLINE_MS);
-    crash.endIfStalled(isNormal ? "SIGTERM" : "SIGKILL");
   }
 }
 
@@ -118,7 +115,9 @@ class Daemon {
     const path = configPath ?? paths.config;
     // By the time the file is read again, the daemon has changed into its state directory.
     const absolutePath = resolve(path);
-    const configuration = await this.#configure(path, paths);
+    // A name lookup may take a minute, and a stop must not wait for it.
+    const stopped = this.#stop.reason.then(() => null);
+    const configuration = await Promise.race([this.#configure(path, paths), stopped]);
     if (configuration === null) await this.#end(null, await this.#stop.reason);
     else if (!testOnly) {
       const warn = (text: string) => this.#log("warning", text);
@@ -162,6 +161,8 @@ class Daemon {
     const load = async () => {
       const loaded = await this.#load(path, paths);
       const { logging, error } = loaded;
+      // The daemon is closing its log already.
+      this.#stop.requested.throwIfAborted();
       // Without log settings there is no log: the error goes to stderr as it is.
       if (logging === null) throw configurationExit(error);
       this.#targets.reconfigure(testOnly ? onlyToStderr(logging) : logging);
@@ -193,7 +194,6 @@ class Daemon {
     enterStateDirectory(settings.file.system.stateDirectory);
     // Purging the package of C Corosync removes the directory under the running daemon.
     const directory = new StateDirectory(settings.file.system.stateDirectory, this.#logs.log, "create");
-    this.#crash.stateDirectory = directory;
     const pidFile =
       native === null
         ? PidFile.acquire(pidPath, process.pid, isCorosyncProcess)

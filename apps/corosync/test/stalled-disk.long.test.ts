@@ -85,7 +85,7 @@ it("answers, names the disk and is not quorate while the ring id cannot be writt
   await waitFor(async () => expect(await cluster.cmap.find(PATH_KEY)).toBeDefined());
   stalled.signal("SIGTERM");
   expect((await stalled.outcome).stderr).toContain("Corosync Cluster Engine exiting normally");
-  expect([stalled.child.signalCode, existsSync(second.pidPath)]).toEqual(["SIGTERM", false]);
+  expect([stalled.child.exitCode, existsSync(second.pidPath)]).toEqual([0, false]);
 });
 
 it("starts, forms rings and stops while the membership history hangs", async () => {

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from "node:timers/promises";
 import { MessageChannel, type Worker } from "node:worker_threads";
 import { CipherSuiteError } from "@corosync/crypto";
 import { ServiceLoadError } from "@corosync/executive/internal/service-load-error";
@@ -11,7 +12,11 @@ import { RingIdFileError } from "@corosync/totem/internal/ring-id-file-error";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import { notLoaded } from "./load-services.ts";
 import type { PeerNodeOptions } from "./peer-node.ts";
+import { abandonThreads } from "./stalled-exit.ts";
 import { type FromThread, LINE_COUNT_INDEX, type ThreadData, type ToThread } from "./thread-messages.ts";
+
+/** How long a start that has failed waits for the store's thread, after the node's thread has ended. */
+const STORE_EXIT_MS = 4000;
 
 const ERROR_CLASSES = new Map(
   Object.entries({ CipherSuiteError, CsError, RingIdFileError, ServiceLoadError }),
@@ -61,6 +66,14 @@ export async function connectThread(
       resolve();
     });
   });
+  const stalled = Promise.withResolvers<void>();
+  const abandon = () => {
+    runs = false;
+    const text = `stateDirectory: ${options.stateDirectory} is not responding. The node has stopped, but the directory stays in use until its disk responds or this program ends.`;
+    emitWarning(text, "ClusterWarning");
+    abandonThreads([worker, store.worker], Promise.all([exited, storeExited]));
+  };
+  const stopped = Promise.race([exited, stalled.promise.then(abandon)]);
   const ended = (operation: string) =>
     new CsError("CS_ERR_LIBRARY", operation, { advice: "The thread of this node has ended." });
   const children = new Map<string, Logger>();
@@ -74,6 +87,7 @@ export async function connectThread(
         resolve();
       } else if (message.type === "warning") emitWarning(message.text, message.name);
       else if (message.type === "notSaved") notSaved = message.error;
+      else if (message.type === "stalled") stalled.resolve();
       else if (logger && queuedLines) {
         const { subsys, level, text } = message;
         Atomics.sub(queuedLines, LINE_COUNT_INDEX, 1);
@@ -97,7 +111,9 @@ export async function connectThread(
     // The thread is not terminated, because its services may be running already, and should stop cleanly.
     post({ type: "end" });
     // The store's thread closes its database and ends by itself, once its port has closed with the node's thread.
-    await Promise.all([exited, storeExited]);
+    await stopped;
+    const overdue = delay(STORE_EXIT_MS, "overdue", { ref: false });
+    if ((await Promise.race([storeExited, stalled.promise, overdue])) === "overdue") stalled.resolve();
     throw error;
   }
   const open = (service: string) => {
@@ -117,7 +133,7 @@ export async function connectThread(
       },
       end: () => {
         post({ type: "end" });
-        return exited.then(() => notSaved);
+        return stopped.then(() => notSaved);
       },
       openPeers: () => open("peers"),
     },

@@ -1,4 +1,3 @@
-import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import { hostname } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
@@ -10,6 +9,7 @@ import {
   localAddresses,
   readInterface,
 } from "@corosync/host-network";
+import { lookUpName } from "@corosync/support/system";
 import { isNumeric, type Peer } from "./peer-list.ts";
 import { bindError } from "./wait-for-port.ts";
 
@@ -37,7 +37,7 @@ export async function ownAddress(
   { host }: Peer,
   peers: readonly Peer[],
   warn: (text: string) => void,
-  system = { lookup: systemLookup, hostname, localAddresses: runningAddresses },
+  system = { lookup: lookUpName, hostname, localAddresses: runningAddresses },
 ): Promise<string> {
   const bestFirst = addressOrder(peers);
   const hostName = system.hostname().toLowerCase();
@@ -112,7 +112,7 @@ export function watchOwnAddress(
   { host }: Peer,
   address: string,
   moved: (error: Error) => void,
-  lookUp = systemLookup,
+  lookUp = lookUpName,
   isLocal = canBind,
 ): () => void {
   if (isNumeric(host) || isLoopback(address)) return () => undefined;
@@ -140,10 +140,6 @@ function waitingText(host: string, answers: readonly string[]): string {
     return `self: waiting for the address ${host}, which this machine does not have. Check that self names this instance.`;
   if (answers.length === 0) return `self: waiting for the name ${host} to resolve.`;
   return `self: waiting for the name ${host} to resolve to an address of this machine, instead of ${answers.toSorted().join(", ")}. Check that self names this instance.`;
-}
-
-export async function systemLookup(name: string): Promise<readonly string[]> {
-  return (await lookup(name, { all: true })).map(({ address }) => address);
 }
 
 /** Tests an address by binding it. The list of interfaces lacks 127.0.0.2, and has IPv6 addresses that are not usable yet. */

@@ -1,8 +1,9 @@
 /** Runs a node in this thread. The program connects through message ports. */
+import { setTimeout as delay } from "node:timers/promises";
 import { parentPort, workerData } from "node:worker_threads";
 import type { Listen } from "@corosync/executive";
 import { type PortServer, servePorts } from "@corosync/ipc/internal";
-import { prepareFileThread } from "@corosync/support/system";
+import { endNameLookups, hasFileThreadCalls, prepareFileThread } from "@corosync/support/system";
 import type { Logger } from "@corosync/totem";
 import { type PeerNode, startPeerNode } from "./peer-node.ts";
 import type { StartedNode } from "./start-node.ts";
@@ -16,6 +17,9 @@ import {
 
 /** The most log lines that wait for a busy program. Any more are dropped. */
 const QUEUED_LINES_MAX = 10_000;
+/** How long the end of the thread waits for the last file calls, such as the closing of a journal. */
+const LAST_CALLS_MS = 1000;
+const POLL_MS = 2;
 
 if (parentPort === null) throw new Error("this module must run in a worker thread");
 const program = parentPort;
@@ -50,14 +54,21 @@ function programLogger(queuedLines: Int32Array, subsys = "MAIN"): Logger {
 /** Null while the node waits for its address, its port or its store. */
 let startingNode: Promise<StartedNode> | null = null;
 let isEnding = false;
+let isStoreStalled = false;
 
 // The program may end the node before it is ready.
 program.on("message", async (message: ToThread) => {
   if (message.type !== "end") return;
   isEnding = true;
+  // The timers that limit the following waits do not keep the thread alive.
+  program.ref();
   const node = await startingNode?.catch(() => null);
   const error = await node?.leave();
   if (error) post({ type: "notSaved", error });
+  await endNameLookups();
+  for (let leftMs = LAST_CALLS_MS; leftMs > 0 && hasFileThreadCalls(); leftMs -= POLL_MS)
+    await delay(POLL_MS);
+  if (isStoreStalled || hasFileThreadCalls()) post({ type: "stalled" });
   process.exit();
 });
 
@@ -67,7 +78,7 @@ function serve(node: PeerNode): void {
     else if (message.type === "store") node.serveStore(message.port);
   });
   // When the ring has failed there is nothing left to do here, and the thread ends.
-  program.unref();
+  if (!isEnding) program.unref();
   post({ type: "ready", services: [...servers.keys()] });
 }
 
@@ -77,9 +88,12 @@ const logger = queuedLines === null ? undefined : programLogger(queuedLines);
 const starting = (node: Promise<StartedNode>) => {
   startingNode = node;
 };
+const storeStalled = () => {
+  isStoreStalled = true;
+};
 // There is no top-level await here, because a CommonJS bundle cannot have one.
 // An exception, unlike a rejection, ends the thread and reaches the program whatever options Node has.
-startPeerNode(options, { listen, logger, warn, store, starting }).then(serve, (error) =>
+startPeerNode(options, { listen, logger, warn, store, starting, storeStalled }).then(serve, (error) =>
   setImmediate(() => {
     if (!isEnding) throw error;
   }),

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { LabProcess } from "@corosync/lab-process";
+import { LabProcess, StalledResolver } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished } from "vitest";
 
 const PROGRAM = join(import.meta.dirname, "thread-program.mjs");
@@ -39,6 +39,25 @@ describe("a node in a thread of its own", () => {
       held: true,
       logs: true,
     });
+  });
+
+  it("starts, writes and stops while the program keeps Node's thread pool busy", async () => {
+    expect(await play("busyPool")).toBe(1);
+  });
+
+  it("closes, and lets the program end, while a name lookup hangs", async () => {
+    const directory = mkdtempSync(join(tmpdir(), "embedded-"));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    using resolver = new StalledResolver(directory);
+    const args = [PROGRAM, "hangingLookup", directory, `${await freeUdpPort()}`, `${await freeUdpPort()}`];
+    const running = promisify(execFile)(process.execPath, args, { env: resolver.env, timeout: 50_000 });
+    await resolver.entered();
+    running.child.stdin!.end();
+    expect((await running).stdout).toBe('"closed"\n');
+  });
+
+  it("closes with a warning, and lets the program end, while the state directory hangs", async () => {
+    expect(await play("stalledDisk")).toMatch(/^stateDirectory: \S+ is not responding\. /);
   });
 
   it("does not get the flags of the program, from its command line or from NODE_OPTIONS", async () => {

@@ -47,6 +47,7 @@ function network({ onTestFinished }: TestContext) {
         },
         store: startStoreThread().ring,
         logger: undefined,
+        storeStalled: () => undefined,
         warn: (text) => warnings.push(text),
         starting: () => undefined,
       },

@@ -3,7 +3,9 @@
  *
  * Nodes in threads of their own, from the build as users have it. Prints what happened, as JSON.
  */
-import { mkdtempSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, mkdtempSync, open, openSync, readdirSync, rmSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { openCluster } from "@corosync/embedded";
 import { leader } from "@corosync/lock";
@@ -96,5 +98,47 @@ async function opens() {
   return "closed";
 }
 
-const scenarios = { peers, aborted, fails, opens };
-console.log(JSON.stringify(await scenarios[/** @type {keyof typeof scenarios} */ (scenario)]()));
+/** Opening a named pipe for reading or for writing alone hangs. @param {string} path */
+function makePipe(path) {
+  rmSync(path, { force: true });
+  execFileSync("mkfifo", [path]);
+}
+
+/** The node starts, writes and stops while the program holds all threads of Node's pool. */
+async function busyPool() {
+  const pipe = `${directory}/pipe`;
+  makePipe(pipe);
+  for (let i = 0; i < 8; i++) open(pipe, "r", (_error, descriptor) => closeSync(descriptor));
+  const name = `localhost:${port}`;
+  const cluster = await openCluster({ ...options, self: name, peers: [name] });
+  const total = await (await replicatedMap(cluster, "map")).increment("total");
+  await cluster.close();
+  openSync(pipe, "r+");
+  return total;
+}
+
+/** Closes the node when its input ends. By then, the lookup of the other instance's name is hanging. */
+async function hangingLookup() {
+  const cluster = await openCluster({ ...options, peers: [self, `localhost:${secondPort}`] });
+  await once(process.stdin.resume(), "end");
+  await cluster.close();
+  return "closed";
+}
+
+/** The write of a ring id hangs. */
+async function stalledDisk() {
+  /** @type {string[]} */
+  const lines = [];
+  const cluster = await openCluster({ ...options, logger: pino({}, { write: (line) => lines.push(line) }) });
+  makePipe(`${directory}/${readdirSync(`${directory}`).find((name) => name.startsWith("ringid_"))}`);
+  await cluster.cmap.set("runtime.force_gather", "str", "yes");
+  while (!lines.some((line) => line.includes("is stalled"))) await delay(20);
+  const warning = once(process, "warning");
+  await cluster.close();
+  const [{ message }] = await warning;
+  process.on("exit", () => console.log(JSON.stringify(message)));
+}
+
+const scenarios = { peers, aborted, fails, opens, busyPool, hangingLookup, stalledDisk };
+const result = await scenarios[/** @type {keyof typeof scenarios} */ (scenario)]();
+if (result !== undefined) console.log(JSON.stringify(result));

@@ -5,5 +5,6 @@ export { skipWithoutIpv6 } from "./ipv6.ts";
 export { LabProcess, type ProcessExit } from "./lab-process.ts";
 export { describeSchemas, LAYOUT_ADVICE, pinnedLayout } from "./layout.ts";
 export { LineLog, WaitError, type WaitOptions } from "./line-log.ts";
+export { StalledResolver } from "./stalled-resolver.ts";
 export { testRun } from "./test-run.ts";
 export { waitFor } from "./wait-for.ts";

@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { encodeFlightData, type FlightRecorder } from "@corosync/blackbox";
 import type { StateDirectory } from "@corosync/executive/internal";
 import { strerror } from "@corosync/support";
-import { setRunningTimeout } from "@corosync/support/system";
+import { endProcessIfBlocked, setRunningTimeout } from "@corosync/support/system";
+import { BLOCKED_LIMIT_S } from "../process/exit-daemon.ts";
 import type { LogSystem, SubsystemLog } from "./log-system.ts";
 
 /** How long a request waits for its dump. A slow disk may take several seconds for the 8 MiB. */
@@ -53,13 +54,13 @@ export class FlightData {
     return false;
   }
 
-  /** Writes the dump synchronously, for a process that is exiting. */
+  /** Writes the dump synchronously, for a process that is exiting. If the disk does not respond, the process ends. */
   dumpNow(): void {
     const { recorder } = this.#logs;
     if (recorder === null) return;
     try {
       if (this.#directory.stalled) this.#stalled();
-      else this.#dump.writeNow(recorder);
+      else endProcessIfBlocked(BLOCKED_LIMIT_S, () => this.#dump.writeNow(recorder));
     } catch (error) {
       this.#failed(error);
     }

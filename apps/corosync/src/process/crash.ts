@@ -1,12 +1,15 @@
-import type { StateDirectory } from "@corosync/executive/internal";
+import { setTimeout as delay } from "node:timers/promises";
 import { escapeControls } from "@corosync/support";
 import { DaemonExit, EXIT } from "../exit.ts";
 import type { LogSystem } from "../logging/log-system.ts";
 import type { TargetOpener } from "../logging/open-targets.ts";
 import type { Starter } from "./background.ts";
+import { exitDaemon } from "./exit-daemon.ts";
 
 /** The longest wait for slow log targets at exit, in milliseconds. */
 export const LOG_DEADLINE_MS = 1_000;
+/** How long the log may still be written after a second error, in milliseconds. */
+const SECOND_ERROR_MS = 200;
 
 /** Reports an internal error and ends the daemon, whose state can no longer be trusted. */
 export class Crash {
@@ -16,7 +19,6 @@ export class Crash {
   #crashing = false;
   /** Writes the flight recorder's file. It is set once the state directory is known. */
   dumpFlightData: () => void = () => undefined;
-  stateDirectory: StateDirectory | null = null;
   /** Records the exit in the state directory. It is set once the daemon holds its lock. */
   recordExit: (exitCode: number, reason: string) => Promise<void> = async () => undefined;
 
@@ -28,9 +30,14 @@ export class Crash {
 
   /** Logs the error and its stack, and exits with the status that SIGABRT would give in C. */
   async end(fault: unknown): Promise<never> {
-    // Exit at once if reporting the error causes another one, to avoid an endless loop.
-    if (this.#crashing) process.exit(EXIT.abort);
+    // A further error is not reported, because the report of the first one may have caused it.
+    const isFirst = !this.#crashing;
     this.#crashing = true;
+    await (isFirst ? this.#report(fault) : delay(SECOND_ERROR_MS)).catch(() => delay(SECOND_ERROR_MS));
+    return exitDaemon(EXIT.abort);
+  }
+
+  async #report(fault: unknown): Promise<void> {
     const error = fault instanceof Error ? fault : new Error(`thrown: ${String(fault)}`);
     // The stack begins with the error message, which may have several lines.
     const stack = (error.stack ?? "").split("\n").filter((line) => line.startsWith("    at "));
@@ -44,15 +51,6 @@ export class Crash {
     );
     this.dumpFlightData();
     await Promise.all([this.recordExit(EXIT.abort, lines[0]!), this.#targets.close(LOG_DEADLINE_MS)]);
-    this.endIfStalled("SIGKILL");
-    process.exit(EXIT.abort);
-  }
-
-  /** Ends the process by a signal if a write is stalled, because `process.exit` would wait for the writing thread. */
-  endIfStalled(signal: "SIGTERM" | "SIGKILL"): void {
-    if (this.stateDirectory?.stalled !== true) return;
-    process.removeAllListeners(signal);
-    process.kill(process.pid, signal);
   }
 }
 

@@ -1,11 +1,14 @@
 import { pathToFileURL } from "node:url";
 import type { ServiceSection } from "@corosync/config";
 import { type ServiceEngine, whenAborted } from "@corosync/service";
-import { createEngineOf } from "@corosync/service/internal";
+import { createEngineOf, DefinedEngine } from "@corosync/service/internal";
 import { loadServiceModule } from "@corosync/service/internal/load";
+import { setUsesThreadPool } from "@corosync/support/system";
 import { DaemonExit, EXIT } from "../exit.ts";
 import type { SubsystemLog } from "../logging/log-system.ts";
 import { packageModule, untrustedPath } from "./package-module.ts";
+
+const LOCK_SERVICE = "@corosync/lock";
 
 /** Options for `loadServices`. */
 export interface LoadServicesOptions {
@@ -66,5 +69,8 @@ async function loadEngine(
     // A syntax error does not name its file.
     throw new Error(`${file}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
   });
-  return createEngineOf(service, file, settings, others);
+  const engine = createEngineOf(service, file, settings, others);
+  // A hand-written engine runs in this process, and may keep Node's thread pool busy.
+  if (!(engine instanceof DefinedEngine) && name !== LOCK_SERVICE) setUsesThreadPool(false);
+  return engine;
 }

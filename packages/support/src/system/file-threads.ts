@@ -65,16 +65,22 @@ const threads = new Set<Thread>();
 /** The last one is used first, so that threads that are not needed stay idle. */
 const idle: Thread[] = [];
 let starting: Thread | null = null;
+let isPoolChosen = false;
 /** This is lowered when the system refuses a thread. With 0, the calls use Node's pool. */
 let threadsMax = THREADS_MAX;
 let idleTimer: NodeJS.Timeout | null = null;
 
 /**
- * Chooses whether later calls of this thread use Node's pool, which saves the memory of a thread. Only a program that
- * knows every user of the pool in its process may do that.
+ * Chooses whether this thread's later file calls and name lookups use Node's pool, which saves memory. Only a program
+ * that knows every user of the pool in its process, and that ends with `exitWithoutWaiting`, may do that.
  */
 export function setUsesThreadPool(usesPool: boolean): void {
+  isPoolChosen = usesPool;
   threadsMax = usesPool ? 0 : THREADS_MAX;
+}
+
+export function usesThreadPool(): boolean {
+  return isPoolChosen;
 }
 
 /** Starts the first thread in advance, so that the first call need not wait for it. */

@@ -2,6 +2,7 @@
  * Reads a socket's peer credentials through node:ffi. The daemon uses koffi for this, but clients must also work where
  * that package is missing, as in a bundle, and loading it would add 12 ms to the start of every tool.
  */
+import { requireFfi } from "@corosync/support/system";
 import type { GetPeerCredentials } from "./socket-descriptor.ts";
 
 const SOL_SOCKET = 1;
@@ -33,15 +34,4 @@ function load(): GetPeerCredentials {
     if (result !== 0 || lengthBytes[0] !== fields.byteLength) throw new Error("getsockopt failed");
     return { pid: fields[0]!, uid: fields[1]!, gid: fields[2]! };
   };
-}
-
-/** Loads node:ffi without Node's warning that it is experimental, about which a program's user can do nothing. */
-function requireFfi(): typeof import("node:ffi") {
-  const { emitWarning } = process;
-  process.emitWarning = () => undefined;
-  try {
-    return process.getBuiltinModule("node:ffi");
-  } finally {
-    process.emitWarning = emitWarning;
-  }
 }
