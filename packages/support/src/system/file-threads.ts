@@ -142,7 +142,8 @@ function startThread(): void {
       env: {},
       // One thread may open a file, and another one may write or close it.
       trackUnmanagedFds: false,
-      resourceLimits: { maxYoungGenerationSizeMb: 1 },
+      // By default each thread reserves 512 MiB for code, which counts towards `ulimit -d`.
+      resourceLimits: { maxYoungGenerationSizeMb: 1, codeRangeSizeMb: 16 },
     });
   } catch {
     stopGrowing();
