@@ -71,7 +71,11 @@ describe("a configuration that cannot be read", () => {
   });
 
   it("is refused when it is endless", () => {
-    expect(test("/dev/zero")).toEqual(refusal("Cannot read /dev/zero: File too large\n"));
+    expect(test("/dev/zero")).toEqual(
+      refusal(
+        "Cannot read /dev/zero: The input has more than 67108864 bytes, but the limit is 67108864 bytes\n",
+      ),
+    );
   });
 });
 

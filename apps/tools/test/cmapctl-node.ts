@@ -1,9 +1,9 @@
-import { readFile } from "node:fs/promises";
 import { CsError, connect } from "@corosync/client";
 import { createCmapEngine } from "@corosync/cmap";
 import { StatisticsMap } from "@corosync/cmap/internal";
 import { Icmap, type IcmapValue } from "@corosync/icmap";
 import { bigValue, type IcmapNumberType, numberValue, stringValue } from "@corosync/icmap/internal";
+import { readBounded } from "@corosync/support/system";
 import { runCmapctl } from "../src/cmapctl/corosync-cmapctl.ts";
 import { checkedOutput } from "./json-lines.ts";
 import { SingleNode } from "./single-node.ts";
@@ -64,9 +64,9 @@ export async function run(argv: readonly string[], node: SingleNode | number, sc
       typeof node === "number"
         ? Promise.reject(new CsError(node, "connect"))
         : connect({ socketDirectory: node.socketDirectory, services: ["cmap"] }),
-    readFile: (path) => {
+    readFile: (path, maxBytes) => {
       const content = scenario.files?.[path];
-      return content === undefined ? readFile(path) : Promise.resolve(Buffer.from(content));
+      return content === undefined ? readBounded(path, maxBytes) : Promise.resolve(Buffer.from(content));
     },
     readStdin: () => Promise.resolve(Buffer.from(scenario.stdin ?? "", "latin1")),
     quit: () => scenario.quit ?? AbortSignal.abort(),

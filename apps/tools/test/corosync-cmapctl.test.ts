@@ -305,3 +305,18 @@ describe("corosync-cmapctl values, JSON and tracking", () => {
     });
   });
 });
+
+it.each([
+  [["-s", "a.b", "bin", "/dev/zero"], "more than 16384 bytes, but the limit is 16384 bytes"],
+  [["-p", "/dev/zero"], "more than 67108864 bytes, but the limit is 67108864 bytes"],
+  [
+    ["-s", "a.b", "str", "x".repeat(20_000)],
+    "INVALID_PARAM. The value has 20000 bytes, but the limit is 16384",
+  ],
+  [["-g", "é".repeat(200_000)], "NAME_TOO_LONG. The key has 400000 bytes, but the limit is 255"],
+  [["-s", "ab", "u8", "1"], "NAME_TOO_LONG. A key must have 3 to 255 characters"],
+])("names the limit that an input exceeds (%#)", async (argv, message) => {
+  await using node = await SingleNode.start({ services: [createCmapEngine()] });
+  expect(await run(argv, node)).toMatchObject({ exit: 1, stderr: expect.stringContaining(message) });
+  expect((await run(["-s", "a.b", "str", "x".repeat(16_384)], node)).exit).toBe(0);
+});

@@ -99,7 +99,7 @@ describe("a join", () => {
     const other = new FakeConnection();
     await expect(
       CpgGroup.join(soleConnection(other), "x".repeat(protocol.CPG_NAME_MAX_BYTES + 1), { pid: 5 }),
-    ).rejects.toThrow("CS_ERR_NAME_TOO_LONG");
+    ).rejects.toThrow(/CS_ERR_NAME_TOO_LONG.* the limit is 128 bytes/);
     expect(other.requests).toEqual([]);
   });
 
@@ -189,7 +189,7 @@ describe("multicast", () => {
   it("fragments a message that is too long for one request", async () => {
     const { connection, group } = await joined();
     const long = new Uint8Array(2 * protocol.MAX_ATOMIC_MESSAGE_BYTES + 7).fill(3);
-    expect(() => group.tryMulticast(long)).toThrow("CS_ERR_TOO_BIG");
+    expect(() => group.tryMulticast(long)).toThrow(/CS_ERR_TOO_BIG.* the limit is 1047552 bytes/);
     const sending = group.multicast(long);
     const after = group.multicast(bytes("after"));
     expect(connection.read()).toEqual([]);

@@ -40,6 +40,7 @@ describe("a dump is refused", () => {
     ["Line 3 of the dump is not valid", LINES.with(2, '{"key":"a",')],
     ["contains a no-break space", LINES.with(2, entryLine("a").replace(",", ",\u00a0"))],
     ["Line 2 of the dump is longer than 32.0 MiB", [DUMP_START, ...Array(33).fill(Buffer.alloc(2 ** 20))]],
+    ["more than the limit of 10000 empty lines", [Buffer.alloc(10_001, "\n")]],
   ])("with the message: %s", async (message, source) => {
     await expect(keysOf(source)).rejects.toThrow(message);
   });

@@ -37,7 +37,11 @@ describe("stored data (spec services 10.2)", () => {
       say(text(await sam.dataRestore()));
       process.exit(1);`);
     expect(await run.ended).toBe(0);
-    expect(run.lines).toEqual(["sam data store: CS_ERR_TOO_BIG", "before", "before"]);
+    expect(run.lines).toEqual([
+      expect.stringMatching(/^sam data store: CS_ERR_TOO_BIG\. .* the limit is 67108864 bytes/),
+      "before",
+      "before",
+    ]);
   });
 
   it.each([

@@ -138,3 +138,8 @@ export function defaultExpectedVotes(nodeVotes: number, deviceVotes: number): nu
 export function impliesVoteTracking(isSet: (key: string) => boolean): boolean {
   return isSet("quorum.allow_downscale");
 }
+
+/** The largest corosync.conf that is read, in bytes. The limit also applies to each file of `uidgid.d`. */
+export const MAX_CONFIG_FILE_BYTES = 64 * 1024 * 1024;
+/** The limit for an input that really has a few kilobytes at most, such as a key, a certificate or a pid file. */
+export const MAX_SMALL_FILE_BYTES = 1024 * 1024;

@@ -32,6 +32,7 @@ export { InvariantError, invariantViolated } from "./invariant.ts";
 export { onceItLasts } from "./lasting-fault.ts";
 export { LOG_LEVELS, type LogLevel } from "./log-level.ts";
 export { LogLimiter, type PeerError } from "./log-limiter.ts";
+export { overLimit } from "./over-limit.ts";
 export { Probation } from "./probation.ts";
 export { invisibleCharacter, isInQuotes, savedText, secretWarnings, UTF16_HINT } from "./saved-text.ts";
 export { shellOperand, shellPath, shellWord } from "./shell-quote.ts";

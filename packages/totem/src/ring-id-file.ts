@@ -1,16 +1,8 @@
-import {
-  closeSync,
-  constants,
-  fdatasyncSync,
-  fsyncSync,
-  ftruncateSync,
-  openSync,
-  readFileSync,
-  writeSync,
-} from "node:fs";
+import { closeSync, constants, fdatasyncSync, fsyncSync, ftruncateSync, openSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { clockSteps } from "@corosync/support";
-import { files } from "@corosync/support/system";
+import { MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
+import { files, readBoundedSync } from "@corosync/support/system";
 import { RingIdFileError } from "./ring-id-file-error.ts";
 import { RING_SEQUENCE_MAX, RING_SEQUENCE_STEP } from "./wire/ring-id-field.ts";
 
@@ -51,7 +43,7 @@ export class RingIdFile {
 
   #readOrCreate(): number {
     try {
-      const bytes = readFileSync(this.path);
+      const bytes = readBoundedSync(this.path, MAX_SMALL_FILE_BYTES);
       if (bytes.length >= FILE_BYTES) {
         const sequence = bytes.readBigUInt64LE();
         // The next sequence must be within the range that other nodes accept.

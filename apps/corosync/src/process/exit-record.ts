@@ -1,4 +1,4 @@
-import { readFile, rename } from "node:fs/promises";
+import { rename } from "node:fs/promises";
 import { join } from "node:path";
 import {
   exitsHeader,
@@ -11,7 +11,8 @@ import {
 } from "@corosync/cmap/internal";
 import type { EarlierHistory, StateDirectory } from "@corosync/executive/internal";
 import { strerror } from "@corosync/support";
-import { bootId, replaceFile } from "@corosync/support/system";
+import { MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
+import { bootId, readBounded, replaceFile } from "@corosync/support/system";
 
 const FILE_NAME = "last_exits";
 /** The ending under which the file of another host is kept. */
@@ -91,7 +92,7 @@ export class ExitRecord {
 
   /** The clone of a running host would otherwise report that its own daemon was killed. */
   async #readOwn(): Promise<string[]> {
-    const lines = (await readFile(this.#path, "utf8").catch(() => "")).split("\n");
+    const lines = (await readBounded(this.#path, MAX_SMALL_FILE_BYTES).then(String, () => "")).split("\n");
     const other = otherHostOfExits(lines, this.#host);
     if (other === null) return lines;
     const kept = await rename(this.#path, this.#path + OTHER_HOST).then(

@@ -5,14 +5,14 @@ import {
   fstatSync,
   ftruncateSync,
   openSync,
-  readFileSync,
   statSync,
   unlinkSync,
   writeSync,
 } from "node:fs";
 import type { Native } from "@corosync/native";
 import { strerror } from "@corosync/support";
-import { processName } from "@corosync/support/system";
+import { MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
+import { processName, readBoundedSync } from "@corosync/support/system";
 import { DaemonExit, EXIT } from "../exit.ts";
 
 const PID_FILE_MODE = 0o640;
@@ -96,7 +96,7 @@ function createNew(path: string): number | null {
 }
 
 function readHolder(path: string): number | null {
-  const text = attempt(path, () => readFileSync(path, "latin1"));
+  const text = attempt(path, () => readBoundedSync(path, MAX_SMALL_FILE_BYTES).toString("latin1"));
   return /^\d{1,10}\n?$/.test(text) ? Number.parseInt(text, 10) : null;
 }
 

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { constants, getPriority, setPriority } from "node:os";
 import { readSections } from "@corosync/config/grammar";
-import { SYSTEM_DEFAULTS } from "@corosync/support/defaults";
+import { MAX_CONFIG_FILE_BYTES, SYSTEM_DEFAULTS } from "@corosync/support/defaults";
 
 /** The lowest real-time priority, so that loading holds up no other real-time program, such as a watchdog. */
 const LOADING_PRIORITY = 1;
@@ -23,9 +23,12 @@ export interface WantedPriority {
 export async function raiseStartupPriority(configPath: string): Promise<() => void> {
   const original = getPriority();
   // A pipe can be read only once.
-  const wanted = attempt(() =>
-    statSync(configPath).isFile() ? wantedPriority(readFileSync(configPath)) : null,
-  );
+  const wanted = attempt(() => {
+    const file = statSync(configPath);
+    return file.isFile() && file.size <= MAX_CONFIG_FILE_BYTES
+      ? wantedPriority(readFileSync(configPath))
+      : null;
+  });
   if (wanted === null || runsInRealtime()) return () => undefined;
   if (wanted.nice < original) attempt(() => setNice(wanted.nice));
   if (wanted.realtime) {

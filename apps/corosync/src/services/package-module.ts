@@ -1,8 +1,10 @@
-import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { existsSync, realpathSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { savedText } from "@corosync/support";
+import { MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
+import { readBoundedSync } from "@corosync/support/system";
 
 /** Where administrators install services. It is the folder of `npm install -g --prefix /usr/local`. */
 const SERVICES_FOLDER = "/usr/local/lib/node_modules";
@@ -32,7 +34,7 @@ export function packageModule(name: string, folder = SERVICES_FOLDER): string {
 function fileOrFolder(path: string): string {
   if (!statSync(path).isDirectory()) return path;
   const manifest = join(path, "package.json");
-  const { name, exports } = JSON.parse(savedText(manifest, readFileSync(manifest))) as {
+  const { name, exports } = JSON.parse(savedText(manifest, readBoundedSync(manifest, MAX_SMALL_FILE_BYTES))) as {
     readonly name?: unknown;
     readonly exports?: unknown;
   };

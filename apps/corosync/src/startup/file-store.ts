@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { realpathSync } from "node:fs";
-import { chmod, link, readFile, rename, rm } from "node:fs/promises";
+import { chmod, link, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import {
   type ConfigurationStore,
@@ -32,7 +32,8 @@ import type { StoreHost } from "@corosync/executive/internal";
 import { nodeKey } from "@corosync/icmap";
 import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
 import { strerror } from "@corosync/support";
-import { replaceFile, syncDirectory, writeNewFile } from "@corosync/support/system";
+import { MAX_CONFIG_FILE_BYTES, MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
+import { readBounded, replaceFile, syncDirectory, writeNewFile } from "@corosync/support/system";
 import { startFaults } from "../config-check/start-faults.ts";
 import { KeyFile } from "./key-file.ts";
 import { checkReplaceable, STAGED, targetOf, unless, writeStaged } from "./staged-file.ts";
@@ -197,12 +198,15 @@ export class FileStore implements ConfigurationStore {
   }
 
   async #diskDigest(): Promise<string> {
-    return this.digest(await readFile(this.path, "utf8").catch(() => ""));
+    return this.digest(await readBounded(this.path, MAX_CONFIG_FILE_BYTES).then(String, () => ""));
   }
 
   /** Lines with errors are skipped, so that a damaged file can still be replaced. */
   async #isAllowedOnDisk(): Promise<boolean> {
-    const main = { path: this.path, content: await readFile(this.path).catch(() => new Uint8Array()) };
+    const main = {
+      path: this.path,
+      content: await readBounded(this.path, MAX_CONFIG_FILE_BYTES).catch(() => new Uint8Array()),
+    };
     const accounts = { userId: () => 0, groupId: () => 0 };
     return acceptsRemoteConfig(parseConfiguration({ main, uidgid: [] }, accounts, ignore));
   }
@@ -219,7 +223,7 @@ export class FileStore implements ConfigurationStore {
 
   /** Keeps the present file until the next change, and for good under its digest if that is given. */
   async #keep(path: string, digest: string | null): Promise<void> {
-    const text = await readFile(path, "utf8").catch(unless("ENOENT"));
+    const text = await readBounded(path, MAX_CONFIG_FILE_BYTES).then(String, unless("ENOENT"));
     if (text === undefined) return;
     // The links share the file's permissions. A daemon that is not root can change only those of its own file.
     if (hasInlineKey(text)) await chmod(path, 0o600).catch(unless("EPERM"));
@@ -293,7 +297,7 @@ export class FileStore implements ConfigurationStore {
 /** Returns the digest of a text of corosync.conf, and whether it is the one that the daemon last committed. */
 export async function fileProvenance(path: string, text: string) {
   const digest = digestOf(text);
-  const record = await readFile(path + RECORD, "utf8").catch(() => "");
+  const record = await readBounded(path + RECORD, MAX_SMALL_FILE_BYTES).then(String, () => "");
   return { digest, isCommitted: recordedSequence(record, digest) > 0 };
 }
 

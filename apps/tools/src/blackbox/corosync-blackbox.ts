@@ -1,11 +1,11 @@
-import { lstatSync, readFileSync, type Stats, statSync } from "node:fs";
+import { lstatSync, type Stats } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { FlightDataError, flightDataText, readFlightData } from "@corosync/blackbox";
 import { levelName } from "@corosync/blackbox/internal";
 import { getopt, type OptionSyntax, strerrorWithNumber } from "@corosync/support";
-import { DEFAULT_PATHS } from "@corosync/support/defaults";
-import { processName } from "@corosync/support/system";
+import { DEFAULT_PATHS, MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
+import { processName, readBoundedSync } from "@corosync/support/system";
 import { isCProgram } from "../c-program.ts";
 import { ToolFailure } from "../tool-failure.ts";
 
@@ -98,7 +98,7 @@ async function requestFlightData(pidFile: string, link: string, io: BlackboxIo):
 
 /** @throws when the pid file is unreadable or names no running daemon */
 function daemonPid(pidFile: string): number {
-  const text = readFileSync(pidFile, "latin1");
+  const text = readBoundedSync(pidFile, MAX_SMALL_FILE_BYTES).toString("latin1");
   const pid = /^\d{1,10}\n?$/.test(text) ? Number.parseInt(text, 10) : 0;
   if (pid === 0) throw new Error("the file contains no pid");
   // The signal ends programs that do not expect it.
@@ -112,17 +112,9 @@ function linkState(path: string): string {
   return state === undefined ? "" : `${state.ino} ${state.ctimeMs}`;
 }
 
-/** @throws the file system's error, or FlightDataError for a file that is too large to be a dump */
-function readBounded(path: string): Uint8Array {
-  const size = statSync(path).size;
-  if (size > MAX_FILE_BYTES)
-    throw new FlightDataError(`the file has ${size} bytes, but the limit is ${MAX_FILE_BYTES}`);
-  return readFileSync(path);
-}
-
 function print(path: string, json: boolean, io: BlackboxIo): boolean {
   try {
-    const file = readBounded(path);
+    const file = readBoundedSync(path, MAX_FILE_BYTES);
     for (const line of json ? jsonLines(file) : flightDataText(file)) io.stdout(`${line}\n`);
     return true;
   } catch (error) {

@@ -1,5 +1,8 @@
 import { type Cluster, type CmapClient, CsError, type CsErrorName } from "@corosync/client";
 import { getopt, strerror, UTF16_HINT } from "@corosync/support";
+import { MAX_VALUE_BYTES } from "@corosync/icmap/internal";
+import { MAX_CONFIG_FILE_BYTES } from "@corosync/support/defaults";
+import { InputTooLargeError } from "@corosync/support/system";
 import { attempt, cannotConnect } from "../daemon-call.ts";
 import { jsonLine, SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
 import { type Action, type CmapctlCommand, readCommand, SYNTAX, USAGE } from "./options.ts";
@@ -17,9 +20,9 @@ export interface CmapctlIo {
   /** @throws CsError when the executive cannot be reached */
   connect(): Promise<Cluster>;
   /** @throws the system's error */
-  readFile(path: string): Promise<Uint8Array>;
+  readFile(path: string, maxBytes: number): Promise<Uint8Array>;
   /** All of standard input. */
-  readStdin(): Promise<Uint8Array>;
+  readStdin(maxBytes: number): Promise<Uint8Array>;
   /** Returns a signal that aborts on an input line that begins with `q`, or at the end of standard input. */
   quit(): AbortSignal;
 }
@@ -146,7 +149,9 @@ class Cmapctl {
 
   async #inputFile(path: string): Promise<Uint8Array> {
     try {
-      return path === "-" ? await this.io.readStdin() : await this.io.readFile(path);
+      return path === "-"
+        ? await this.io.readStdin(MAX_VALUE_BYTES)
+        : await this.io.readFile(path, MAX_VALUE_BYTES);
     } catch (error) {
       throw invalid(`Cannot read ${path}: ${strerror(error)}`);
     }
@@ -175,10 +180,10 @@ class Cmapctl {
   async #load(path: string): Promise<void> {
     let content: Uint8Array;
     try {
-      content = await this.io.readFile(path);
+      content = await this.io.readFile(path, MAX_CONFIG_FILE_BYTES);
     } catch (error) {
       const failure = invalid(`Cannot read ${path}: ${strerror(error)}`);
-      if (this.command.json) throw failure;
+      if (this.command.json || error instanceof InputTooLargeError) throw failure;
       // The C program exits with 0 despite the error.
       this.io.stderr(`${failure.message}\n`);
       return;
@@ -229,9 +234,9 @@ class Cmapctl {
   }
 }
 
-/** @throws ToolFailure that begins with `what` and names the error */
+/** @throws ToolFailure that begins with `what`, and has the error's code and advice */
 function request<T>(what: string, call: () => Promise<T>): Promise<T> {
-  return attempt(call, ({ code }) => `${what}: ${code}`);
+  return attempt(call, ({ code, message }) => `${what}: ${message.slice(message.indexOf(code))}`);
 }
 
 /** An error for input that cannot be used. */

@@ -1,7 +1,5 @@
-import { readFileSync } from "node:fs";
-import { buffer } from "node:stream/consumers";
 import { connect } from "@corosync/client";
-import { disableDebugSignal, forEachLine } from "@corosync/support/system";
+import { disableDebugSignal, LineTooLongError, readBounded, readLines } from "@corosync/support/system";
 import { toolStreams } from "../tool-streams.ts";
 import { connectWithRetries } from "./connect-with-retries.ts";
 import { runCmapctl } from "./corosync-cmapctl.ts";
@@ -17,15 +15,13 @@ runCmapctl(process.argv.slice(2), {
     streams.waitFor("the daemon");
     return connectWithRetries(() => connect({ waitUntilReady: false, services: ["cmap"] }));
   },
-  readFile: async (path) => readFileSync(path),
-  readStdin: () => buffer(process.stdin),
+  readFile: readBounded,
+  readStdin: (maxBytes) => readBounded(process.stdin, maxBytes),
   quit: () => {
     streams.waitFor(null);
     const asked = new AbortController();
     readsInput = true;
-    void forEachLine(process.stdin, (line) => {
-      if (line.startsWith("q")) asked.abort();
-    }).then(() => asked.abort());
+    void untilQuit().then(() => asked.abort());
     return asked.signal;
   },
 }).then((exitCode) => {
@@ -33,3 +29,13 @@ runCmapctl(process.argv.slice(2), {
   streams.waitFor(null);
   if (readsInput) process.stdin.destroy();
 });
+
+/** Resolves when the user types "q", or the input ends. */
+async function untilQuit(): Promise<void> {
+  try {
+    for await (const line of readLines(process.stdin)) if (line.toString().startsWith("q")) return;
+  } catch (error) {
+    // Any other error ends the input, as the closing of a terminal does.
+    if (error instanceof LineTooLongError) streams.stderr(`Cannot read standard input: ${error.message}\n`);
+  }
+}

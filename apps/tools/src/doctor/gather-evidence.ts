@@ -1,4 +1,3 @@
-import { readFile } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { env, geteuid } from "node:process";
 import { historyFileName, otherHostOfExits, parseExits } from "@corosync/cmap/internal";
@@ -9,8 +8,8 @@ import { AuthkeyError } from "@corosync/crypto";
 import { authkeyFromConfig } from "@corosync/crypto/internal";
 import { boundUdpSockets, isArpUnanswered, lookUpRoute, type Route } from "@corosync/host-network";
 import { shellWord } from "@corosync/support";
-import { DEFAULT_PATHS } from "@corosync/support/defaults";
-import { bootId } from "@corosync/support/system";
+import { DEFAULT_PATHS, MAX_CONFIG_FILE_BYTES } from "@corosync/support/defaults";
+import { bootId, readBounded } from "@corosync/support/system";
 import { isProxmoxHost } from "../proxmox.ts";
 import { askDaemon, parseHistory } from "./ask-daemon.ts";
 import { readDaemonLog } from "./daemon-log.ts";
@@ -277,7 +276,7 @@ async function readExits(stateDirectory: string, configuration: Configuration | 
 /** Returns an empty text for a file that cannot be read. */
 function readStateFile(stateDirectory: string, name: string): Promise<string> {
   return unlessStalled(
-    readFile(join(stateDirectory, name), "utf8").catch(() => ""),
+    readBounded(join(stateDirectory, name), MAX_CONFIG_FILE_BYTES).then(String, () => ""),
     "",
   );
 }

@@ -1,6 +1,8 @@
 import { createHash } from "node:crypto";
-import { readFile, realpath } from "node:fs/promises";
+import { realpath } from "node:fs/promises";
 import { checkFile } from "@corosync/config";
+import { MAX_CONFIG_FILE_BYTES, MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
+import { InputTooLargeError, readBounded } from "@corosync/support/system";
 import { isAboutLocalNode } from "./file-causes.ts";
 
 /**
@@ -11,13 +13,17 @@ export async function wasRemoved(path: string, startDirectory: string): Promise<
   try {
     const previous = `${await realpath(path)}.previous`;
     const digest = createHash("sha256")
-      .update(await readFile(path))
+      .update(await readBounded(path, MAX_CONFIG_FILE_BYTES))
       .digest("hex");
-    if (!(await readFile(`${path}.committed`, "utf8")).startsWith(digest)) return false;
-    const findings = await checkFile(previous, { content: await readFile(previous), startDirectory });
+    if (!(await readBounded(`${path}.committed`, MAX_SMALL_FILE_BYTES)).toString().startsWith(digest))
+      return false;
+    const findings = await checkFile(previous, {
+      content: await readBounded(previous, MAX_CONFIG_FILE_BYTES),
+      startDirectory,
+    });
     return !findings.some(isAboutLocalNode);
   } catch (error) {
-    if (error instanceof Error && "syscall" in error) return false;
+    if (error instanceof InputTooLargeError || (error instanceof Error && "syscall" in error)) return false;
     throw error;
   }
 }

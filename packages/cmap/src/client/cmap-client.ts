@@ -4,6 +4,8 @@ import { csErrorCode } from "@corosync/ipc/internal";
 import { abortable, ask, CsError, encodeRequest, type ServiceConnector } from "@corosync/service";
 import { responseError } from "@corosync/service/internal";
 import { signalOf } from "@corosync/support";
+import { MAP_BOUNDS } from "../protocol/map-bounds.ts";
+import { KEY_MAX_BYTES } from "../protocol/mar-name.ts";
 import { REQUEST_ID } from "../protocol/message-ids.ts";
 import { adjustRequest, deleteRequest, encodeSetRequest, getRequest } from "../protocol/requests.ts";
 import { decodeValue, getResponse } from "../protocol/responses.ts";
@@ -16,6 +18,11 @@ import { type CmapTracking, type CmapTrackOptions, trackKeys } from "./tracking.
 const USUAL_VALUE_BYTES = 216;
 /** The answer to a get when the value is longer than the client had room for. */
 const INVALID_PARAM = csErrorCode("CS_ERR_INVALID_PARAM");
+/** The rules behind the errors that the daemon reports only by their codes. */
+const SET_ADVICE: Readonly<Record<string, string>> = {
+  CS_ERR_NAME_TOO_LONG: `A key must have 3 to ${KEY_MAX_BYTES} characters from a-z A-Z 0-9 . _ / : -`,
+  CS_ERR_NO_RESOURCES: `The map is at its limit of ${MAP_BOUNDS.keys} keys or ${MAP_BOUNDS.bytes} bytes. Delete keys that are not needed.`,
+};
 
 /** Options of `keys` and `entries`. */
 export interface CmapListOptions {
@@ -30,8 +37,7 @@ export interface CmapListOptions {
  *
  * @example
  * ```ts
- * import { connect } from "@corosync/client";
- *
+ *  *
  * const cluster = await connect();
  * await cluster.cmap.set("example.limit", "u32", 10);
  * await cluster.cmap.increment("example.limit");
@@ -86,7 +92,7 @@ export class CmapClient {
    * @throws RangeError if `value` does not fit `type`
    * @throws TypeError if the text has a lone surrogate
    * @throws CsError CS_ERR_ACCESS for a key that only the daemon may change, CS_ERR_NAME_TOO_LONG for a key name that
-   *   is not allowed, or CS_ERR_INVALID_PARAM for text with a NUL
+   *   is not allowed, or CS_ERR_INVALID_PARAM for text with a NUL and for a value of more than 16 KiB
    */
   async set<T extends CmapType>(
     key: string,
@@ -95,7 +101,10 @@ export class CmapClient {
     signal?: AbortSignal,
   ): Promise<void> {
     const request = encodeSetRequest(keyText(key, "cmap set"), inputValue(type, value));
-    await ask(await this.#access.connection(signal), request, "cmap set", signal);
+    await ask(await this.#access.connection(signal), request, "cmap set", signal).catch((cause: unknown) => {
+      if (!(cause instanceof CsError) || SET_ADVICE[cause.code] === undefined) throw cause;
+      throw new CsError(cause.code, "cmap set", { advice: SET_ADVICE[cause.code]! });
+    });
   }
 
   /**

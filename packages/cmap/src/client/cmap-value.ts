@@ -1,8 +1,16 @@
 import type { IcmapType, IcmapValue } from "@corosync/icmap";
 import type { IcmapBigType, IcmapNumberType } from "@corosync/icmap/internal";
-import { bigOf, bigValue, numberOf, numberValue, sizeOfType, textOf } from "@corosync/icmap/internal";
+import {
+  bigOf,
+  bigValue,
+  MAX_VALUE_BYTES,
+  numberOf,
+  numberValue,
+  sizeOfType,
+  textOf,
+} from "@corosync/icmap/internal";
 import { CsError } from "@corosync/service";
-import { exactUtf8 } from "@corosync/support";
+import { exactUtf8, overLimit } from "@corosync/support";
 
 /**
  * The type of a value in the configuration map, named as in `corosync-cmapctl`: for example `u32`, `dbl`, `str` or
@@ -68,6 +76,12 @@ export function inputValue(type: CmapType, input: number | bigint | string | Uin
       throw new RangeError(
         `a ${type} value must be ${type === "str" ? "a string or " : ""}a Uint8Array, but is ${input}`,
       );
+    // The terminator of a string does not count.
+    const length = bytes.length - (type === "str" && bytes.at(-1) === 0 ? 1 : 0);
+    if (length > MAX_VALUE_BYTES)
+      throw new CsError("CS_ERR_INVALID_PARAM", "cmap set", {
+        advice: `${overLimit("The value", length, MAX_VALUE_BYTES)}.`,
+      });
     return { type, bytes };
   }
   if (type === "i64" || type === "u64") return bigValue(type, bigInput(type, input));

@@ -1,6 +1,6 @@
 import type { ClientConnection } from "@corosync/ipc";
 import { ask, CsError, encodeRequest, type ServiceConnector, SharedConnection } from "@corosync/service";
-import { checkArgument, STRING } from "@corosync/support";
+import { checkArgument, overLimit, STRING } from "@corosync/support";
 import { KEY_MAX_BYTES } from "../protocol/mar-name.ts";
 import { MAP_NUMBER, REQUEST_ID } from "../protocol/message-ids.ts";
 import { setCurrentMapRequest } from "../protocol/requests.ts";
@@ -49,8 +49,13 @@ const PRINTABLE = /^[ -~]*$/;
  */
 export function keyText(key: string, operation: string): string {
   checkArgument("the key", key, STRING);
-  const text = PRINTABLE.test(key) ? key : String.fromCharCode(...new TextEncoder().encode(key));
-  if (text.length > KEY_MAX_BYTES) throw new CsError("CS_ERR_NAME_TOO_LONG", operation);
-  if (text.includes("\0")) throw new CsError("CS_ERR_INVALID_PARAM", operation);
-  return text;
+  const bytes = PRINTABLE.test(key) ? null : new TextEncoder().encode(key);
+  const { length } = bytes ?? key;
+  if (length > KEY_MAX_BYTES)
+    throw new CsError("CS_ERR_NAME_TOO_LONG", operation, {
+      advice: `${overLimit("The key", length, KEY_MAX_BYTES)}.`,
+    });
+  if (key.includes("\0"))
+    throw new CsError("CS_ERR_INVALID_PARAM", operation, { advice: "A key must not contain a NUL." });
+  return bytes === null ? key : String.fromCharCode(...bytes);
 }

@@ -1,17 +1,8 @@
 import { type Icmap, type IcmapChange, IcmapError, type IcmapValue } from "@corosync/icmap";
 import type { CsErrorName } from "@corosync/service";
+import { MAP_BOUNDS, type MapBounds } from "../protocol/map-bounds.ts";
 import { TRACK, TRACK_BITS } from "../protocol/message-ids.ts";
 import type { ClientMap, KeyShape } from "./client-map.ts";
-
-/** The limits up to which clients can fill the map. The daemon's own keys count towards them. */
-export interface MapBounds {
-  readonly keys: number;
-  /** The bytes of keys and values together. */
-  readonly bytes: number;
-}
-
-/** The default limits. C has none. */
-const MAP_BOUNDS: MapBounds = { keys: 262_144, bytes: 64 * 1024 * 1024 };
 
 /** The node's map as clients see it, in which some keys are read-only (spec quorum 4.6). */
 export class ConfigurationMap implements ClientMap {

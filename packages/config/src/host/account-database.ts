@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process";
-import { readFile } from "node:fs/promises";
 import { promisify } from "node:util";
 import { strerror } from "@corosync/support";
 import { LineError } from "../config-error.ts";
+import { readBounded } from "@corosync/support/system";
 import type { AccountLookup } from "../parser/accounts.ts";
 import { type ConfigurationFiles, parseWithErrors } from "../parser/parse-configuration.ts";
 
@@ -76,7 +76,8 @@ async function getent(database: Database, name: string, signal: AbortSignal): Pr
     const { code } = error as { code?: unknown };
     if (code === EXIT_NOT_FOUND) return null;
     // A container image may lack getent. A name that is not in the file may still exist, so it is not called unknown.
-    const entries = code === "ENOENT" ? await readFile(`/etc/${database}`, "utf8").catch(() => "") : "";
+    const entries =
+      code === "ENOENT" ? await readBounded(`/etc/${database}`, MAX_ENTRY_BYTES).then(String, () => "") : "";
     const entry = entries.split("\n").find((line) => line.split(":")[0] === name);
     if (entry !== undefined) return idInEntry(entry);
     const reason = signal.aborted ? `no answer within ${TIMEOUT_MS / 1000} s` : strerror(error).trim();

@@ -1,7 +1,9 @@
-import { closeSync, fstatSync, openSync, readFileSync, readSync, type Stats, statSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readSync, type Stats, statSync } from "node:fs";
 import { type Authkey, AuthkeyError, authkeyFromBytes } from "@corosync/crypto";
 import { MAX_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { strerror } from "@corosync/support";
+import { MAX_CONFIG_FILE_BYTES } from "@corosync/support/defaults";
+import { readBoundedSync } from "@corosync/support/system";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { inlineKey } from "../evaluation/totem/crypto-settings.ts";
 
@@ -52,7 +54,8 @@ export function inlineKeyWarning(map: ReadonlyConfigMap): string | null {
   try {
     const status = statSync(path);
     // During a rollout the map may come from a text that is not on the disk yet, so the file must contain the key.
-    if (!status.isFile() || !readFileSync(path).includes(Buffer.from(key))) return null;
+    if (!status.isFile() || !readBoundedSync(path, MAX_CONFIG_FILE_BYTES).includes(Buffer.from(key)))
+      return null;
     return permissionWarning(`${path}, which holds totem.key,`, status, "0600");
   } catch {
     // The warning is only advice, and a file that cannot be read now gives none.

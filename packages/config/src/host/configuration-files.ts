@@ -1,13 +1,11 @@
-import { closeSync, constants, openSync, readdirSync, readSync, statSync } from "node:fs";
+import { constants, readdirSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { strerror } from "@corosync/support";
+import { MAX_CONFIG_FILE_BYTES } from "@corosync/support/defaults";
+import { readBoundedSync } from "@corosync/support/system";
 import { ConfigError } from "../config-error.ts";
 import type { FileContent } from "../parser/file-outline.ts";
 import type { ConfigurationFiles, SkippedFile } from "../parser/parse-configuration.ts";
-
-/** The size of the largest file that is read. The limit keeps an endless device or pipe from filling the memory. */
-const MAX_FILE_BYTES = 64 * 1024 * 1024;
-const CHUNK_BYTES = 64 * 1024;
 
 /**
  * Reads corosync.conf, and what is in `uidgid.d` beside it. A file of uidgid.d that cannot be read is
@@ -18,7 +16,7 @@ const CHUNK_BYTES = 64 * 1024;
 export function readConfigurationFiles(path: string, given?: string | Uint8Array): ConfigurationFiles {
   let content: Uint8Array;
   try {
-    content = typeof given === "string" ? Buffer.from(given) : (given ?? readBounded(path));
+    content = typeof given === "string" ? Buffer.from(given) : (given ?? readWithoutWaiting(path));
   } catch (error) {
     throw new ConfigError("file", "unreadable-file", `Cannot read ${path}: ${strerror(error)}`);
   }
@@ -31,7 +29,7 @@ function readUidgidDirectory(directory: string): Required<Pick<ConfigurationFile
   for (const name of namesIn(directory, skipped)) {
     const path = join(directory, name);
     try {
-      if (statSync(path).isFile()) uidgid.push({ path, content: readBounded(path) });
+      if (statSync(path).isFile()) uidgid.push({ path, content: readWithoutWaiting(path) });
       else skipped.push({ path, reason: "Not a file" });
     } catch (error) {
       // The C daemon skips unreadable files too.
@@ -52,20 +50,8 @@ function namesIn(directory: string, skipped: SkippedFile[]): string[] {
 }
 
 /** A pipe without a writer is read as empty, because a running daemon cannot wait for it. */
-function readBounded(path: string): Uint8Array {
-  const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  try {
-    const chunks: Buffer[] = [];
-    let lengthBytes = 0;
-    for (;;) {
-      const chunk = Buffer.alloc(CHUNK_BYTES);
-      const bytesRead = readSync(file, chunk, 0, CHUNK_BYTES, null);
-      if (bytesRead === 0) return new Uint8Array(Buffer.concat(chunks));
-      lengthBytes += bytesRead;
-      if (lengthBytes > MAX_FILE_BYTES) throw new RangeError("File too large");
-      chunks.push(chunk.subarray(0, bytesRead));
-    }
-  } finally {
-    closeSync(file);
-  }
+function readWithoutWaiting(path: string): Uint8Array {
+  return new Uint8Array(
+    readBoundedSync(path, MAX_CONFIG_FILE_BYTES, constants.O_RDONLY | constants.O_NONBLOCK),
+  );
 }

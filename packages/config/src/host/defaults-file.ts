@@ -1,6 +1,7 @@
 /// <reference path="./ini.d.ts" />
-import { readFile } from "node:fs/promises";
 import { invisibleCharacter, strerror, UTF16_HINT } from "@corosync/support";
+import { MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
+import { readBounded } from "@corosync/support/system";
 import { parse } from "ini";
 import { type Finding, NO_LINE } from "../findings/finding.ts";
 import { nearest } from "../findings/nearest.ts";
@@ -32,7 +33,7 @@ export async function checkDefaultsFiles(
   for (const path of paths) {
     let content: string;
     try {
-      content = await readFile(path, "utf8");
+      content = (await readBounded(path, MAX_SMALL_FILE_BYTES)).toString();
     } catch (error) {
       if (error instanceof Error && "code" in error && error.code === "ENOENT") continue;
       const reason = "A service manager cannot read this file either.";

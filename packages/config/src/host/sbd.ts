@@ -1,6 +1,7 @@
 import { lstat, readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
+import { MAX_SMALL_FILE_BYTES, QUORUM_DEFAULTS } from "@corosync/support/defaults";
+import { readBounded } from "@corosync/support/system";
 import { parse } from "ini";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { StartFault } from "../findings/finding.ts";
@@ -35,7 +36,7 @@ export async function sbdWarnings(map: ReadonlyConfigMap, root = "/"): Promise<r
 /** Returns the watchdog timeout in seconds from this host's settings of sbd, or null if there are none or they name a disk. */
 export async function disklessWatchdogS(root = "/"): Promise<number | null> {
   for (const path of SBD_FILES) {
-    const text = await readFile(join(root, path), "utf8").catch(() => null);
+    const text = await readBounded(join(root, path), MAX_SMALL_FILE_BYTES).then(String, () => null);
     if (text === null) continue;
     // A value that is followed by a comment keeps its quotes.
     const value = (name: string) => `${parse(text)[name] ?? ""}`.replace(/["']/g, "");

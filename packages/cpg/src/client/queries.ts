@@ -1,7 +1,7 @@
 import type { ClientConnection } from "@corosync/ipc";
 import { abortable, ask, CsError, decodeResponse, encodeRequest } from "@corosync/service";
 import { encodeBareRequest, requireOk } from "@corosync/service/internal";
-import { abortableOpening, checkArgument, exactUtf8, STRING_OR_BYTES } from "@corosync/support";
+import { abortableOpening, checkArgument, exactUtf8, overLimit, STRING_OR_BYTES } from "@corosync/support";
 import { CPG_NAME_MAX_BYTES } from "../protocol/cpg-name.ts";
 import { ITERATION_TYPE, REQUEST_ID } from "../protocol/message-ids.ts";
 import {
@@ -25,7 +25,10 @@ export type GroupName = string | Uint8Array;
 export function groupNameBytes(name: GroupName, operation: string): Uint8Array {
   checkArgument("the group name", name, STRING_OR_BYTES);
   const bytes = typeof name === "string" ? exactUtf8("the group name", name) : name;
-  if (bytes.length > CPG_NAME_MAX_BYTES) throw new CsError("CS_ERR_NAME_TOO_LONG", operation);
+  if (bytes.length > CPG_NAME_MAX_BYTES)
+    throw new CsError("CS_ERR_NAME_TOO_LONG", operation, {
+      advice: `${overLimit("The group name", bytes.length, CPG_NAME_MAX_BYTES)}.`,
+    });
   return bytes;
 }
 

@@ -1,6 +1,6 @@
 import type { ClientConnection } from "@corosync/ipc";
 import { abortable, CsError, requestHeader } from "@corosync/service";
-import { signalOf } from "@corosync/support";
+import { overLimit, signalOf } from "@corosync/support";
 import { TimeSlice } from "@corosync/support/system";
 import {
   GUARANTEE_AGREED,
@@ -112,7 +112,10 @@ export class Sender {
   #tryWrite(bytes: Uint8Array): boolean {
     requireBytes(bytes);
     this.#throwUnlessOpen();
-    if (bytes.length > MAX_ATOMIC_MESSAGE_BYTES) throw new CsError("CS_ERR_TOO_BIG", "cpg multicast");
+    if (bytes.length > MAX_ATOMIC_MESSAGE_BYTES)
+      throw new CsError("CS_ERR_TOO_BIG", "cpg multicast", {
+        advice: `${overLimit("The message", bytes.length, MAX_ATOMIC_MESSAGE_BYTES)}. Use multicast(), which sends a longer message in fragments.`,
+      });
     if (this.#waiting > 0 || this.#congested) return false;
     this.#write(bytes);
     return true;

@@ -1,7 +1,8 @@
-import { chmodSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, writeFileSync } from "node:fs";
 import { endianness } from "node:os";
 import { join } from "node:path";
-import { replaceFile } from "@corosync/support/system";
+import { MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
+import { readBoundedSync, replaceFile } from "@corosync/support/system";
 import type { ExpectedVotesStore } from "@corosync/votequorum/internal";
 import type { StateDirectory } from "./state-directory.ts";
 
@@ -58,7 +59,7 @@ export class ExpectedVotesFile implements ExpectedVotesStore {
   /** Returns null if the file is missing or too short. */
   #read(): number | null {
     try {
-      const bytes = readFileSync(this.#path);
+      const bytes = readBoundedSync(this.#path, MAX_SMALL_FILE_BYTES);
       if (bytes.length < BYTES) return null;
       return endianness() === "LE" ? bytes.readUInt32LE() : bytes.readUInt32BE();
     } catch (error) {

@@ -163,8 +163,13 @@ export class IpcClient implements ClientConnection, ByteSink {
   /** @throws CsError when the length is out of bounds, too much is pending or the connection is gone */
   send(length: number): ByteSpan {
     this.#checkOpen("send");
-    if (length > this.maxMessageBytes) throw new CsError("CS_ERR_TOO_BIG", `send of ${length} bytes`);
-    if (length < REQUEST_HEADER_BYTES) throw new CsError("CS_ERR_INVALID_PARAM", `send of ${length} bytes`);
+    if (length > this.maxMessageBytes)
+      throw new CsError("CS_ERR_TOO_BIG", `send of ${length} bytes (the limit is ${this.maxMessageBytes})`);
+    if (length < REQUEST_HEADER_BYTES)
+      throw new CsError(
+        "CS_ERR_INVALID_PARAM",
+        `send of ${length} bytes (the minimum is ${REQUEST_HEADER_BYTES})`,
+      );
     if (this.#output.pendingBytes + length > this.#limits.pendingBytes)
       throw new CsError("CS_ERR_TRY_AGAIN", "send");
     this.#afterSend.request();

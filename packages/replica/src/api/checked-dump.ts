@@ -106,8 +106,9 @@ export class CheckedDump implements AsyncDisposable {
   }
 
   async *#batches(): AsyncGenerator<DumpEntry[]> {
+    // Each line is a batch that `#spill` has written, so it needs no limit.
     if (this.#file !== undefined)
-      for await (const line of readLines(this.#file.createReadStream({ start: 0 })))
+      for await (const line of readLines(this.#file.createReadStream({ start: 0 }), Number.POSITIVE_INFINITY))
         yield JSON.parse(`${line}`);
     yield this.#lastBatch;
   }

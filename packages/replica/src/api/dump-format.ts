@@ -15,6 +15,8 @@ export const DUMP_START = `{"format":${FORMATS.oldest}}`;
 export const DUMP_END = '{"end":true}';
 /** The largest entry has 4 MiB, and JSON needs six bytes for a control character. */
 const MAX_LINE_BYTES = 32 * 2 ** 20;
+/** An editor may leave a few empty lines. The limit ends an input that has nothing else. */
+const MAX_EMPTY_LINES = 10_000;
 
 export const TTL_MS = v.message(
   v.nullable(v.pipe(v.number(), v.finite(), v.minValue(0))),
@@ -32,6 +34,7 @@ export type DumpEntry = [key: string, value: string, ttlMs: number | null];
 export async function* parseDump(source: DumpSource): AsyncGenerator<[DumpEntry, lineNumber: number]> {
   let expects: "start" | "entry" | "nothing" = "start";
   let number = 0;
+  let emptyLines = 0;
   /** It is thrown at the next line. If there is none, the dump was cut off within the invalid line. */
   let invalid: SyntaxError | undefined;
   try {
@@ -40,6 +43,12 @@ export async function* parseDump(source: DumpSource): AsyncGenerator<[DumpEntry,
       if (invalid !== undefined) throw invalid;
       // This also removes a byte order mark.
       const line = bytes.toString().trim();
+      emptyLines = line === "" ? emptyLines + 1 : 0;
+      if (emptyLines > MAX_EMPTY_LINES)
+        throw refusal(
+          `The dump has more than the limit of ${MAX_EMPTY_LINES} empty lines in a row, up to line ${number}`,
+          "Pass the output of dump.",
+        );
       if (line === "") continue;
       if (expects === "nothing")
         throw refusal(
@@ -61,7 +70,7 @@ export async function* parseDump(source: DumpSource): AsyncGenerator<[DumpEntry,
     }
   } catch (error) {
     if (!(error instanceof LineTooLongError)) throw error;
-    const problem = `Line ${number + 1} of the dump is longer than ${inMib(MAX_LINE_BYTES)}, which no entry is`;
+    const problem = `Line ${number + 1} of the dump is longer than ${inMib(MAX_LINE_BYTES)}, which is the limit`;
     throw invalid ?? refusal(problem, "Pass the output of dump.");
   }
   if (expects === "nothing") return;

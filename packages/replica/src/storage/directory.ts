@@ -3,12 +3,14 @@ import * as fs from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { CsError } from "@corosync/service";
+import { MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
 import {
   type FileIdentity,
   fileIdentity,
   files,
   lockDirectory,
   probeBirthTimes,
+  readBoundedSync,
   replaceFile,
   syncDirectory,
 } from "@corosync/support/system";
@@ -246,7 +248,7 @@ export class StoreDirectory implements Directory {
   }
 
   read(name: string): string | null {
-    return this.#stat(name) ? fs.readFileSync(join(this.path, name), "utf8") : null;
+    return this.#stat(name) ? readBoundedSync(join(this.path, name), MAX_SMALL_FILE_BYTES).toString() : null;
   }
 
   overwrite(name: string, text: string): void {

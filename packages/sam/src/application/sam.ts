@@ -1,6 +1,6 @@
 import { constants } from "node:os";
 import { CsError } from "@corosync/client";
-import { BYTES, checkArgument, checkOptions, FUNCTION, FUNCTION_OR_NULL } from "@corosync/support";
+import { BYTES, checkArgument, checkOptions, FUNCTION, FUNCTION_OR_NULL, overLimit } from "@corosync/support";
 import { daemonCluster } from "../cluster/daemon-cluster.ts";
 import { QuorumWatch } from "../cluster/quorum-watch.ts";
 import { encodeCommand, isValidSignal, MAX_STORED_BYTES } from "../protocol/commands.ts";
@@ -192,7 +192,10 @@ export class Sam {
     this.#require("sam data store", ...IN_USE);
     if (data !== null) checkArgument("data", data, BYTES);
     const copy = Uint8Array.from(data ?? []);
-    if (copy.length > MAX_STORED_BYTES) throw new CsError("CS_ERR_TOO_BIG", "sam data store");
+    if (copy.length > MAX_STORED_BYTES)
+      throw new CsError("CS_ERR_TOO_BIG", "sam data store", {
+        advice: `${overLimit("The data", copy.length, MAX_STORED_BYTES)}.`,
+      });
     if (this.#registration !== null)
       await this.#ask("sam data store", encodeCommand.storeData(copy.length), copy);
     this.#data = copy;

@@ -1,6 +1,7 @@
-import { readFileSync } from "node:fs";
 import { Option, Command as Parser } from "@commander-js/extra-typings";
 import { savedText, shellWord } from "@corosync/support";
+import { MAX_CONFIG_FILE_BYTES } from "@corosync/support/defaults";
+import { readBoundedSync } from "@corosync/support/system";
 import type { Fault } from "../faults/fault.ts";
 import { parseSchedule } from "../faults/schedule-file.ts";
 import { PROFILE_OPTIONS, PROFILES, type Profile, type ProfileName } from "../profile.ts";
@@ -108,7 +109,7 @@ function readSchedule(source: string, nodes: number, durationMs: number): Fault[
   if (/^\s*[[{]/.test(source)) return parseSchedule(source, "--schedule", nodes, durationMs);
   let text: string;
   try {
-    text = savedText("the file", readFileSync(source));
+    text = savedText("the file", readBoundedSync(source, MAX_CONFIG_FILE_BYTES));
   } catch (error) {
     throw new Error(`--schedule: ${source} cannot be read: ${(error as Error).message}`, { cause: error });
   }

@@ -13,6 +13,7 @@ export { files, type OpenFile } from "./files.ts";
 export { isListening } from "./listening.ts";
 export { endNameLookups, lookUpName } from "./name-lookup.ts";
 export { processExists, processName } from "./processes.ts";
+export { InputTooLargeError, readBounded, readBoundedSync } from "./read-bounded.ts";
 export { forEachLine, LineTooLongError, readLines } from "./read-lines.ts";
 export { setRunningTimeout } from "./running-timeout.ts";
 export { childEnvironment, startThread, threadFile } from "./start-thread.ts";

@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { LineTooLongError, readLines } from "./read-lines.ts";
+import { forEachLine, LineTooLongError, readLines } from "./read-lines.ts";
 
 it("ends a line only at LF or CRLF, wherever the chunks end", async () => {
   const line = fc.string({
@@ -30,4 +30,11 @@ it("refuses a line that never ends", async () => {
   const lines = readLines(endless(), 4);
   expect([`${(await lines.next()).value}`, `${(await lines.next()).value}`]).toEqual(["abcd", "efgh"]);
   await expect(lines.next()).rejects.toThrow(LineTooLongError);
+});
+
+it("passes on a line of more than 1 MiB in parts, and continues to read", async () => {
+  const lengths: number[] = [];
+  const chunks = [...Array(4).fill(Buffer.alloc(2 ** 19, "x")), Buffer.from("\nabc\n")];
+  await forEachLine(Readable.from(chunks), ({ length }) => lengths.push(length));
+  expect(lengths).toEqual([3 * 2 ** 19, 2 ** 19, 3]);
 });
