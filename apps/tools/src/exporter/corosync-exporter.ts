@@ -5,22 +5,20 @@ import {
   type ServerResponse,
 } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
-import type { Socket } from "node:net";
 import type { Cluster } from "@corosync/client";
-import { type NodeStatus, readNodeStatus, readQuarantines } from "@corosync/client/internal";
+import { readNodeStatus, readQuarantines } from "@corosync/client/internal";
 import { pageFiles } from "../page-files.ts";
 import { hasToken, namesLoopback } from "./access.ts";
 import { DaemonConnection } from "./daemon-connection.ts";
 import { metricsText } from "./metrics.ts";
 import { PageFeed } from "./page-feed.ts";
+import { serveWithinLimits } from "./request-limits.ts";
 import { RingWatch } from "./ring-watch.ts";
 import { readVoteSituation } from "./vote-situation.ts";
 import { forecast, readRings, WhatIfError } from "./what-if.ts";
 
 /** The default timeout for the daemon's answers. */
 const DEFAULT_TIMEOUT_MS = 5000;
-/** Enough for the most pages that may be open, their requests, and the scrapers. */
-const CONNECTIONS_MAX = 256;
 
 /** The TLS and authentication settings for access from other machines. */
 export interface RemoteAccess {
@@ -80,18 +78,13 @@ export function createExporter(options: ExporterOptions): Server {
   const ring = new RingWatch(Date.now);
   const connected = (cluster: Cluster, signal: AbortSignal) => ring.follow(cluster, signal);
   const connection = new DaemonConnection({ connect, log, timeoutMs, connected });
-  let reading: Promise<NodeStatus | null> | null = null;
-  const readState = () => {
-    reading ??= connection
-      .ask((cluster, signal) => readNodeStatus(cluster, signal, ring.present ?? undefined))
-      .finally(() => {
-        reading = null;
-      });
-    return reading;
-  };
+  const readState = shared(() =>
+    connection.ask((cluster, signal) => readNodeStatus(cluster, signal, ring.present ?? undefined)),
+  );
+  const readMetrics = shared(async () => Buffer.from(await metricsText(await readState())));
   const answers = new Map<string, Answer>();
   answers.set("/metrics", async (response) => {
-    const text = await metricsText(await readState());
+    const text = await readMetrics();
     response.writeHead(200, { "content-type": "text/plain; version=0.0.4; charset=utf-8" }).end(text);
   });
   let feed: PageFeed | null = null;
@@ -124,8 +117,8 @@ export function createExporter(options: ExporterOptions): Server {
         response.end("Internal error. See the exporter's log.\n");
       }
   };
-  const server = remote === null ? createHttpServer(serve) : createHttpsServer(remote, serve);
-  limitConnections(server);
+  const server = remote === null ? createHttpServer() : createHttpsServer(remote);
+  serveWithinLimits(server, serve);
   server.on("listening", () => {
     feed
       ?.run()
@@ -140,15 +133,15 @@ export function createExporter(options: ExporterOptions): Server {
   return server;
 }
 
-/** Closes the oldest connection at the limit. With `maxConnections`, idle peers could keep Prometheus out. */
-function limitConnections(server: Server): void {
-  const sockets = new Set<Socket>();
-  server.on("connection", (socket) => {
-    sockets.add(socket.on("close", () => sockets.delete(socket)));
-    if (sockets.size <= CONNECTIONS_MAX) return;
-    const [oldest] = sockets;
-    sockets.delete(oldest!.destroy());
-  });
+/** Returns a function whose callers share the result of the call of `read` that is in progress. */
+function shared<T>(read: () => Promise<T>): () => Promise<T> {
+  let reading: Promise<T> | null = null;
+  return () => {
+    reading ??= read().finally(() => {
+      reading = null;
+    });
+    return reading;
+  };
 }
 
 const TEXT = { "content-type": "text/plain; charset=utf-8" };

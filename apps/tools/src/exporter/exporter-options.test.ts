@@ -58,4 +58,10 @@ describe("the exporter's command line", () => {
       `${secrets["--token-file"]}: the token must have at least 16 characters`,
     );
   });
+
+  it.each(["--tls-cert", "--tls-key", "--token-file"])("refuses an endless file for %s", (option) => {
+    const good = file("good", "correct horse battery");
+    const args = ["--tls-cert", good, "--tls-key", good, "--token-file", good, option, "/dev/zero"];
+    expect(() => read(args)).toThrow(/Cannot read \/dev\/zero: .* the limit is 1048576 bytes/);
+  });
 });

@@ -1,11 +1,14 @@
-import { readFileSync } from "node:fs";
 import type { Command } from "@commander-js/extra-typings";
-import { invisibleCharacter, savedText } from "@corosync/support";
+import { invisibleCharacter, savedText, overLimit, strerror } from "@corosync/support";
+import { MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
+import { readBoundedSync } from "@corosync/support/system";
 import { isLoopback } from "./access.ts";
 import type { RemoteAccess } from "./corosync-exporter.ts";
 
 /** Shorter tokens can be guessed. */
 const TOKEN_MIN_LENGTH = 16;
+/** The token must fit into the headers of a request, also in base64. */
+const TOKEN_MAX_BYTES = 8192;
 
 /** The settings from the command line. */
 export interface ExporterSettings {
@@ -67,6 +70,8 @@ export function readExporterOptions(command: Command, args: readonly string[]): 
     throw new Error(
       `${tokenFile}: the token must have at least ${TOKEN_MIN_LENGTH} characters, but has ${token.length}`,
     );
+  if (Buffer.byteLength(token) > TOKEN_MAX_BYTES)
+    throw new Error(`${tokenFile}: ${overLimit("the token", Buffer.byteLength(token), TOKEN_MAX_BYTES)}`);
   return {
     host,
     port,
@@ -76,5 +81,11 @@ export function readExporterOptions(command: Command, args: readonly string[]): 
 }
 
 function readText(path: string): string {
-  return savedText(path, readFileSync(path));
+  let bytes: Buffer;
+  try {
+    bytes = readBoundedSync(path, MAX_SMALL_FILE_BYTES);
+  } catch (cause) {
+    throw new Error(`Cannot read ${path}: ${strerror(cause)}`, { cause });
+  }
+  return savedText(path, bytes);
 }
