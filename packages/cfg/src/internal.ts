@@ -16,6 +16,7 @@ export {
 } from "./rollout/environment.ts";
 export {
   type EncryptedKeys,
+  FILE_BYTES_MAX as ROLLOUT_FILE_BYTES_MAX,
   type FileCheck,
   type NodeVote,
   type Proposal,

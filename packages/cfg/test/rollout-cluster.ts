@@ -1,6 +1,6 @@
-import { requestHeader, responseHeader } from "@corosync/service";
+import { type Formats, requestHeader, responseHeader, stampRequest } from "@corosync/service";
 import { writeRequestHeader } from "@corosync/service/internal";
-import { TestClient, TestNode, TestRing } from "@corosync/service/testing";
+import { type RingMessage, TestClient, TestNode, TestRing } from "@corosync/service/testing";
 import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import {
   decodeJson,
@@ -8,6 +8,7 @@ import {
   OUTCOME,
   type Proposal,
   REQUEST_ID,
+  ROLLOUT_FORMATS,
   type RolloutOutcome,
   type RolloutState,
   STATE,
@@ -36,6 +37,8 @@ export class RolloutNode extends TestNode {
   acceptsFiles = true;
   isKeyChanging = false;
   hasStopped = false;
+  /** The formats that the executive stamps on this node's messages. */
+  formats: Formats = ROLLOUT_FORMATS;
 
   constructor(nodeId: number, disk: MemoryDisk) {
     super(nodeId);
@@ -65,6 +68,11 @@ export class RolloutNode extends TestNode {
       },
     };
     this.engine = this.start(createRolloutEngine(environment, 1000));
+  }
+
+  protected override queue(message: RingMessage): void {
+    stampRequest(message.bytes, this.formats);
+    super.queue(message);
   }
 
   state(): RolloutState {

@@ -15,7 +15,7 @@ const DATAGRAM_KINDS = {
 } as const;
 const BLOB_KINDS = {
   report: { code: 6, chunksMax: 60 },
-  configuration: { code: 7, chunksMax: 400 },
+  configuration: { code: 7, chunksMax: 800 },
   history: { code: 8, chunksMax: 60 },
 } as const;
 

@@ -6,7 +6,7 @@ import {
   DECLINE,
   decodeJson,
   encodeJson,
-  FILE_LENGTH_MAX,
+  FILE_BYTES_MAX,
   type FileStamp,
   type MemberStatus,
   STAMP,
@@ -224,7 +224,7 @@ export class CatchUp {
       this.#sources.delete(nodeId);
       if (bytes === null || !this.#mayAdopt(stamp)) return;
       const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
-      if (text.length <= FILE_LENGTH_MAX && store.digest(text) === digest)
+      if (bytes.length <= FILE_BYTES_MAX && store.digest(text) === digest)
         this.#adopt(nodeId, { text, stamp });
     });
   }

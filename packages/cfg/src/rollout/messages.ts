@@ -1,13 +1,25 @@
 import { CodecError } from "@corosync/codec";
-import { escapeControls } from "@corosync/support";
+import { escapeControls, overLimit } from "@corosync/support";
 import { MAX_LINKS } from "@corosync/support/defaults";
 import * as v from "valibot";
 import { REASON_CODES, type RolloutReason } from "./reasons.ts";
 
 // The messages of the rollout service. They are rare, so each is a header followed by JSON in UTF-8.
 
-/** The longest corosync.conf that is distributed, in UTF-16 code units. */
-export const FILE_LENGTH_MAX = 128 * 1024;
+/**
+ * Format 2 only raises the limit of a file, and adds the reason `olderFormat`. All ring messages are stamped as format 1,
+ * and a longer file is proposed only if every participant has announced format 2.
+ */
+export const ROLLOUT_FORMATS = { oldest: 1, newest: 2 } as const;
+/**
+ * The largest corosync.conf that is distributed, in bytes. A file with 384 nodes and 8 links of IPv6 has about 200 kB
+ * without comments.
+ */
+export const FILE_BYTES_MAX = 768 * 1024;
+/** The longest corosync.conf of format 1, in UTF-16 code units. */
+export const FORMAT_1_LENGTH_MAX = 128 * 1024;
+/** The limit for a proposal as JSON. It leaves room for the other fields of a ring message or a state, within 1 MiB. */
+const PROPOSAL_BYTES_MAX = 1000 * 1024;
 /** The most warnings, keys or programs that a node names, and the length of each. Longer texts are cut. */
 const NOTES_MAX = 20;
 const NOTE_LENGTH_MAX = 400;
@@ -156,7 +168,7 @@ const list = <Item extends v.GenericSchema>(item: Item, most: number) =>
 const integer = (most: number) => v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(most));
 const matching = (pattern: RegExp) => v.pipe(v.string(), v.regex(pattern));
 
-const text = v.pipe(v.string(), v.maxLength(FILE_LENGTH_MAX));
+const text = v.pipe(v.string(), v.maxLength(FILE_BYTES_MAX));
 /** Notes go to logs and terminals. */
 const note = v.pipe(text, v.transform(shortNote));
 const notes = list(note, NOTES_MAX);
@@ -231,6 +243,17 @@ export const RING_MESSAGE = v.variant("type", [
 ]);
 /** A message on the ring. `id` names a change. */
 export type RingMessage = v.InferOutput<typeof RING_MESSAGE>;
+
+/** Returns why a file, or the message that carries it, is too large to distribute, or null. */
+export function sizeFault(message: { readonly text: string }): string | null {
+  const fileBytes = new TextEncoder().encode(message.text).length;
+  if (fileBytes > FILE_BYTES_MAX) return overLimit("The file", fileBytes, FILE_BYTES_MAX);
+  // JSON needs two bytes for a tab or a line feed, and six for another control character.
+  const { length } = encodeJson(0, message);
+  return length > PROPOSAL_BYTES_MAX
+    ? overLimit("The message that carries the file as JSON", length, PROPOSAL_BYTES_MAX)
+    : null;
+}
 
 /** Returns a check within the limits of a message. */
 export function boundedCheck(check: FileCheck): FileCheck {

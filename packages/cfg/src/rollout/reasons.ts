@@ -22,6 +22,8 @@ const TEXTS = {
   loadFailed: (nodes: string, { error }: Fields) => `${nodes} could not load the file: ${error}`,
   writeFailed: (nodes: string, { error }: Fields) => `${nodes} could not write the file: ${error}`,
   writeUnconfirmed: (nodes: string) => `${nodes} has not reported that it has written the file`,
+  olderFormat: (nodes: string, { error }: Fields) =>
+    `an older release runs on ${nodes}, and ${error}. Upgrade Corosync there, or shorten the file`,
 };
 type Fields = Omit<RolloutReason, "code">;
 
@@ -34,7 +36,7 @@ export interface RolloutReason {
   readonly nodeIds?: readonly number[];
   /** With `noAnswer`, how long the wait was. */
   readonly ms?: number;
-  /** With `loadFailed` and `writeFailed`, the node's own error message. */
+  /** With `loadFailed` and `writeFailed`, the node's own error message. With `olderFormat`, the limit that is exceeded. */
   readonly error?: string;
 }
 

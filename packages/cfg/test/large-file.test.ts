@@ -1,0 +1,64 @@
+import { TestConnector } from "@corosync/service/testing";
+import { expect, it } from "vitest";
+import { RolloutClient } from "../src/client/rollout-client.ts";
+import { FILE_BYTES_MAX, FORMAT_1_LENGTH_MAX } from "../src/rollout/messages.ts";
+import { describeRolloutReasons } from "../src/rollout/reasons.ts";
+import { MemoryDisk } from "../src/testing/index.ts";
+import { OLD, RolloutCluster, RolloutNode } from "./rollout-cluster.ts";
+
+const fileOf = (length: number, filler = "x") => "2 1,2,3 ".padEnd(length, filler);
+
+it("distributes the largest file, also to a node that was away", () => {
+  const cluster = new RolloutCluster();
+  const text = fileOf(FILE_BYTES_MAX);
+  cluster.split([1, 2], [3]);
+  const outcome = cluster.node(1).propose(text);
+  cluster.run(200);
+  expect(outcome()?.result).toBe("committed");
+  cluster.split([1, 2, 3]);
+  cluster.run(5000);
+  expect(cluster.files.map((one) => one === text)).toEqual([true, true, true]);
+  expect(cluster.node(3).state().text).toHaveLength(FILE_BYTES_MAX);
+});
+
+it("keeps the limit of format 1 until the last member has been upgraded", () => {
+  const cluster = new RolloutCluster();
+  cluster.node(3).formats = { oldest: 1, newest: 1 };
+  cluster.split([1, 2, 3]);
+  const check = (length: number) => {
+    const outcome = cluster.node(1).propose(fileOf(length), { isDryRun: true });
+    cluster.run(1);
+    return outcome()!;
+  };
+  expect(check(FORMAT_1_LENGTH_MAX).result).toBe("checked");
+  expect(describeRolloutReasons(check(FORMAT_1_LENGTH_MAX + 1).reasons)).toContain(
+    "an older release runs on node 3, and the file has 131073 characters, but the limit of that release is 131072",
+  );
+  cluster.restart(3);
+  cluster.split([1, 2, 3]);
+  expect(check(FORMAT_1_LENGTH_MAX + 1).result).toBe("checked");
+});
+
+it.each([
+  ["é", "The file has 1199992 bytes, but the limit is 786432 bytes"],
+  ["\n", "bytes, but the limit is 1024000 bytes"],
+])("names the limit that a file of %j exceeds", async (filler, message) => {
+  const node = new RolloutCluster().node(1);
+  const { stamp: base, ring } = node.state();
+  const proposal = { text: fileOf(600_000, filler), base, ring, replaces: [], holdMs: 0 };
+  const client = new RolloutClient(new TestConnector(node.engine));
+  await expect(client.propose({ ...proposal, isDryRun: true, needsQuorum: false })).rejects.toThrow(message);
+});
+
+it("sends no proposal that the ring could not carry, whatever the client has checked", () => {
+  const node = new RolloutCluster().node(1);
+  node.propose(fileOf(520_000, "\n"));
+  expect(node.sent).toHaveLength(0);
+});
+
+it("names the limit if the running file is too large", async () => {
+  const node = new RolloutNode(1, new MemoryDisk(OLD.padEnd(FILE_BYTES_MAX + 1), 0));
+  await expect(new RolloutClient(new TestConnector(node.engine)).state()).rejects.toThrow(
+    "limit of 786432 bytes",
+  );
+});
