@@ -30,7 +30,11 @@ const DAEMON = join(import.meta.dirname, "../../corosync/bin/corosync.js");
 const FLAGS: ChangeFlags = { yes: true, force: false, dryRun: false, json: false };
 
 /** Starts a daemon that is the only node of its cluster. Its corosync.conf is a link into the folder `real`. */
-async function start(crypto = "crypto_cipher: aes256\ncrypto_hash: sha256", env = process.env) {
+async function start(
+  crypto = "crypto_cipher: aes256\ncrypto_hash: sha256",
+  env = process.env,
+  transport = "udpu",
+) {
   const folder = mkdtempSync(join(tmpdir(), "corosync-apply-"));
   const network = `127.${randomInt(1, 255)}.${randomInt(0, 256)}`;
   const path = join(folder, "corosync.conf");
@@ -38,7 +42,7 @@ async function start(crypto = "crypto_cipher: aes256\ncrypto_hash: sha256", env 
   symlinkSync("real/corosync.conf", path);
   writeFileSync(join(folder, "authkey"), randomBytes(256), { mode: 0o400 });
   const sections = {
-    totem: `version: 2\ntransport: udpu\n${crypto}\nkeyfile: ${folder}/authkey`,
+    totem: `version: 2\ntransport: ${transport}\n${crypto}\nkeyfile: ${folder}/authkey`,
     nodelist: `node {\nname: ${hostname()}\nnodeid: 1\nring0_addr: ${network}.1\n}`,
     quorum: "provider: corosync_votequorum",
     system: `state_dir: ${folder}\nipc_socket_dir: ${folder}\nsched_rr: no\naccept_remote_config: yes`,
@@ -158,6 +162,45 @@ describe("corosync-cluster with a daemon", () => {
     expect(withConfigVersion(read(), 0n)).toBe(`# \uFFFD\n${text}# End\n`);
   });
 
+  it("takes a file of 700 kB, and names the limit for a larger or endless one", async () => {
+    const { folder, context, read } = await start();
+    const file = join(folder, "new.conf");
+    const large = read() + "# A comment with 50 bytes, as each link may have.\n".repeat(14_000);
+    writeFileSync(file, large);
+    await apply(file, FLAGS, context);
+    expect(read().length).toBeGreaterThan(700_000);
+    // Every comment changes, and the search for the shortest difference would take minutes.
+    writeFileSync(file, read().replaceAll("A comment", "a comment"));
+    await apply(file, { ...FLAGS, dryRun: true }, context);
+    writeFileSync(file, "#".repeat(800_000));
+    await expect(apply(file, FLAGS, context)).rejects.toThrow("800000 bytes, but the limit is 786432 bytes");
+    await expect(apply("/dev/zero", FLAGS, context)).rejects.toThrow("more than 786432 bytes");
+  });
+
+  it("shows no plan for a link's new address, but steps that work", async () => {
+    const { folder, network, path, cluster, context, output, read } = await start(
+      undefined,
+      undefined,
+      "knet",
+    );
+    const change = (from: string | RegExp, to: string, dryRun = false) => {
+      writeFileSync(join(folder, "new.conf"), read().replace(from, to));
+      return apply(join(folder, "new.conf"), { ...FLAGS, dryRun }, context);
+    };
+    await expect(change(`${network}.1`, `${network}.2`)).rejects.toThrow(
+      /1\. Add the new addresses as another link, with ring1_addr.*remove link 0/s,
+    );
+    writeFileSync(path, read().replace("nodeid: 1\n", `$&ring1_addr: ${network}.2\n`));
+    await cluster.cfg.reload();
+    await expect(change(`${network}.1`, `${network}.3`)).rejects.toThrow(
+      /1\. Remove link 0.*2\. Add link 0 again/s,
+    );
+    expect(output).toEqual([]);
+    await change(/ring0_addr.*\n/, "");
+    await change("nodeid: 1\n", `$&ring0_addr: ${network}.3\n`, true);
+    expect(output.join()).toContain(`ring0_addr: not set -> ${network}.3, takes effect at once`);
+  });
+
   it("creates no log file in a dry run", async () => {
     const { folder, cluster } = await start();
     const edit = (text: string) => text.replace("to_syslog", `to_logfile: yes\nlogfile: ${folder}/log\n$&`);
@@ -208,7 +251,9 @@ describe("corosync-cluster with a daemon", () => {
       "no room for later",
     );
     const moved = (text: string) => text.replace(`${network}.1`, `${network}.9`);
-    await expect(changeConfiguration(cluster, { edit: moved })).rejects.toThrow("Link 0 keeps the address");
+    await expect(changeConfiguration(cluster, { edit: moved })).rejects.toThrow(
+      /Link 0 keeps the address.*stop all nodes/s,
+    );
     await changeConfiguration(cluster, { edit: (text) => `# New\n${text}` });
     writeFileSync(path, read().replace("totem {", "totem {\ntoken: 2500"));
     await remove("mistyped", FLAGS, context);

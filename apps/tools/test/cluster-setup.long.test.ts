@@ -1,14 +1,14 @@
 import { execSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { listNodes, type NewNode, removeNode, setValue } from "@corosync/config";
+import { addNode, listNodes, type NewNode, removeNode, setValue } from "@corosync/config";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { runCluster } from "../src/cluster/corosync-cluster.ts";
 import { withHostLock } from "../src/cluster/host.ts";
 import { initCluster } from "../src/cluster/init.ts";
 import { Invitation, type InvitationOptions } from "../src/cluster/invitation.ts";
 import { invitationText } from "../src/cluster/invite.ts";
-import { joinCluster } from "../src/cluster/join.ts";
+import { checkBeforeToken, joinCluster } from "../src/cluster/join.ts";
 import { connectToInviter, JoinConnection } from "../src/cluster/join-connection.ts";
 import { memberNames } from "../src/cluster/local-daemon.ts";
 import { nodeFromOptions } from "../src/cluster/new-node.ts";
@@ -60,7 +60,7 @@ async function invite(host: FakeHost, options: Partial<InvitationOptions> = {}) 
     return ended;
   };
   onTestFinished(close);
-  return { token: invitation.token, ended, close, lines };
+  return { token: invitation.token, warning: invitation.warning, ended, close, lines };
 }
 
 /** Returns a cluster of alpha alone, two empty hosts, and an invitation. */
@@ -307,6 +307,48 @@ describe("join", () => {
     for (const file of [beta.files.configFile, beta.files.keyFile]) rmSync(file);
     expect((await join(beta, next.token)).members).toEqual(["alpha", "beta"]);
     expect(alpha.text).toBe(before);
+  });
+
+  it("refuses a wrong request at once while another host is joining", async () => {
+    const { alpha, beta } = await invitedHosts();
+    const { token } = await invite(alpha, { memberTimeoutMs: HOUR_MS });
+    await alpha.change({ edit: (text) => addNode(text, { name: "slow", addresses: ["127.0.0.9"] }) });
+    await expect(join(beta, token, { addresses: ["127.0.0.2", "127.0.1.2"] })).rejects.toThrow(
+      "one address for each link",
+    );
+    await expect(join(beta, token, { name: "alpha" })).rejects.toThrow("remove alpha");
+    await expect(join(beta, token, { nodeId: 1 })).rejects.toThrow("id 1");
+  });
+
+  it("does not wait for a newest node that has failed, and warns that only that node can join", async () => {
+    const { alpha, beta, gamma, token, warning } = await invitedHosts();
+    await join(beta, token);
+    await beta.stop();
+    const next = await invite(alpha, { memberTimeoutMs: HOUR_MS });
+    expect(warning).toBeNull();
+    expect(next.warning).toMatch(/only beta can use this token.*Quorum would be lost/s);
+    await expect(join(gamma, next.token)).rejects.toThrow("Quorum would be lost");
+  });
+
+  it("is not offered by a cluster that would refuse every host", async () => {
+    const { alpha, beta, token } = await invitedHosts();
+    alpha.hazards = ["The file has been edited on alpha."];
+    await expect(invite(alpha)).rejects.toThrow(/No host can join.*has been edited on alpha/s);
+    alpha.hazards = [];
+    await join(beta, token);
+    await beta.stop();
+    alpha.copyTo = ["old"];
+    await expect(invite(alpha)).rejects.toThrow(/No host can join.*copied by hand to old/s);
+  });
+
+  it("checks the host before it asks for a token, unless the host may have joined before", async () => {
+    const { alpha, beta, gamma, token } = await invitedHosts();
+    await join(beta, token);
+    await checkBeforeToken(beta, nodeOf(beta), false);
+    await init(gamma);
+    await expect(checkBeforeToken(gamma, nodeOf(gamma), false)).rejects.toThrow("already exists");
+    await checkBeforeToken(gamma, nodeOf(gamma), true);
+    await expect(checkBeforeToken(alpha, nodeOf(gamma), true)).rejects.toThrow("of the running cluster");
   });
 
   it("is not offered by a cluster without encryption", async () => {

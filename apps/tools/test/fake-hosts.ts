@@ -34,6 +34,8 @@ export class FakeHost implements Host, LocalDaemon {
   /** Called before each change to a daemon. */
   onStep: () => void = () => undefined;
   readonly #network: readonly FakeHost[];
+  /** The first addresses of the members that a status has shown. */
+  readonly #met = new Set<string>();
 
   constructor(
     readonly name: string,
@@ -52,12 +54,14 @@ export class FakeHost implements Host, LocalDaemon {
     if (this.loaded === null) return null;
     const { clusterName, nodes, settings } = summarize(this.loaded.text);
     const ring = this.#ring();
+    for (const { addresses } of ring) this.#met.add(addresses[0]!);
     return {
       clusterName,
       quorate: 2 * ring.length > nodes.length || settings.get("quorum.two_node") !== undefined,
       nodes: nodes.map((node) => ({
         ...node,
         isLocal: this.addresses.includes(node.addresses[0]!),
+        hasBeenMember: this.#met.has(node.addresses[0]!),
         isMember: ring.some(({ addresses }) => addresses.includes(node.addresses[0]!)),
       })),
     };

@@ -33,7 +33,7 @@ import {
   planChange,
 } from "./change-plan.ts";
 import { checkEditable } from "./file-encoding.ts";
-import { changesLinks } from "./link-plan.ts";
+import { changesLinks, linkMoveAdvice } from "./link-plan.ts";
 import { notAcceptedText } from "./remote-config.ts";
 import { parseText } from "./setting-changes.ts";
 
@@ -60,7 +60,7 @@ export interface ChangeOptions extends PlanOptions {
   readonly force?: boolean;
   /** Only has the file checked. */
   readonly dryRun?: boolean;
-  /** Receives the plan of a change before it is made or refused, and again if it has had to be altered. */
+  /** Receives the plan of a change that all nodes would accept, and again if it has had to be altered. */
   readonly show?: (plan: ChangePlan) => void;
   /** Asks whether to make the change that was shown. By default it is made. */
   readonly confirm?: () => Promise<boolean>;
@@ -173,7 +173,9 @@ class Change {
     if (!plan.changed) return result;
     const errors = options.rotatesKey ? keyRotationErrors(plan) : [];
     if (errors.length > 0) throw new ChangeError("refused", ["Nothing was changed.", ...errors].join("\n"));
-    const review = await this.#review(plan, checked);
+    if (checked.result === "refused")
+      throw refusal(checked, plan, linkMoveAdvice(parseText(state.text), plan.changes, votes));
+    const review = await this.#review(plan);
     // The daemons notice other changes while the user reads the plan, but not the failure of a link.
     if (review === "asked" && changesLinks(plan.changes)) return await this.attempt();
     if (options.dryRun) return result;
@@ -249,11 +251,10 @@ class Change {
   }
 
   /** Returns whether the user was asked just now. @throws ChangeError unless the change may be made */
-  async #review(plan: ChangePlan, checked: RolloutOutcome): Promise<"asked" | "agreed"> {
+  async #review(plan: ChangePlan): Promise<"asked" | "agreed"> {
     const { show, confirm, force, dryRun } = this.#options;
     if (JSON.stringify(plan) === this.#agreed) return "agreed";
     show?.(plan);
-    if (checked.result === "refused") throw refusal(checked, plan);
     if (plan.hazards.length > 0 && !force) {
       const lines = ["Nothing was changed.", ...plan.hazards, "Add --force to make the change anyway."];
       throw new ChangeError("refused", lines.join("\n"));
@@ -327,13 +328,21 @@ function checkAccepted(
   if (names.length > 0) throw new ChangeError("refused", `Nothing was changed. ${notAcceptedText(names)}`);
 }
 
-function refusal({ reasons, votes }: RolloutOutcome, plan?: ChangePlan): ChangeError {
+function refusal(
+  { reasons, votes }: RolloutOutcome,
+  plan?: ChangePlan,
+  advice: readonly string[] = [],
+): ChangeError {
   const errors = votes.flatMap(({ nodeId, error }) =>
     error === null ? [] : `${nameIn(plan)(nodeId)}: ${error}`,
   );
   return new ChangeError(
     "refused",
-    [`Nothing was changed, because ${describeRolloutReasons(reasons, nameIn(plan))}.`, ...errors].join("\n"),
+    [
+      `Nothing was changed, because ${describeRolloutReasons(reasons, nameIn(plan))}.`,
+      ...errors,
+      ...advice,
+    ].join("\n"),
   );
 }
 

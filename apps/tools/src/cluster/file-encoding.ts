@@ -1,6 +1,7 @@
 import { isUtf8 } from "node:buffer";
-import { readFile } from "node:fs/promises";
 import type { RolloutState } from "@corosync/cfg/internal";
+import { MAX_CONFIG_FILE_BYTES } from "@corosync/support/defaults";
+import { readBounded } from "@corosync/support/system";
 import { ChangeError } from "./change-error.ts";
 
 /** What a decoder puts in place of bytes that are not UTF-8. */
@@ -14,7 +15,7 @@ export async function checkEditable({ path, text }: RolloutState): Promise<void>
   const line = text.split("\n").findIndex((one) => one.includes(REPLACEMENT_CHARACTER)) + 1;
   if (line === 0) return;
   // A file in UTF-8 may have the character itself.
-  const bytes = await readFile(path).catch(() => Buffer.alloc(0));
+  const bytes = await readBounded(path, MAX_CONFIG_FILE_BYTES).catch(() => Buffer.alloc(0));
   if (isUtf8(bytes) && bytes.includes(REPLACEMENT_CHARACTER)) return;
   throw new ChangeError(
     "invalid",

@@ -10,6 +10,7 @@ import { ToolFailure } from "../tool-failure.ts";
 import type { ChangeResult } from "./change-configuration.ts";
 import { ChangeError, editNodelist } from "./change-error.ts";
 import type { Host } from "./host.ts";
+import { checkJoinable, joinFault } from "./join-checks.ts";
 import { acceptJoin, type JoinConnection } from "./join-connection.ts";
 import { type JoinRequest, keyDigest, MESSAGE_TIMEOUT_MS, readRequest, refusal } from "./join-messages.ts";
 import { type DaemonStatus, memberNames, waitForStatus } from "./local-daemon.ts";
@@ -40,6 +41,8 @@ export class Invitation {
   readonly expiresMs: number;
   /** The number of links, and so of addresses that a joining host needs. */
   readonly linkCount: number;
+  /** Why only a host that is already in the nodelist can use the token at present, or null if any host can. */
+  readonly warning: string | null;
   readonly #host: Host;
   readonly #options: InvitationOptions;
   readonly #listener: PskListener;
@@ -53,7 +56,7 @@ export class Invitation {
     listener: PskListener,
     key: Buffer,
     token: Token,
-    linkCount: number,
+    { linkCount, warning }: Pick<Invitation, "linkCount" | "warning">,
   ) {
     this.#host = host;
     this.#options = options;
@@ -62,20 +65,21 @@ export class Invitation {
     this.token = token;
     this.expiresMs = Date.now() + options.ttlMs;
     this.linkCount = linkCount;
+    this.warning = warning;
   }
 
   /** Opens a port on this node's first address. @throws ToolFailure when this host cannot invite */
   static async open(host: Host, options: InvitationOptions): Promise<Invitation> {
     const { name, addresses } = localNode(await host.daemon.status());
     const key = clusterKey(host);
-    // The other nodes are asked when a host joins.
     const own = new NodeFiles(host.configDirectory).readConfiguration();
     if (own === null || !acceptsRemoteConfig(own.settings)) throw refused(notAcceptedText([name]));
+    const warning = await checkJoinable(host.daemon, addresses);
     const address = addresses[0] ?? "";
     const secret = newSecret();
     const listener = await listenOnFreePort(address, options.ports, secret);
     const token = { address, port: listener.port, secret };
-    return new Invitation(host, options, listener, key, token, addresses.length);
+    return new Invitation(host, options, listener, key, token, { linkCount: addresses.length, warning });
   }
 
   /** Resolves when the invitation is closed and no join is in progress. */
@@ -152,37 +156,33 @@ export class Invitation {
   #add(request: JoinRequest): Promise<ChangeResult & { readonly members: readonly string[] }> {
     const { daemon } = this.#host;
     const { name, addresses, nodeId } = request;
+    /** Checks the request, and returns the file that lists the node. */
+    const withNode = (text: string, status: DaemonStatus | null) => {
+      checkFamilies(request, localNode(status));
+      checkHostNames(request, this.#host.name, status);
+      const { nodes } = summarize(text);
+      checkNodeId(nodes, request);
+      const isAbsent = nodes.some((one) => isSameNode(one, request)) && !memberNames(status).includes(name);
+      return isAbsent ? text : editNodelist(name, () => addNode(text, { name, addresses, nodeId }));
+    };
     return retryWhileBusy(async () => {
+      // A wrong request is refused before any wait.
+      withNode(new NodeFiles(this.#host.configDirectory).readText(), await daemon.status());
       // Joins through different invitations take turns. Two absent nodes could cost a small cluster its quorum, and
-      // the first would start with an outdated file.
+      // the first would start with an outdated file. A node that has been a member is not joining, but has failed.
       const isSettled = (current: DaemonStatus | null) => {
         const newest = current?.nodes.at(-1);
-        return newest === undefined || newest.isMember || newest.name === name;
+        return newest === undefined || newest.hasBeenMember || newest.name === name;
       };
       const status = await waitForStatus(daemon, isSettled, this.#options.memberTimeoutMs);
       const members = memberNames(status);
-      checkFamilies(request, localNode(status));
-      checkHostNames(request, this.#host.name, status);
       const edit = (text: string) => {
-        const { nodes } = summarize(text);
-        if (nodes.length !== status?.nodes.length)
+        if (status !== null && summarize(text).nodes.length !== status.nodes.length)
           throw new ChangeError("busy", "The cluster's nodelist is being changed. Try again.");
-        checkNodeId(nodes, request);
-        const isAbsent = nodes.some((one) => isSameNode(one, request)) && !members.includes(name);
-        return isAbsent ? text : editNodelist(name, () => addNode(text, { name, addresses, nodeId }));
+        return withNode(text, status);
       };
-      // Only the dry run is forced, so that the refusal does not advise a --force that join does not pass on.
-      const { changed, copyTo, plan } = await daemon.change({ edit, dryRun: true, force: true });
-      const isAnyAway = status?.nodes.some(({ isMember }) => !isMember);
-      const advice = isAnyAway
-        ? "Start or remove the nodes that are unreachable, then join again."
-        : "Then join again.";
-      if (changed && plan.hazards.length > 0) throw refused([...plan.hazards, advice].join("\n"));
-      if (copyTo.length > 0)
-        throw refused(
-          `corosync.conf must be copied by hand to ${copyTo.join(", ")}. ` +
-            'Add the node with "corosync-cluster apply" instead.',
-        );
+      const fault = await joinFault(daemon, edit);
+      if (fault !== null) throw refused(fault);
       return { ...(await daemon.change({ edit })), members };
     });
   }

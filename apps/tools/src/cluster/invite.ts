@@ -6,6 +6,7 @@ import { escapeControls } from "@corosync/support";
 import { LINK_DEFAULTS, MAX_LINKS } from "@corosync/support/defaults";
 import { integer } from "../tool-command.ts";
 import { ToolFailure } from "../tool-failure.ts";
+import type { ToolStreams } from "../tool-streams.ts";
 import { runDirectory, thisHost } from "./host.ts";
 import { Invitation } from "./invitation.ts";
 import type { Message } from "./join-connection.ts";
@@ -65,7 +66,7 @@ export const invite: Subcommand = (command, streams) =>
         return;
       }
       const ports = values.port === undefined ? DEFAULT_PORTS : [values.port];
-      const invitation = await openInvitation({ ports, ttlSeconds: values.ttl });
+      const invitation = await openInvitation(streams, { ports, ttlSeconds: values.ttl });
       print({ invitation }, invitationText(invitation));
     });
 
@@ -89,9 +90,11 @@ The token is a secret. It admits one host, through TCP port ${port}, until ${new
 /**
  * Starts a process that holds an invitation open after this one has ended. That process makes the token and passes it
  * back over a pipe, so it is in no command line, environment or file.
+ * @param streams receives a warning if only some hosts can use the token
  * @throws ToolFailure when this host cannot invite
  */
 export async function openInvitation(
+  streams: Pick<ToolStreams, "stderr">,
   settings: InvitationSettings = { ports: DEFAULT_PORTS, ttlSeconds: DEFAULT_TTL_SECONDS },
 ): Promise<OpenInvitation> {
   const child = spawn(process.execPath, [process.argv[1]!, "invite"], {
@@ -108,6 +111,7 @@ export async function openInvitation(
       .once("error", reject);
   });
   if (child.connected) child.disconnect();
+  if (typeof message?.["warning"] === "string") streams.stderr(`${message["warning"]}\n`);
   if (message?.["type"] === "open") return message["invitation"] as OpenInvitation;
   throw (
     readRefusal(message) ??
@@ -138,12 +142,12 @@ async function serveInBackground({ ports, ttlSeconds }: InvitationSettings): Pro
     rmSync(path, { force: true });
     await once(control.listen(path), "listening");
     process.on("SIGTERM", close).on("SIGINT", close);
-    const { token, linkCount } = invitation;
+    const { token, linkCount, warning } = invitation;
     const { address, port } = token;
     const expires = new Date(invitation.expiresMs).toISOString();
     const open: OpenInvitation = { token: formatToken(token), expires, address, port, linkCount };
     // If the command was interrupted, nobody will ever see the token.
-    process.send?.({ type: "open", invitation: open }, (error: Error | null) => error && close());
+    process.send?.({ type: "open", invitation: open, warning }, (error: Error | null) => error && close());
     await invitation.serve();
   } finally {
     close();

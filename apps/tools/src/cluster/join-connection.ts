@@ -2,9 +2,10 @@
 import { once } from "node:events";
 import type { TLSSocket } from "node:tls";
 import { connectWithPsk, HANDSHAKE_TIMEOUT_MS, type PskListener } from "@corosync/ipc/tls";
+import { readLines } from "@corosync/support/system";
 import type { Token } from "./token.ts";
 
-/** The longest message holds a corosync.conf. */
+/** The longest message holds a key, and a corosync.conf that a rollout has carried in at most 1000 KiB of JSON. */
 const MAX_MESSAGE_BYTES = 1 << 20;
 const LINGER_MS = 1000;
 
@@ -14,13 +15,13 @@ export type Message = Readonly<Record<string, unknown>>;
 export class JoinConnection {
   readonly peerAddress: string;
   readonly #socket: TLSSocket;
-  readonly #chunks: AsyncIterator<Buffer>;
-  #buffered = Buffer.alloc(0);
+  readonly #lines: AsyncIterator<Buffer>;
 
   constructor(socket: TLSSocket) {
     this.peerAddress = socket.remoteAddress ?? "";
-    this.#socket = socket;
-    this.#chunks = socket[Symbol.asyncIterator]();
+    // The lines are read lazily, and an error before the first of them must not end the process.
+    this.#socket = socket.on("error", () => undefined);
+    this.#lines = readLines(socket, MAX_MESSAGE_BYTES);
   }
 
   send(message: Message): void {
@@ -44,15 +45,8 @@ export class JoinConnection {
   }
 
   async #read(): Promise<unknown> {
-    while (!this.#buffered.includes("\n")) {
-      const { done, value } = await this.#chunks.next();
-      if (done || this.#buffered.length + value.length > MAX_MESSAGE_BYTES) return null;
-      this.#buffered = Buffer.concat([this.#buffered, value]);
-    }
-    const end = this.#buffered.indexOf("\n");
-    const line = this.#buffered.toString("utf8", 0, end);
-    this.#buffered = this.#buffered.subarray(end + 1);
-    return JSON.parse(line);
+    const { done, value } = await this.#lines.next();
+    return done ? null : JSON.parse(value.toString());
   }
 }
 

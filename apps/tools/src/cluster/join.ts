@@ -40,6 +40,8 @@ export const join: Subcommand = (command, streams) =>
         throw usageFailure("join takes no operand together with --token-file.");
       const host = thisHost();
       const node = { ...nodeFromOptions(values, host), nodeId: values.nodeid };
+      const asks = file === undefined && (operand ?? "-") === "-" && process.stdin.isTTY;
+      if (asks) await checkBeforeToken(host, node, values.force);
       const text =
         operand === undefined || operand === "-"
           ? await readToken(file === undefined ? process.stdin : createReadStream(file), process.stderr)
@@ -54,6 +56,21 @@ export const join: Subcommand = (command, streams) =>
       const result = await withHostLock(() => joinCluster(host, token, node, { force: values.force }));
       await reportSetup(result, values, streams);
     });
+
+/**
+ * Makes the checks of `joinCluster` that need no token, so that nobody fetches a token in vain.
+ * @throws ToolFailure if the host cannot join any cluster as it is
+ */
+export async function checkBeforeToken(host: Host, node: NewNode, force: boolean): Promise<void> {
+  const files = new NodeFiles(host.configDirectory);
+  const present = files.readConfiguration();
+  // Only the token shows whether a file that lists this node and others is from an earlier join to the same cluster.
+  if (present !== null && present.nodes.length > 1 && present.nodes.some((one) => isSameNode(one, node)))
+    return;
+  const status = await host.daemon.status();
+  if (!hasPeers(status)) checkPacemakerForJoin(host.pacemaker, false);
+  checkReplaceable(files, present, status, force);
+}
 
 interface JoinOptions {
   readonly force: boolean;

@@ -74,13 +74,56 @@ export function changesLinks(changes: readonly SettingChange[]): boolean {
   return changes.some(({ key }) => /\.ring\d+_addr$|^totem\.transport$/.test(key));
 }
 
+/** A daemon refuses a new address or `knet_transport` for a link with a text such as "Link 1 keeps the address". */
+const KEPT_LINK = /Link (\d) keeps (?:the address|its knet_transport)|cannot change while it is in use/;
+
+/** Returns the way to make a change that the nodes have refused because it alters a link in use, or else no lines. */
+export function linkMoveAdvice(
+  old: ConfigMap,
+  changes: readonly SettingChange[],
+  votes: readonly NodeVote[],
+): readonly string[] {
+  const refusal = votes.map(({ error }) => KEPT_LINK.exec(error ?? "")).find((match) => match !== null);
+  if (refusal === undefined) return [];
+  const used = new Set([...usedLinks(old).values()].flat());
+  const moved = changes.flatMap(({ key, before, after }) => {
+    const [, nodeId, link] = /^nodelist\.node\.(\d+)\.ring(\d)_addr$/.exec(key) ?? [];
+    return link === undefined || before === null || after === null ? [] : { nodeId, link };
+  });
+  const link = Number(refusal[1] ?? moved[0]?.link ?? 0);
+  const nodeIds = new Set(moved.map(({ nodeId }) => nodeId));
+  const lines = usesKnet(old)
+    ? [
+        `To change link ${link} while the cluster is running, apply two files. Make each from a new copy of corosync.conf:`,
+        ...(used.size > 1
+          ? [
+              `  1. Remove link ${link}: delete ring${link}_addr from every node, and the link's interface section if it has one.`,
+              `  2. Add link ${link} again, with its new addresses and settings.`,
+            ]
+          : [
+              `  1. Add the new addresses as another link, with ring${link === 0 ? 1 : 0}_addr in every node.`,
+              `  2. When "corosync-cfgtool -s" shows that link as connected, remove link ${link}.`,
+            ]),
+      ]
+    : ["To change the addresses, stop all nodes, copy the file to each of them, and start them again."];
+  if (nodeIds.size === 1 && usedLinks(old).size > 1)
+    lines.push(
+      `To move only node ${[...nodeIds]}, you can instead run "corosync-cluster remove ${[...nodeIds]}", and add that node again with its new address.`,
+    );
+  return lines;
+}
+
+function usesKnet(settings: ConfigMap): boolean {
+  return (settings.string("totem.transport") ?? TOTEM_DEFAULTS.transport) === "knet";
+}
+
 function linkNames(links: readonly number[]): string {
   return `link ${links.join(" or ")}`;
 }
 
 /** The numbers of each node's links, by node id. After a restart, udp and udpu use link 0 alone. */
 function usedLinks(settings: ConfigMap): ReadonlyMap<number, readonly number[]> {
-  const isKnet = (settings.string("totem.transport") ?? TOTEM_DEFAULTS.transport) === "knet";
+  const isKnet = usesKnet(settings);
   const links = new Map<number, number[]>();
   for (const key of settings.keysUnder(NODE_PREFIX)) {
     const { position, name = "" } = parseNodeKey(key) ?? {};

@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { type Cluster, CsError, connect } from "@corosync/client";
 import { nameOrAddress, readNodeStatus } from "@corosync/client/internal";
 import { shellWord } from "@corosync/support";
-import { DEFAULT_PATHS } from "@corosync/support/defaults";
+import { DEFAULT_PATHS, MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
 import { ToolFailure } from "../tool-failure.ts";
 import {
   ANSWER_TIMEOUT_MS,
@@ -15,6 +15,7 @@ import {
   changeConfiguration,
 } from "./change-configuration.ts";
 import type { ChangePlan } from "./change-plan.ts";
+import { readHostFile } from "./node-files.ts";
 
 const UNIT = "corosync.service";
 const DIRECTORIES = [DEFAULT_PATHS.stateDirectory, "/var/log/corosync"];
@@ -30,6 +31,8 @@ export interface DaemonStatus {
     readonly name: string;
     readonly isLocal: boolean;
     readonly isMember: boolean;
+    /** Whether the node has been in a ring with this daemon at any time. */
+    readonly hasBeenMember: boolean;
     readonly addresses: readonly string[];
   }[];
 }
@@ -130,6 +133,7 @@ async function status(): Promise<DaemonStatus | null> {
     name: nameOrAddress(node),
     isLocal: node.nodeId === found.nodeId,
     isMember: node.isMember,
+    hasBeenMember: node.isMember || node.configVersion !== null,
     addresses: node.addresses.flatMap(({ used }) => used ?? []),
   }));
   return { clusterName: found.clusterName, quorate: found.quorate === true, nodes };
@@ -153,7 +157,7 @@ async function ask<T>(request: (cluster: Cluster, signal: AbortSignal) => Promis
 
 async function shutDown(): Promise<void> {
   const pid = existsSync(DEFAULT_PATHS.pidFile)
-    ? Number.parseInt(readFileSync(DEFAULT_PATHS.pidFile, "latin1"), 10)
+    ? Number.parseInt(readHostFile(DEFAULT_PATHS.pidFile, MAX_SMALL_FILE_BYTES).toString("latin1"), 10)
     : Number.NaN;
   const wasRunning = await ask(async ({ cfg }, signal) => {
     await cfg.tryShutdown("request", signal).catch((error: unknown) => {

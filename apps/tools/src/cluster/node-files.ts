@@ -1,20 +1,13 @@
-import {
-  chmodSync,
-  existsSync,
-  linkSync,
-  mkdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-} from "node:fs";
+import { chmodSync, existsSync, linkSync, mkdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { hasInlineKey } from "@corosync/cfg/internal";
 import type { NewNode, ReadonlyConfigMap } from "@corosync/config";
 import { nodesOf, parseConfiguration, parseIpAddress } from "@corosync/config/internal";
 import { nodeKey } from "@corosync/icmap";
 import { plainValue } from "@corosync/icmap/internal";
-import { replaceFileSync } from "@corosync/support/system";
+import { MAX_CONFIG_FILE_BYTES, MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
+import { InputTooLargeError, readBoundedSync, replaceFileSync } from "@corosync/support/system";
+import { ToolFailure } from "../tool-failure.ts";
 
 /** The settings of the examples that Debian's corosync package and ours install as corosync.conf. */
 const EXAMPLE_SETTINGS: Readonly<Record<string, string>> = {
@@ -75,11 +68,16 @@ export class NodeFiles {
   }
 
   readConfiguration(): ConfigurationSummary | null {
-    return existsSync(this.configFile) ? summarize(readFileSync(this.configFile, "utf8")) : null;
+    return existsSync(this.configFile) ? summarize(this.readText()) : null;
+  }
+
+  /** Returns the text of corosync.conf, which must exist. */
+  readText(): string {
+    return readHostFile(this.configFile, MAX_CONFIG_FILE_BYTES).toString();
   }
 
   readKey(): Buffer | null {
-    return existsSync(this.keyFile) ? readFileSync(this.keyFile) : null;
+    return existsSync(this.keyFile) ? readHostFile(this.keyFile, MAX_SMALL_FILE_BYTES) : null;
   }
 
   /** The paths at which the replaced files are kept. */
@@ -105,17 +103,27 @@ export class NodeFiles {
 
   #replace(file: string, content: Uint8Array, mode: number): void {
     const exists = existsSync(file);
-    if (exists && readFileSync(file).equals(content)) return;
+    if (exists && readHostFile(file, MAX_CONFIG_FILE_BYTES).equals(content)) return;
     const beforeRename = () => {
       const backup = exists ? unusedBackupName(file) : null;
       // The link shares the file's permissions.
-      if (exists && (file === this.keyFile || hasInlineKey(readFileSync(file, "utf8"))))
+      if (exists && (file === this.keyFile || hasInlineKey(this.readText())))
         chmodSync(file, statSync(file).mode & 0o700);
       if (backup !== null) linkSync(file, backup);
       this.#written.set(file, backup);
     };
     // Administrators keep their own drafts in corosync.conf.new.
     replaceFileSync(file, content, mode, { temporary: `${file}.setup`, beforeRename });
+  }
+}
+
+/** Reads a whole file. @throws ToolFailure if the file is too large; the error of the file system */
+export function readHostFile(path: string, maxBytes: number): Buffer {
+  try {
+    return readBoundedSync(path, maxBytes);
+  } catch (error) {
+    if (!(error instanceof InputTooLargeError)) throw error;
+    throw new ToolFailure(`Cannot read ${path}: ${error.message}.`, "CS_ERR_TOO_BIG");
   }
 }
 

@@ -9,10 +9,12 @@ import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
 import { shellPath } from "@corosync/support";
 import { ToolFailure } from "../tool-failure.ts";
-import { unusedBackupName } from "./node-files.ts";
+import { readHostFile, unusedBackupName } from "./node-files.ts";
 
 /** The main process, and the process that holds the CIB, which outlives a main process that was killed. */
 const PROGRAMS: readonly string[] = ["pacemakerd", "pacemaker-based"];
+/** The configurations of large clusters have a few megabytes. */
+const CIB_BYTES_MAX = 256 * 1024 * 1024;
 
 /** The Pacemaker of a host, which need not be installed. */
 export interface Pacemaker {
@@ -70,7 +72,11 @@ export function checkPacemakerForInit(pacemaker: Pacemaker): void {
   const { cibDirectory } = pacemaker;
   const files = cibFiles(pacemaker);
   const hasOtherNodes = (name: string) =>
-    (readFileSync(join(cibDirectory, name), "latin1").match(/<node\s/g) ?? []).length > 1;
+    (
+      readHostFile(join(cibDirectory, name), CIB_BYTES_MAX)
+        .toString("latin1")
+        .match(/<node\s/g) ?? []
+    ).length > 1;
   if (!(files.includes("cib.xml") ? ["cib.xml"] : files).some(hasOtherNodes)) return;
   throw refusal(
     pacemaker,

@@ -9,7 +9,7 @@ import {
 } from "@corosync/config/internal";
 import { nodeKey } from "@corosync/icmap";
 import { NODE_PREFIX, parseNodeKey, plainValue } from "@corosync/icmap/internal";
-import { structuredPatch } from "diff";
+import { type StructuredPatchHunk, structuredPatch } from "diff";
 import { ChangeError } from "./change-error.ts";
 
 /** One difference between two configurations. */
@@ -23,6 +23,8 @@ export interface SettingChange {
 }
 
 const CONTEXT_LINES = 2;
+/** The search for the shortest difference takes a time that grows with the square of the number of changed lines. */
+const SEARCHED_LINES_MAX = 2000;
 /** The keys that the command maintains itself. They appear only among the changed lines. */
 const BOOKKEEPING_KEYS: readonly string[] = ["totem.config_version", "nodelist.highest_nodeid"];
 /** The daemons look up users and groups. Here each name only needs a number of its own. */
@@ -54,12 +56,32 @@ function withoutClusterKey(line: string): string {
 
 /** Returns the changed lines in the unified format, without the cluster's key. */
 export function textDifference(before: string, after: string): string {
-  const { hunks } = structuredPatch("", "", before, after, "", "", { context: CONTEXT_LINES });
+  const options = { context: CONTEXT_LINES, maxEditLength: SEARCHED_LINES_MAX };
+  const hunks = structuredPatch("", "", before, after, "", "", options)?.hunks ?? [
+    replacement(before, after),
+  ];
   const lines = hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines: changed }) => [
     `@@ -${oldStart},${oldLines} +${newStart},${newLines} @@`,
     ...changed.map((line) => line[0] + withoutClusterKey(line.slice(1))),
   ]);
   return lines.map((line) => `${line}\n`).join("");
+}
+
+/** Returns a hunk that removes all old lines, and adds all new ones. */
+function replacement(before: string, after: string): StructuredPatchHunk {
+  const marked = (mark: string, text: string) =>
+    text
+      .replace(/\n$/, "")
+      .split("\n")
+      .map((line) => mark + line);
+  const [removed, added] = [marked("-", before), marked("+", after)];
+  return {
+    oldStart: 1,
+    oldLines: removed.length,
+    newStart: 1,
+    newLines: added.length,
+    lines: [...removed, ...added],
+  };
 }
 
 /** Compares two configurations. Nodes are matched by their ids, whatever their positions. */

@@ -96,7 +96,7 @@ export async function reportSetup(
   if (!options.json) streams.stdout(setupText(result));
   const invitation = !options.invite
     ? null
-    : await openInvitation().catch((error: Error) => {
+    : await openInvitation(streams).catch((error: Error) => {
         streams.stderr(`No invitation is open for the next host: ${error.message}\n`);
         return null;
       });
