@@ -34,7 +34,9 @@ export function packageModule(name: string, folder = SERVICES_FOLDER): string {
 function fileOrFolder(path: string): string {
   if (!statSync(path).isDirectory()) return path;
   const manifest = join(path, "package.json");
-  const { name, exports } = JSON.parse(savedText(manifest, readBoundedSync(manifest, MAX_SMALL_FILE_BYTES))) as {
+  const { name, exports } = JSON.parse(
+    savedText(manifest, readBoundedSync(manifest, MAX_SMALL_FILE_BYTES)),
+  ) as {
     readonly name?: unknown;
     readonly exports?: unknown;
   };

@@ -1,5 +1,5 @@
-import { strerror, UTF16_HINT } from "@corosync/support";
 import { ROLLOUT_FILE_BYTES_MAX } from "@corosync/cfg/internal";
+import { strerror, UTF16_HINT } from "@corosync/support";
 import { readBounded } from "@corosync/support/system";
 import { type ChangeContext, type ChangeFlags, runChange } from "./change-command.ts";
 import { ChangeError } from "./change-error.ts";

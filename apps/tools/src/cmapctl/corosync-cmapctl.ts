@@ -1,6 +1,6 @@
 import { type Cluster, type CmapClient, CsError, type CsErrorName } from "@corosync/client";
-import { getopt, strerror, UTF16_HINT } from "@corosync/support";
 import { MAX_VALUE_BYTES } from "@corosync/icmap/internal";
+import { getopt, strerror, UTF16_HINT } from "@corosync/support";
 import { MAX_CONFIG_FILE_BYTES } from "@corosync/support/defaults";
 import { InputTooLargeError } from "@corosync/support/system";
 import { attempt, cannotConnect } from "../daemon-call.ts";

@@ -1,5 +1,5 @@
 import type { Command } from "@commander-js/extra-typings";
-import { invisibleCharacter, savedText, overLimit, strerror } from "@corosync/support";
+import { invisibleCharacter, overLimit, savedText, strerror } from "@corosync/support";
 import { MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
 import { readBoundedSync } from "@corosync/support/system";
 import { isLoopback } from "./access.ts";

@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { strerror } from "@corosync/support";
-import { LineError } from "../config-error.ts";
 import { readBounded } from "@corosync/support/system";
+import { LineError } from "../config-error.ts";
 import type { AccountLookup } from "../parser/accounts.ts";
 import { type ConfigurationFiles, parseWithErrors } from "../parser/parse-configuration.ts";
 
