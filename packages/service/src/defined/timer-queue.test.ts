@@ -1,3 +1,4 @@
+import { slowdownAt } from "@corosync/lab-process";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { plainCopyOf } from "../transaction/copy.ts";
@@ -96,4 +97,17 @@ it("converts the sorted list of an older snapshot", () => {
   const queue = upgradeTimerQueue(old as never);
   setTimer(queue, { ...inOrder[0]!, atMs: 25 });
   expect(drain(queue).map(({ atMs }) => atMs)).toEqual([20, 25, 30]);
+});
+
+it("sets and runs timers about as fast with 50,000 others as with none", () => {
+  const timer = (key: string, atMs: number) => ({ key, atMs, text: "run ", caller: "1.7.1" });
+  const slowdown = slowdownAt(50_000, (size) => {
+    const queue = emptyTimerQueue();
+    for (let n = 0; n < size; n++) setTimer(queue, timer(`later ${n}`, 1_000_000 + n));
+    return () => {
+      for (let n = 0; n < 500; n++) setTimer(queue, timer(`soon ${n}`, n));
+      for (let n = 0; n < 500; n++) cancelTimer(queue, firstTimer(queue)!.key);
+    };
+  });
+  expect(slowdown).toBeLessThan(15);
 });
