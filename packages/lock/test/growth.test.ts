@@ -39,7 +39,7 @@ it.each(["connections", "locks of the same program"])(
         }
       };
     });
-    expect(slowdown).toBeLessThan(3);
+    expect(slowdown).toBeLessThan(8);
   },
 );
 

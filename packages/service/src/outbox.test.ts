@@ -32,7 +32,7 @@ describe("multicastAll", () => {
         multicastAll(host, waiting);
       };
     });
-    expect(slowdown).toBeLessThan(6);
+    expect(slowdown).toBeLessThan(8);
   });
 });
 

@@ -1,7 +1,7 @@
 const RUNS = 12;
 
 /**
- * Returns how many times as long some work takes beside `size` items as beside none. Each time is the least of several
+ * Returns how many times as long some work takes with `size` other items as with none. Each time is the least of several
  * runs, so work of about a millisecond gives the same result on a busy machine.
  *
  * @param prepare builds a collection of the given size, and returns work that can be repeated on it

@@ -14,18 +14,22 @@ it.each([
     add: (id: number, _: ClientStatistics, map: StatisticsMap) =>
       map.track(`stats.other.${id}`, TRACK.add | TRACK.delete, () => expect.unreachable()),
   },
-])("adds and removes a client's keys about as fast with 4,000 other $others as with none", ({ add }) => {
-  const slowdown = slowdownAt(4000, (size) => {
-    const map = new StatisticsMap();
-    const clients = new ClientStatistics(map, () => "program");
-    for (let n = 0; n < size; n++) add(100 + n, clients, map);
-    return () => {
-      for (let id = 0; id < 20; id++) clients.opened(0, connection(id));
-      for (let id = 0; id < 20; id++) clients.closed(connection(id));
-    };
-  });
-  expect(slowdown).toBeLessThan(8);
-});
+])(
+  "adds and removes a client's keys about as fast with 4,000 other $others as with none",
+  { tags: "slow" },
+  ({ add }) => {
+    const slowdown = slowdownAt(4000, (size) => {
+      const map = new StatisticsMap();
+      const clients = new ClientStatistics(map, () => "program");
+      for (let n = 0; n < size; n++) add(100 + n, clients, map);
+      return () => {
+        for (let id = 0; id < 20; id++) clients.opened(0, connection(id));
+        for (let id = 0; id < 20; id++) clients.closed(connection(id));
+      };
+    });
+    expect(slowdown).toBeLessThan(8);
+  },
+);
 
 it("notifies the newest tracker first, whether it tracks a key or a prefix", () => {
   const map = new StatisticsMap();
