@@ -199,7 +199,7 @@ function otherSettings(peer: PeerLink, settings: Settings): Found | null {
     return found(
       "crypto-mismatch",
       (who) =>
-        `Packets from ${who} are encrypted, but this node does not use encryption. The transport may differ too, or the sender may run Corosync 2, which encrypts by default.`,
+        `Packets from ${who} are encrypted, but this node does not use encryption. The transport may differ too, or the sender may run Corosync 2 or 3.2, which encrypt by default.`,
       ", and none could be decoded",
       "crypto|secauth|transport",
     );

@@ -172,9 +172,9 @@ describe("evaluate", () => {
     expect(accepted(late + NODELIST).crypto.cipher).toBe("3des");
   });
 
-  it("says that a CTR cipher exists in Corosync's main branch, but is not supported", () => {
-    expect(() => evaluated(`totem {\nversion: 2\ncrypto_cipher: aes256-ctr\n}\n${NODELIST}`)).toThrow(
-      /"aes256-ctr"\. The CTR ciphers of libknet are not supported\. .*main branch.*no release/,
+  it.each(["aes256-ctr", "aes-128-cbc"])("refuses the cipher %s, and says that C 3.2 ignores it", (name) => {
+    expect(() => evaluated(`totem {\nversion: 2\ncrypto_cipher: ${name}\n}\n${NODELIST}`)).toThrow(
+      `"${name}". C Corosync 3.2 accepts this name if its libknet knows it, but ignores it`,
     );
   });
 

@@ -74,9 +74,12 @@ const CHECKED_CHOICES: ReadonlySet<string> = new Set([
   "system.allow_knet_handle_fallback",
 ]);
 
-/** Added to the message about a CTR cipher, which alone would suggest a typing error. */
-const NO_CTR =
-  ". The CTR ciphers of libknet are not supported. Corosync's main branch accepts them since August 2026, but no release does yet";
+/** The further cipher names that C Corosync 3.2 takes from libknet, such as `aes-256-cbc` and `aes256-ctr`. */
+const LIBKNET_CIPHER = /^aes(\d+-ctr|-\d+-(cbc|ctr))$/;
+
+/** Added to the message about such a name, which alone would suggest a typing error. */
+const IGNORED_BY_C =
+  ". C Corosync 3.2 accepts this name if its libknet knows it, but ignores it and uses the default cipher";
 
 /**
  * Checks a key that accepts only a fixed set of values.
@@ -92,6 +95,6 @@ export function checkChoice(key: string, value: string, legacyCiphers: boolean):
   const refusedByC = key === "totem.knet_compression_model" ? "none" : "3des";
   const allowed = choices.filter((choice) => choice !== refusedByC);
   const message = invalidChoice(key, value, allowed);
-  const note = key === "totem.crypto_cipher" && /^aes\d+-ctr$/.test(value) ? NO_CTR : "";
+  const note = key === "totem.crypto_cipher" && LIBKNET_CIPHER.test(value) ? IGNORED_BY_C : "";
   throw quotingError("invalid-choice", message + note, { key, value, allowed });
 }

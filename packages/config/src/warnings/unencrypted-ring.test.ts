@@ -13,13 +13,24 @@ function riskOf(crypto: Record<string, string>, localAddress = "192.0.2.1") {
   });
 }
 
-it("says that a file without a cipher trusts the network, and how the next release of C will read it", () => {
+it("says that a file without a cipher trusts the network, and how C Corosync 3.2 reads it", () => {
   expect(riskOf({})).toMatchObject({
     text: expect.stringContaining(
       "trusts its whole network: any host that reaches its ports can read, forge and",
     ),
-    reason: expect.stringContaining("will read this file as encrypted"),
+    reason: expect.stringContaining("C Corosync 3.2 reads this file as encrypted"),
   });
+});
+
+it.each([
+  [{}, "reads this file as encrypted"],
+  [{ hash: "sha256" }, "reads this file as encrypted"],
+  [{ hash: "none" }, "refuses this file"],
+  [{ cipher: "none", hash: "sha256" }, "refuses this file"],
+])("says of %j that C Corosync 3.2 %s, and names the build option", (crypto, verdict) => {
+  expect(riskOf(crypto)?.reason).toMatch(
+    new RegExp(`C Corosync 3\\.2 ${verdict}.*unless it is built with --enable-unencrypted\\.$`),
+  );
 });
 
 it("says what a hash alone leaves open", () => {
