@@ -53,7 +53,7 @@ describe("the history of the membership in the statistics", () => {
 
   it("is listed only if it is asked for by name, like the results of a survey", () => {
     const statistics = new StatisticsMap();
-    const others = ["stats.knet.x", "stats.pg.x", "stats.unclean_restart_age"];
+    const others = ["stats.knet.x", "stats.pg.x", "stats.srp.x"];
     for (const key of [...others, "stats.survey.number"])
       statistics.add(
         key,

@@ -7,8 +7,8 @@ import { TRACK } from "../protocol/message-ids.ts";
 /** The interval at which the values of tracked keys are polled, in ms (spec quorum 4.5). */
 const POLL_INTERVAL_MS = 1500;
 const CLEAR_PREFIX = "stats.clear.";
-/** The branches that grow with the cluster's history. Monitoring tools list the whole map every minute, without them. */
-const LONG_BRANCHES = ["stats.membership", "stats.survey"];
+/** Matches the family of a key, such as `stats.replay`, unless it is a family that C Corosync has. */
+const ADDED_FAMILY = /^stats\.(?!(?:ipcs|knet|pg|schedmiss|srp)\.)[^.]+/;
 const SUBJECTS = ["knet", "ipc", "totem", "schedmiss"] as const;
 
 /** A group of statistics counters that a client can reset by setting a key under `stats.clear.`. */
@@ -35,6 +35,10 @@ type SetTimer = (ms: number, expired: () => void) => () => void;
 /**
  * The statistics map, which clients select as `stats` (spec quorum 4.5, 5.2). A key exists for as long as the object
  * that it describes, such as a link or a client connection. Clients cannot change the map, except to reset counters.
+ *
+ * Exporters that were written for C list the whole map, and can fail on a family of keys that C lacks. Such a family is
+ * therefore listed and tracked only if the prefix names it: `stats.replay` finds `stats.replay.rx_refused`, but `stats.`
+ * does not. Every key can be read by its name.
  */
 export class StatisticsMap implements ClientMap {
   readonly #statistics = new SortedMap<Statistic>();
@@ -118,10 +122,7 @@ export class StatisticsMap implements ClientMap {
     return this.delete(key);
   }
 
-  /**
-   * Returns the keys that begin with `prefix`, in order. As with `nextKey`, the keys under `stats.membership` and
-   * `stats.survey` are included only if `prefix` names that branch.
-   */
+  /** Returns the keys that `nextKey` finds for `prefix`, in order. */
   keys(prefix: string): string[] {
     const keys: string[] = [];
     for (let key = this.nextKey(prefix, null); key !== undefined; key = this.nextKey(prefix, key))
@@ -130,15 +131,13 @@ export class StatisticsMap implements ClientMap {
   }
 
   /**
-   * Returns the first key after `after` that begins with `prefix`, or undefined if there is none. The long branches
-   * `stats.membership` and `stats.survey` are skipped unless `prefix` names the branch.
+   * Returns the first key after `after` that begins with `prefix`, or undefined if there is none. A family that C
+   * Corosync lacks is skipped unless `prefix` names the family.
    */
   nextKey(prefix: string, after: string | null): string | undefined {
     const key = this.#statistics.next(prefix, after);
-    const skipped = LONG_BRANCHES.find(
-      (branch) => key?.startsWith(`${branch}.`) && !prefix.startsWith(branch),
-    );
-    // "/" is the character after ".", so the next key is the first one behind the branch.
+    const skipped = key === undefined ? undefined : hiddenFamily(key, prefix);
+    // "/" is the character after ".", so the next key is the first one behind the family.
     return skipped === undefined ? key : this.nextKey(prefix, `${skipped}/`);
   }
 
@@ -173,6 +172,7 @@ export class StatisticsMap implements ClientMap {
   #notify(event: "add" | "delete", key: string, statistic: Statistic): void {
     let change: IcmapChange | null = null;
     for (const tracker of this.#trackers[event].matching(key).sort((a, b) => b.serial - a.serial)) {
+      if (hiddenFamily(key, tracker.key) !== undefined) continue;
       // As in C, the current value is reported as both the old and the new one.
       const value = statistic.read();
       change ??= { event, key, new: value, old: value };
@@ -199,6 +199,12 @@ export class StatisticsMap implements ClientMap {
       tracker.listener({ event: "modify", key, new: value, old: value });
     }
   }
+}
+
+/** Returns the family of `key` if C Corosync lacks that family and `prefix` does not name it. */
+function hiddenFamily(key: string, prefix: string): string | undefined {
+  const family = ADDED_FAMILY.exec(key)?.[0];
+  return family === undefined || prefix.startsWith(family) ? undefined : family;
 }
 
 function sameBytes(a: Uint8Array, b: Uint8Array | null): boolean {

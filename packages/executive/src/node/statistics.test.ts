@@ -7,7 +7,7 @@ import type { ServerConnection } from "@corosync/ipc";
 import { FlowControl, newConnectionCounters } from "@corosync/ipc/internal";
 import type { RingCounters } from "@corosync/totem/internal";
 import { assert, describe, expect, it } from "vitest";
-import { addRingStatistics } from "./ring-statistics.ts";
+import { addReplayStatistics, addRingStatistics } from "./ring-statistics.ts";
 
 const vector = readFileSync(new URL("../../test/vectors/cmap-stats-udpu.txt", import.meta.url), "utf8");
 /** The client in the recording. C identifies a connection by its address in memory. */
@@ -64,6 +64,23 @@ describe("the map of statistics", () => {
         "stats.srp.token_retx (u64)",
       ].sort(),
     );
+  });
+
+  it("lists and tracks a family that C lacks only if the prefix names it (spec quorum 5.2)", () => {
+    const statistics = ringStatistics();
+    const ofC = keys(statistics);
+    const { add, delete: remove, prefix } = protocol.TRACK;
+    const reported: string[] = [];
+    for (const tracked of [null, "stats.", "stats.replay"])
+      statistics.track(tracked, add | remove | prefix, ({ key }) => reported.push(`${tracked}: ${key}`));
+    addReplayStatistics(statistics, { packets: 7 });
+    const others = ["stats.quarantines", "stats.unclean_restart_age", "stats.srp_future.x"];
+    for (const key of others) statistics.add(key, { type: "u8", read: () => numberValue("u8", 1) });
+    for (const whole of ["", "stats", "stats."]) expect(statistics.keys(whole)).toEqual(ofC);
+    expect(reported).toEqual(["stats.replay: stats.replay.rx_refused"]);
+    for (const key of others) expect(statistics.keys(key)).toEqual([key]);
+    expect(statistics.keys("stats.replay")).toEqual(["stats.replay.rx_refused"]);
+    expect(read(statistics, "stats.replay.rx_refused")).toBe(7);
   });
 
   it("shows what the ring counts, whole numbers only", () => {
