@@ -56,14 +56,17 @@ describe("the maps of a fresh cluster of three, transport udpu", () => {
   it("have the keys and types of a C node (spec quorum 5.1)", async () => {
     const ours = await listed(cluster.cmap);
     // Only this configuration has a section of that name.
-    expect(ours.filter((key) => !key.startsWith("system."))).toEqual(dumped("cmap-icmap-udpu.txt"));
+    const shared = ours.filter((key) => !key.startsWith("system."));
+    // Corosync 3.2 has added a message type to votequorum.
+    const added = ["rx", "tx"].map((name) => `runtime.services.votequorum.4.${name} (u64)`);
+    expect(shared).toEqual([...dumped("cmap-icmap-udpu.txt"), ...added].sort());
   });
 
   it("have the statistics of a C node, and our counters (spec quorum 5.2)", async () => {
     const anyClient = (key: string) => key.replace(/service(\d+)\.\d+\.0x[0-9a-f]+\./, "service$1.");
     const ours = new Set((await listed(cluster.cmap.statistics)).map(anyClient));
     const theirs = dumped("cmap-stats-udpu.txt").map(anyClient);
-    const cmapClient = [...ours].filter((key) => !/ipcs\.service[1-9]|schedmiss|membership/.test(key));
+    const cmapClient = [...ours].filter((key) => !/ipcs\.service[1-9]|schedmiss/.test(key));
     expect(cmapClient).toEqual(
       [
         ...theirs,

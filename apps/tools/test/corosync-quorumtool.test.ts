@@ -215,9 +215,15 @@ describe("corosync-quorumtool", () => {
     ["-v", "1.5"],
     ["-n", "4294967296"],
     ["-o", "toString"],
+    ["-W", "z"],
   ])("refuses %s %s", async (...args) => {
     const { exit, stderr } = await run(args, () => Promise.reject(new Error("not to be reached")));
     expect([exit, stderr]).toEqual([1, expect.stringMatching(/^-. must be .*, but is ".+"/)]);
+  });
+
+  it("refuses extra information that is too long, and names the limit", async () => {
+    const { exit, stderr } = await run(["-X", "é".repeat(2048)], () => expect.unreachable());
+    expect([exit, stderr]).toEqual([1, "-X must have at most 4095 bytes, but has 4096\n"]);
   });
 
   it("reads the list of nodes once for all members", async () => {
@@ -347,6 +353,63 @@ describe("corosync-quorumtool on an executive", () => {
       exit: 0,
       stderr: "",
       stdout: expect.stringMatching(/^Total votes: {6}3\n(.*\n)+.* solo \(local\)\n\n$/m),
+    });
+  });
+
+  /** Registers a quorum device. It stays registered after its connection has closed. */
+  async function registerDevice(single: SingleNode): Promise<void> {
+    const cluster = await connectTo(single);
+    await cluster.votequorum.registerDevice("QD");
+    await cluster.close();
+  }
+
+  it("sets, shows and clears the extra information of the device, as Corosync 3.2 does", async () => {
+    await using single = await node("solo");
+    const connect = () => connectTo(single);
+    expect(await run(["-X", "a"], connect)).toMatchObject({
+      exit: 1,
+      stderr: expect.stringContaining(
+        "because no quorum device is registered on this node: CS_ERR_NOT_EXIST",
+      ),
+    });
+    await registerDevice(single);
+    const after = async (...args: string[]) => {
+      expect(await run(args, connect)).toEqual({ exit: 0, stdout: "", stderr: "" });
+      return /solo.*/.exec((await run(["-l"], connect)).stdout)?.[0];
+    };
+    expect(await after("-X", "disk ok")).toBe("solo [disk ok] (local)");
+    expect(await after("-X", "\x1b[m")).toBe("solo [4 bytes: 1B 5B 6D 00 ] (local)");
+    const { members } = JSON.parse((await run(["-l", "--json"], connect)).stdout);
+    expect(members[0].device.extraInformation).toBe("1b5b6d00");
+    expect(await after("-C")).toBe("solo (local)");
+  });
+
+  it.each([
+    [["-W", "q"], "Watching for updates:\nQuorate\n"],
+    [["-W", "x"], "Watching for updates:\n         1 a\n         1 <unset>\n"],
+    [["-Wq", "-Wx"], "Watching for updates:\nQuorate\n         1 a\n         1 <unset>\n"],
+    [
+      ["-W", "qx", "--json"],
+      '{"quorate":true}\n{"nodeId":1,"extraInformation":"6100"}\n{"nodeId":1,"extraInformation":""}\n',
+    ],
+  ])("watches with %j", async (args, expected) => {
+    await using single = await node();
+    const connect = () => connectTo(single);
+    await registerDevice(single);
+    await run(["-X", "a"], connect);
+    let cleared: Promise<Output> | undefined;
+    const watched = await run(args, connect, (text) => {
+      if (/ a\n|6100/.test(text)) cleared ??= run(["-C"], connect);
+      return text.length >= expected.length;
+    });
+    await cleared;
+    // The two services have a connection each, so their first events can come in either order.
+    const lines = (text: string) =>
+      text.split("\n").toSorted((a, b) => +/uorate/.test(a) - +/uorate/.test(b));
+    expect({ ...watched, stdout: lines(watched.stdout) }).toEqual({
+      exit: 0,
+      stdout: lines(expected),
+      stderr: "",
     });
   });
 

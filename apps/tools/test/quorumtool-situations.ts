@@ -10,6 +10,7 @@ const device = {
   alive: true,
   castsVote: true,
   masterWins: false,
+  hasExtraInformation: false,
 };
 /** Two nodes with a quorum device. */
 export const withDevice = { ...three, expected: 3, members: 2, device };

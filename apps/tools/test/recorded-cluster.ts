@@ -33,6 +33,7 @@ const NO_DEVICE = {
   alive: false,
   castsVote: false,
   masterWins: false,
+  hasExtraInformation: false,
 };
 
 /** A cluster that answers the tool as the recorded one did: its votes can be changed, by C's rules. */

@@ -76,6 +76,7 @@ export type {
   DeviceEvents,
   DeviceInformation,
   ExpectedVotesChange,
+  ExtraInformationChange,
   QuorumDevice,
   VoteInformation,
   VoteMembersChange,

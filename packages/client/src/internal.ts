@@ -2,7 +2,7 @@
 export type { CmapMapName, NodeStatus } from "@corosync/cmap/internal";
 export { SERVICE_STATUS_PREFIX } from "@corosync/cmap/internal";
 export { parseMembershipRecord, withNodelists } from "@corosync/quorum/internal";
-export { deviceStateText, voteFlagNames } from "@corosync/votequorum/internal";
+export { deviceStateText, EXTRA_INFORMATION_MAX_BYTES, voteFlagNames } from "@corosync/votequorum/internal";
 export type { OpenConnection } from "./connections.ts";
 export { CLUSTER_METRICS } from "./monitoring/metrics.ts";
 export {

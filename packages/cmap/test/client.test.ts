@@ -238,17 +238,17 @@ describe("the map of statistics through the client", () => {
   it("is read on a connection of its own, also after a reconnect", async () => {
     const statistics = new StatisticsMap();
     statistics.add("stats.srp.x", { type: "u64", read: () => bigValue("u64", 7n) });
-    statistics.add("stats.name", { type: "str", read: () => stringValue("n") });
+    statistics.add("stats.srp.name", { type: "str", read: () => stringValue("n") });
     const { cmap, stats, connector } = client(statistics);
     expect((await all(stats.keys())).map(({ key, length }) => [key, length])).toEqual([
-      ["stats.name", 0],
+      ["stats.srp.name", 0],
       ["stats.srp.x", 8],
     ]);
     expect(await stats.get("stats.srp.x")).toMatchObject({ value: 7n });
     expect(await cmap.find("stats.srp.x")).toBeUndefined();
     await expect(stats.set("stats.srp.x", "u64", 0)).rejects.toEqual(code("CS_ERR_ACCESS"));
     await connector.break();
-    expect(await stats.get("stats.name")).toMatchObject({ value: "n" });
+    expect(await stats.get("stats.srp.name")).toMatchObject({ value: "n" });
   });
 
   it("is tracked, where the map supports it", async () => {
@@ -258,9 +258,9 @@ describe("the map of statistics through the client", () => {
       code("CS_ERR_NOT_SUPPORTED"),
     );
     const tracking = await stats.track("stats.", { prefix: true });
-    statistics.add("stats.x", { type: "u8", read: () => numberValue("u8", 3) });
+    statistics.add("stats.srp.x", { type: "u8", read: () => numberValue("u8", 3) });
     for await (const event of tracking) {
-      expect(event).toMatchObject({ type: "add", key: "stats.x", value: { value: 3 } });
+      expect(event).toMatchObject({ type: "add", key: "stats.srp.x", value: { value: 3 } });
       break;
     }
   });

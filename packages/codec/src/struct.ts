@@ -115,7 +115,7 @@ export function struct<const L extends Layout>(
 }
 
 /** Like `decodeSpan`, but returns null if the span is too short or a field is not valid. */
-export function tryDecode<T>(layout: Struct<T>, span: ByteSpan): T | null {
+export function tryDecode<T>(layout: Pick<Struct<T>, "decodeSpan">, span: ByteSpan): T | null {
   try {
     return layout.decodeSpan(span);
   } catch (error) {

@@ -92,6 +92,7 @@ it("every method of a cluster and of a group refuses an unknown option", async (
     () => cmap.track("key", wrong),
     () => quorum.track(wrong),
     () => votequorum.track(wrong),
+    () => votequorum.trackExtraInformation(wrong),
     () => pload.start(wrong),
     () => group.multicast(message, wrong),
     () => group.multicastBatch([message], wrong),

@@ -1,5 +1,6 @@
 // For the other packages of this project. Any release may change these.
 export { type DeviceEvents, QuorumDevice } from "./client/device-session.ts";
+export type { ExtraInformationChange } from "./client/extra-information.ts";
 export { deviceStateText, voteFlagNames } from "./client/vote-flag-names.ts";
 export type { DeviceInformation, VoteInformation } from "./client/vote-information.ts";
 export type {
@@ -13,6 +14,7 @@ export { QuorumConfigurationError } from "./engine/configuration.ts";
 export type { ExpectedVotesStore } from "./engine/vote-settings.ts";
 export type { VotequorumServiceEngine } from "./engine/votequorum-engine.ts";
 export { areAllQuorate, listedNodes, type QuorumFigures } from "./forecast.ts";
+export { EXTRA_INFORMATION_MAX_BYTES } from "./protocol/extra-information.ts";
 export * as protocol from "./protocol/index.ts";
 export {
   C_VOTEQUORUM_BEHAVIOUR,

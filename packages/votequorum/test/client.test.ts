@@ -40,7 +40,15 @@ describe("the client of votequorum", () => {
       lastManStanding: false,
       autoTieBreaker: false,
       allowDownscale: false,
-      device: { name: "", votes: 1, registered: false, alive: false, castsVote: false, masterWins: false },
+      device: {
+        name: "",
+        votes: 1,
+        registered: false,
+        alive: false,
+        castsVote: false,
+        masterWins: false,
+        hasExtraInformation: false,
+      },
     });
     expect(await client.information(2)).toMatchObject({ nodeId: 2, state: "member" });
     await expect(client.information(77)).rejects.toMatchObject({ code: "CS_ERR_NOT_EXIST" });

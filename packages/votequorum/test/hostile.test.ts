@@ -45,6 +45,7 @@ describe("hostile messages on the ring", () => {
     ["reconfigure", RING_FN.reconfigure, 24],
     ["qdevice_reg", RING_FN.deviceRegistration, 279],
     ["qdevice_reconfigure", RING_FN.deviceReconfigure, 527],
+    ["qdevice_extra_info", RING_FN.extraInformation, 23],
   ])("%s that is too short is dropped", (_, fn, length) => {
     const node = startNode();
     const before = node.client().info();
@@ -142,7 +143,7 @@ describe("hostile messages on the ring", () => {
     const node = startNode();
     await fc.assert(
       fc.property(
-        fc.integer({ min: 0, max: 3 }),
+        fc.integer({ min: 0, max: 4 }),
         fc.integer({ min: 0, max: 2000 }),
         fc.constantFrom(32, 280, 528),
         fc.uint8Array({ maxLength: 600 }),
@@ -172,7 +173,7 @@ describe("hostile requests of clients", () => {
   };
   const INVALID_PARAM = 7;
 
-  it.each([0, 1, 2, 3, 5, 6, 7, 8, 9])("request %i without its fields is invalid", (id) => {
+  it.each([0, 1, 2, 3, 5, 6, 7, 8, 9, 10, 11])("request %i without its fields is invalid", (id) => {
     const client = startNode().client();
     expect(client.request(header(id, 16))).toBe(INVALID_PARAM);
   });
@@ -206,7 +207,7 @@ describe("hostile requests of clients", () => {
     const client = node.client();
     await fc.assert(
       fc.property(
-        fc.integer({ min: 0, max: 9 }),
+        fc.integer({ min: 0, max: 11 }),
         fc.uint8Array({ minLength: 16, maxLength: 540 }),
         (id, bytes) => {
           new DataView(bytes.buffer, bytes.byteOffset).setInt32(0, id, true);

@@ -109,7 +109,9 @@ describe("the keys of our node and of a C node in one ring (spec quorum 5)", () 
         [...keys].map(([key, rest]) => `${key} ${rest.slice(0, rest.indexOf(")") + 1)}`);
       const ours = await keysOf(cluster.lab.host(1), "ts");
       const theirs = await keysOf(cluster.lab.host(2), "c");
-      expect(types(ours)).toEqual(types(theirs));
+      // Corosync 3.2 has added a message type to votequorum.
+      const added = ["rx", "tx"].map((name) => `runtime.services.votequorum.4.${name} (u64)`);
+      expect(types(ours)).toEqual([...types(theirs), ...added].sort());
       await expectSameKeys(cluster);
       const members = (keys: Map<string, string>) =>
         [...keys].filter(([key]) => /^runtime\.members\.\d+\.(?!join_count)/.test(key));

@@ -9,6 +9,7 @@ import { presentQuorum } from "@corosync/client/internal";
 import type { RecordedNodelist } from "@corosync/virtual-synchrony";
 import { attempt } from "../daemon-call.ts";
 import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
+import { extraInformationFailure } from "./extra-information.ts";
 import { historyJson, historyText } from "./history.ts";
 import { type NodeNaming, nodeNames } from "./node-names.ts";
 import { type QuorumtoolOptions, readQuorumtoolOptions } from "./options.ts";
@@ -20,6 +21,7 @@ import {
   statusJson,
   statusText,
 } from "./report.ts";
+import { watch } from "./watch.ts";
 
 const EXIT_NOT_QUORATE = 2;
 const VOTEQUORUM = "corosync_votequorum";
@@ -46,7 +48,7 @@ export interface QuorumtoolIo {
   readonly version: string;
   /** @throws CsError when the executive cannot be reached */
   connect(): Promise<QuorumtoolCluster>;
-  /** Ends `-m`. */
+  /** Ends `-m` and `-W`. */
   readonly signal?: AbortSignal;
 }
 
@@ -127,6 +129,8 @@ class Tool {
         return this.#status(provider);
       case "monitor":
         return this.#monitor(provider);
+      case "watch":
+        return this.#watch(provider);
       case "history":
         return this.#history();
       case "setVotes":
@@ -136,6 +140,10 @@ class Tool {
       case "setExpected":
         this.#requireVotequorum(provider, "set the expected votes");
         await this.#setExpectedVotes();
+        break;
+      case "setExtraInformation":
+        this.#requireVotequorum(provider, "keep a device's extra information");
+        await this.#setExtraInformation();
         break;
       case "unregisterDevice":
         this.#requireVotequorum(provider, "unregister a device");
@@ -185,6 +193,24 @@ class Tool {
     return 1;
   }
 
+  async #watch(provider: string | null): Promise<number> {
+    if (provider === null)
+      throw new ToolFailure(
+        "There is nothing to watch, because quorum.provider is not set",
+        "CS_ERR_NOT_SUPPORTED",
+      );
+    if (!this.options.watchesQuorum) this.#requireVotequorum(provider, "keep a device's extra information");
+    const watchesExtraInformation = this.options.watchesExtraInformation && provider === VOTEQUORUM;
+    const { signal } = this.io;
+    await watch(
+      this.cluster,
+      { ...this.options, watchesExtraInformation },
+      (text) => this.io.stdout(text),
+      signal,
+    );
+    return signal?.aborted === true ? 0 : 1;
+  }
+
   async #history(): Promise<number> {
     const history = await this.#attempt(
       "Cannot read the membership history",
@@ -207,6 +233,13 @@ class Tool {
     const nodeId = this.options.nodeId ?? (await this.#own()).nodeId;
     const change = votequorum.setVotes(nodeId, votes);
     await this.#attempt(`Cannot give ${votes} votes to node ${nodeId}`, change);
+  }
+
+  #setExtraInformation(): Promise<void> {
+    return attempt(
+      () => this.cluster.votequorum.setExtraInformation(this.options.extraInformation),
+      (error) => extraInformationFailure("Cannot set the extra information", error),
+    );
   }
 
   async #unregisterDevice(): Promise<void> {
@@ -248,8 +281,14 @@ class Tool {
       nodeNames(this.cluster.names, view, this.options),
     ]);
     for (const { warning } of names) if (warning !== null) this.io.stderr(`${warning}\n`);
+    const extras = await Promise.all(votes.map((one) => this.#extraInformation(one)));
     const nodes = view.map(
-      (nodeId, at): ReportedNode => ({ nodeId, name: names[at]!.name, votes: votes[at] ?? null }),
+      (nodeId, at): ReportedNode => ({
+        nodeId,
+        name: names[at]!.name,
+        votes: votes[at] ?? null,
+        extraInformation: extras[at] ?? null,
+      }),
     );
     return { date: this.io.now(), provider, quorate, ringId, ownNodeId: this.ownNodeId, own, nodes };
   }
@@ -265,6 +304,17 @@ class Tool {
     } catch (error) {
       if (!(error instanceof CsError)) throw error;
       this.io.stderr(`Cannot read the votes of node ${nodeId}\n`);
+      return null;
+    }
+  }
+
+  /** Returns null if the node has no extra information. As in C, a refusal leaves the information out. */
+  async #extraInformation(votes: VoteInformation | null): Promise<Uint8Array | null> {
+    if (votes === null || !votes.device.registered || !votes.device.hasExtraInformation) return null;
+    try {
+      return await this.cluster.votequorum.extraInformation(votes.nodeId);
+    } catch (error) {
+      if (!(error instanceof CsError)) throw error;
       return null;
     }
   }

@@ -1,3 +1,4 @@
+import { EXTRA_INFORMATION_MAX_BYTES } from "@corosync/client/internal";
 import { getopt } from "@corosync/support";
 import { ToolFailure } from "../tool-failure.ts";
 
@@ -10,11 +11,19 @@ export interface QuorumtoolOptions {
   readonly command:
     | "status"
     | "monitor"
+    | "watch"
     | "list"
     | "history"
     | "setVotes"
     | "setExpected"
+    | "setExtraInformation"
     | "unregisterDevice";
+  /** Whether `watch` reports the quorum. */
+  readonly watchesQuorum: boolean;
+  /** Whether `watch` reports the extra information of quorum devices. */
+  readonly watchesExtraInformation: boolean;
+  /** The bytes for `setExtraInformation`. No bytes withdraw the information. */
+  readonly extraInformation: Uint8Array;
   /** New votes, or new expected votes. */
   readonly votes: number;
   /** The node for `setVotes`, or null for the local node. */
@@ -41,6 +50,7 @@ Shows and changes votes and quorum. See corosync-quorumtool(8).
 
   -s         show the quorum, the votes and the members (default)
   -m         like -s, and again after each change
+  -W q|x|qx  print a line for each change of the quorum (q), or of a quorum device's extra information (x)
   -l         show only the members
   --history  show when and why the members changed
   -a         name each member on all of its links
@@ -48,7 +58,9 @@ Shows and changes votes and quorum. See corosync-quorumtool(8).
   -H         print node ids as hexadecimal numbers
   -o a|i|n   sort the members by address (default), id or name
   -p         always print the Qdevice column, for scripts
-  --json     print one line of JSON; with -m, one for each change
+  --json     print one line of JSON; with -m and -W, one for each change
+  -X TEXT    set the extra information of this node's quorum device
+  -C         clear that information
   -V         print the version
   -h         print this help
 
@@ -67,6 +79,9 @@ export function readQuorumtoolOptions(
 ): QuorumtoolOptions | QuorumtoolEnd {
   const options: { -readonly [K in keyof QuorumtoolOptions]: QuorumtoolOptions[K] } = {
     command: "status",
+    watchesQuorum: false,
+    watchesExtraInformation: false,
+    extraInformation: new Uint8Array(0),
     votes: 0,
     nodeId: null,
     allAddresses: false,
@@ -77,7 +92,7 @@ export function readQuorumtoolOptions(
     json: false,
   };
   const syntax = {
-    short: "VHaslpmfe:v:hin:o:",
+    short: "VHaslpmfe:v:hin:o:W:X:C",
     long: ["history", "json"].map((name) => ({ name, argument: "none" as const, result: name })),
   };
   const found = getopt(PROGRAM, args, syntax).options;
@@ -112,7 +127,30 @@ function apply(options: Writable, option: string, argument: string, version: str
   else if (option === "json") options.json = true;
   else if (option === "V") return { stdout: `${PROGRAM} version: ${version}\n`, failure: null };
   else if (option === "h") return { stdout: USAGE, failure: null };
+  else if (option === "W") return applyWatch(options, argument);
+  else if (option === "X") return applyExtraInformation(options, Buffer.from(`${argument}\0`));
+  else if (option === "C") return applyExtraInformation(options, new Uint8Array(0));
   else return applyValue(options, option, argument);
+  return null;
+}
+
+/** As in C, the letters of several `-W` add up, and other letters beside `q` or `x` are ignored. */
+function applyWatch(options: Writable, argument: string): QuorumtoolEnd | null {
+  options.command = "watch";
+  options.watchesQuorum ||= argument.includes("q");
+  options.watchesExtraInformation ||= argument.includes("x");
+  if (options.watchesQuorum || options.watchesExtraInformation) return null;
+  return refused(`-W must be q (quorum), x (extra information) or qx, but is "${argument}"`);
+}
+
+/** @param information for `-X`, the text with a final NUL */
+function applyExtraInformation(options: Writable, information: Uint8Array): QuorumtoolEnd | null {
+  if (information.length > EXTRA_INFORMATION_MAX_BYTES)
+    return refused(
+      `-X must have at most ${EXTRA_INFORMATION_MAX_BYTES - 1} bytes, but has ${information.length - 1}`,
+    );
+  options.command = "setExtraInformation";
+  options.extraInformation = information;
   return null;
 }
 

@@ -1,6 +1,7 @@
 import type { QuarantineReport, VoteInformation } from "@corosync/client";
 import { deviceStateText, voteFlagNames } from "@corosync/client/internal";
 import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
+import { extraInformationText } from "./extra-information.ts";
 import type { QuorumtoolOptions } from "./options.ts";
 
 /** A member as the tool lists it. */
@@ -10,6 +11,8 @@ export interface ReportedNode {
   readonly name: string;
   /** Null without votequorum. */
   readonly votes: VoteInformation | null;
+  /** The bytes that the node's quorum device has published, or null. */
+  readonly extraInformation: Uint8Array | null;
 }
 
 /** The contents of the tool's output. */
@@ -72,11 +75,12 @@ export function membershipText(report: QuorumReport, options: QuorumtoolOptions)
   const head =
     own === null ? ["Nodeid"] : deviceColumn ? ["Nodeid", "Votes", "Qdevice"] : ["Nodeid", "Votes"];
   const lines = ["", "Membership information", "----------------------", row(head, "Name")];
-  for (const { nodeId, name, votes } of nodes) {
+  for (const { nodeId, name, votes, extraInformation } of nodes) {
     const cells = [nodeIdText(nodeId, options)];
     if (votes !== null) cells.push(String(votes.votes));
     if (votes !== null && deviceColumn) cells.push(deviceStateText(votes.device));
-    lines.push(row(cells, nodeId === own?.nodeId ? `${name} (local)` : name));
+    const label = extraInformation === null ? name : `${name} [${extraInformationText(extraInformation)}]`;
+    lines.push(row(cells, nodeId === own?.nodeId ? `${label} (local)` : label));
   }
   const device = nodes[0]?.votes?.device;
   if (someDevice && device !== undefined) {
@@ -121,7 +125,7 @@ export function membershipJson(report: QuorumReport, options: QuorumtoolOptions)
 }
 
 function memberValues({ nodes, ownNodeId }: QuorumReport, options: QuorumtoolOptions) {
-  return sorted(nodes, options).map(({ nodeId, name, votes }) => ({
+  return sorted(nodes, options).map(({ nodeId, name, votes, extraInformation }) => ({
     nodeId,
     name,
     local: nodeId === ownNodeId,
@@ -132,12 +136,14 @@ function memberValues({ nodes, ownNodeId }: QuorumReport, options: QuorumtoolOpt
             alive: votes.device.alive,
             castsVote: votes.device.castsVote,
             masterWins: votes.device.masterWins,
+            extraInformation: extraInformation?.toHex(),
           }
         : null,
   }));
 }
 
-function row(cells: readonly string[], last: string): string {
+/** Formats a line of a table: cells that are aligned to the right, and a last one of any length. */
+export function row(cells: readonly string[], last: string): string {
   return [...cells.map((cell) => cell.padStart(WIDTH)), last].join(" ");
 }
 

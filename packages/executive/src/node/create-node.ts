@@ -143,6 +143,7 @@ class RunningNode implements ClusterNode {
     this.votequorum = createVotequorumEngine({
       expectedVotesStore: platform.expectedVotes,
       isQuorate: platform.isQuorate,
+      hasNewLibrary: platform.hasNewVotequorumLibrary,
       onQuorumExpired: (reason) => this.history.quorumExpired(reason),
       // The request may come while the ring is entering GATHER, so the ring gets it in a later turn.
       onOwnRingNeeded: () => platform.loop.schedule(() => this.ring.totem.requestOwnRing()),

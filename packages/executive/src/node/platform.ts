@@ -180,6 +180,8 @@ export interface NodePlatform {
   dumpFlightData?(): Promise<boolean>;
   /** Removes the file of a libcpg client's zero-copy buffer. */
   removeZeroCopyFile?(path: string, client: PeerCredentials): void;
+  /** Finds out whether a client uses the libvotequorum of Corosync 3.2 or later. It must not reject. */
+  readonly hasNewVotequorumLibrary?: (client: PeerCredentials) => Promise<boolean>;
   /** Wraps the process groups that the executive uses, so that a simulation can check what passes through them. */
   observeGroups?(groups: ProcessGroups): ProcessGroups;
 }

@@ -40,6 +40,8 @@ export interface DeviceInformation {
   readonly alive: boolean;
   readonly castsVote: boolean;
   readonly masterWins: boolean;
+  /** Whether the device has published bytes that `Votequorum.extraInformation` returns. */
+  readonly hasExtraInformation: boolean;
 }
 
 /** Converts a getinfo response to the form that programs use. */
@@ -67,6 +69,7 @@ export function voteInformation(response: GetInfoResponse): VoteInformation {
       alive: has(INFO_FLAG.deviceAlive),
       castsVote: has(INFO_FLAG.deviceCastsVote),
       masterWins: has(INFO_FLAG.deviceMasterWins),
+      hasExtraInformation: has(INFO_FLAG.deviceHasExtraInformation),
     },
   };
 }

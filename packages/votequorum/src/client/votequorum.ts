@@ -19,6 +19,13 @@ import {
 } from "../protocol/requests.ts";
 import { deviceNameToWire } from "./device-name-text.ts";
 import { QuorumDevice } from "./device-session.ts";
+import {
+  decodeInformationEvent,
+  type ExtraInformationChange,
+  getExtraInformation,
+  setExtraInformation,
+  startTrackingInformation,
+} from "./extra-information.ts";
 import { type VoteInformation, voteInformation } from "./vote-information.ts";
 import { decodeEvent, startTracking, type VotequorumEvent } from "./votequorum-event.ts";
 
@@ -113,6 +120,49 @@ export class Votequorum {
     const operation = "votequorum qdevice_unregister";
     const fields = { name: deviceNameToWire(name, operation) };
     await this.#send(REQUEST_ID.deviceUnregister, deviceNameRequest, fields, operation, signal);
+  }
+
+  /**
+   * Returns the bytes that the quorum device of a node has published. The result is empty if there are none.
+   *
+   * @throws CsError with one of these codes:
+   * - CS_ERR_NOT_EXIST: the local node has never seen that node.
+   * - CS_ERR_ACCESS: the configuration does not allow a quorum device.
+   * - CS_ERR_NOT_SUPPORTED: the daemon has no extra information, as is the case in C Corosync before 3.2.
+   */
+  async extraInformation(nodeId: number, signal?: AbortSignal): Promise<Uint8Array> {
+    return getExtraInformation(await this.#connector.shared(signal), nodeId, signal);
+  }
+
+  /**
+   * Publishes up to 4096 bytes about the local node's quorum device to all nodes. An empty array withdraws the
+   * information, and so does unregistering the device. The daemon does not keep the bytes across a restart.
+   *
+   * @throws CsError with one of these codes:
+   * - CS_ERR_NOT_EXIST: the local node has no registered device.
+   * - CS_ERR_INVALID_PARAM: there are more than 4096 bytes.
+   * - CS_ERR_ACCESS or CS_ERR_NOT_SUPPORTED: as for `extraInformation`.
+   */
+  async setExtraInformation(information: Uint8Array, signal?: AbortSignal): Promise<void> {
+    await setExtraInformation(await this.#connector.shared(signal), information, signal);
+  }
+
+  /**
+   * Subscribes to the extra information of all nodes. The subscription reports each node that has information, and then
+   * each change. After a reconnect, it reports the current information again.
+   *
+   * @throws CsError CS_ERR_NOT_SUPPORTED as for `extraInformation`, or the signal's reason if the signal aborts before
+   *   tracking has begun
+   */
+  async trackExtraInformation(
+    options: { readonly signal?: AbortSignal } = {},
+  ): Promise<Subscription<SubscriptionEvent<ExtraInformationChange>>> {
+    const signal = signalOf(options);
+    return await subscribe<ExtraInformationChange>(this.#connector, {
+      ...(signal && { signal }),
+      start: startTrackingInformation,
+      decode: decodeInformationEvent,
+    });
   }
 
   async #send<T>(

@@ -2,7 +2,13 @@ import type { ByteSpan, Struct } from "@corosync/codec";
 import { tryDecode } from "@corosync/codec/internal";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { CsErrorName, RequestHandler } from "@corosync/service";
-import { answer, answerWith } from "@corosync/service/internal";
+import { responseHeader } from "@corosync/service";
+import { answer, answerWith, reserveResponse } from "@corosync/service/internal";
+import {
+  extraInformationResponse,
+  getExtraInformationRequest,
+  setExtraInformationRequest,
+} from "../protocol/extra-information.ts";
 import {
   DEVICE_NODE_ID,
   INFO_FLAG,
@@ -29,7 +35,7 @@ import type { RingSender } from "./ring-sender.ts";
 import { TIE_BREAKER } from "./tie-breaker.ts";
 import { calculateQuorum } from "./vote-calculation.ts";
 import type { VoteState } from "./vote-state.ts";
-import type { VoterRecord } from "./voter-record.ts";
+import { NO_INFORMATION, type VoterRecord } from "./voter-record.ts";
 
 /** The parts of the engine that requests use. */
 export interface RequestParts {
@@ -72,6 +78,11 @@ export class ClientRequests {
         return device.poll(name, castVote !== 0, sameRing);
       }),
       this.#status(deviceMasterWinsRequest, ({ name, allow }) => device.allowMasterWins(name, allow !== 0)),
+      this.#status(setExtraInformationRequest, ({ information }, server) => {
+        notifications.extraEvents.requestedBy(server);
+        return device.setExtraInformation(information);
+      }),
+      this.#handler((server, request) => this.#getExtraInformation(server, request)),
     ];
   }
 
@@ -88,7 +99,10 @@ export class ClientRequests {
   }
 
   /** Creates a handler for a request whose response is only a status. */
-  #status<T>(layout: Struct<T>, handle: (fields: T, server: ServerConnection) => Status): RequestHandler {
+  #status<T>(
+    layout: Pick<Struct<T>, "decodeSpan">,
+    handle: (fields: T, server: ServerConnection) => Status,
+  ): RequestHandler {
     return this.#handler((server, request) => {
       const fields = tryDecode(layout, request);
       const status = fields === null ? "CS_ERR_INVALID_PARAM" : handle(fields, server);
@@ -104,6 +118,17 @@ export class ClientRequests {
     const error = fields === null ? "CS_ERR_INVALID_PARAM" : "CS_ERR_NOT_EXIST";
     if (node === null) answer(server, RESPONSE_ID.getInfo, error, getInfoResponse.size);
     else answerWith(server, RESPONSE_ID.getInfo, getInfoResponse, nodeInformation(state, node));
+  }
+
+  #getExtraInformation(server: ServerConnection, request: ByteSpan): void {
+    const { state, notifications } = this.#parts;
+    notifications.extraEvents.requestedBy(server);
+    const fields = tryDecode(getExtraInformationRequest, request);
+    const node = fields && state.find(fields.nodeId);
+    if (fields === null) respondInformation(server, "CS_ERR_INVALID_PARAM");
+    else if (!state.deviceCanOperate) respondInformation(server, "CS_ERR_ACCESS");
+    else if (node === null) respondInformation(server, "CS_ERR_NOT_EXIST");
+    else respondInformation(server, null, node.extraInformation);
   }
 
   /** Refuses expected votes that are fewer than the votes present, or that would end quorum. */
@@ -143,6 +168,7 @@ export class ClientRequests {
     if ((flags & (TRACK.current | TRACK.changes)) !== 0) {
       notifications.sendNodeList(tracker);
       notifications.sendQuorum(tracker);
+      notifications.sendExtraInformation(tracker);
     }
     if (notifications.isTracking(server)) return "CS_ERR_EXIST";
     if ((flags & (TRACK.changes | TRACK.changesOnly)) !== 0) notifications.add(tracker);
@@ -153,6 +179,16 @@ export class ClientRequests {
 /** Answers with a status alone. */
 export function respondStatus(server: ServerConnection, error: CsErrorName | null): void {
   answer(server, RESPONSE_ID.status, error);
+}
+
+function respondInformation(
+  server: ServerConnection,
+  error: CsErrorName | null,
+  information: Uint8Array = NO_INFORMATION,
+): void {
+  const bytes = extraInformationResponse.encode({ information });
+  const response = reserveResponse(server, RESPONSE_ID.extraInformation, error, bytes.length);
+  response.write(responseHeader.size, bytes.subarray(responseHeader.size));
 }
 
 /** The answer of `getinfo` about a node (spec services-quorum-cmap-cfg 3.11). */
@@ -192,5 +228,6 @@ function deviceFlags(node: VoterRecord): number {
   if (node.has(NODE_FLAG.deviceAlive)) flags |= INFO_FLAG.deviceAlive;
   if (node.has(NODE_FLAG.deviceCastsVote)) flags |= INFO_FLAG.deviceCastsVote;
   if (node.has(NODE_FLAG.deviceMasterWins)) flags |= INFO_FLAG.deviceMasterWins;
+  if (node.has(NODE_FLAG.deviceHasExtraInformation)) flags |= INFO_FLAG.deviceHasExtraInformation;
   return flags;
 }

@@ -1,5 +1,6 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { MessageHandler } from "@corosync/service";
+import { extraInformationMessage } from "../protocol/extra-information.ts";
 import {
   DEVICE_FLAGS,
   DEVICE_NODE_ID,
@@ -64,6 +65,9 @@ export class Deliveries {
         const { state } = this.#parts;
         if (oldName === state.deviceName) state.deviceName = newName;
       }),
+      this.#handler(extraInformationMessage, (sender, { information }) =>
+        this.#extraInformation(sender, information),
+      ),
     ];
   }
 
@@ -215,6 +219,20 @@ export class Deliveries {
       const used = state.nodes.members().some((node) => node.has(NODE_FLAG.deviceRegistered));
       if (!used) state.deviceName = "";
     } else this.#ignored(sender, `unknown quorum device operation ${operation}`);
+  }
+
+  /** As in C, the information belongs to the sender, whichever node the message names. */
+  #extraInformation(sender: number, information: Uint8Array): void {
+    const { state, notifications } = this.#parts;
+    const node = state.nodes.find(sender);
+    if (node === null) {
+      this.#ignored(sender, "extra information that precedes the node's nodeinfo");
+      return;
+    }
+    notifications.notifyExtraInformation(sender, information);
+    // This node's own message may be older than what its device has set since.
+    if (node === state.us) this.#parts.sender.ownExtraInformationDelivered(information);
+    else node.extraInformation = information;
   }
 
   /** Logs an ignored message. C ignores it silently. */

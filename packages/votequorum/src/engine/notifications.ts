@@ -9,6 +9,7 @@ import {
   writeQuorumEvent,
 } from "../protocol/events.ts";
 import { DEVICE_NODE_ID, EVENT_ID, NODE_FLAG } from "../protocol/message-ids.ts";
+import type { ExtraInformationEvents } from "./extra-information-events.ts";
 import type { VoteState } from "./vote-state.ts";
 
 /** A client that wants events. */
@@ -22,7 +23,10 @@ export interface Tracker {
 export class Notifications {
   readonly #trackers = new Map<ServerConnection, Tracker>();
 
-  constructor(readonly state: VoteState) {}
+  constructor(
+    readonly state: VoteState,
+    readonly extraEvents: ExtraInformationEvents,
+  ) {}
 
   get trackerCount(): number {
     return this.#trackers.size;
@@ -59,6 +63,17 @@ export class Notifications {
       const event = reserveEvent(server, EVENT_ID.expectedVotes, EXPECTED_VOTES_EVENT_BYTES);
       writeExpectedVotesEvent(event, context, this.state.us.expectedVotes);
     }
+  }
+
+  notifyExtraInformation(nodeId: number, information: Uint8Array): void {
+    for (const { server, context } of this.#trackers)
+      this.extraEvents.send(server, context, nodeId, information);
+  }
+
+  /** Sends an event for each node that has extra information, including dead nodes. */
+  sendExtraInformation({ server, context }: Tracker): void {
+    for (const { id, extraInformation } of this.state.nodes)
+      if (extraInformation.length > 0) this.extraEvents.send(server, context, id, extraInformation);
   }
 
   sendNodeList({ server, context }: Tracker): void {

@@ -90,7 +90,11 @@ export class QuorumDevice {
     const error = this.#errorFor(name);
     if (error !== null) return error;
     this.#stopTimer();
-    this.state.us.clearDeviceFlags();
+    const { us } = this.state;
+    const hadInformation = us.extraInformation.length > 0;
+    us.clearDeviceFlags();
+    // C sends this message even if there was no information, and nodes older than 3.2 log a warning for each.
+    if (hadInformation) this.sender.extraInformation();
     this.sender.ownNodeInfo();
     this.sender.deviceRegistration(DEVICE_OPERATION.unregister, name);
     return null;
@@ -128,6 +132,15 @@ export class QuorumDevice {
     us.setFlag(NODE_FLAG.deviceMasterWins, allow);
     if (us.flags !== before) this.sender.ownNodeInfo();
     this.state.setDeviceMasterWins(allow);
+    return null;
+  }
+
+  /** Publishes bytes about the device to all nodes. No bytes withdraw the information. */
+  setExtraInformation(information: Uint8Array): CsErrorName | null {
+    if (!this.state.deviceCanOperate) return "CS_ERR_ACCESS";
+    if (!this.registered) return "CS_ERR_NOT_EXIST";
+    this.state.us.extraInformation = information;
+    this.sender.extraInformation();
     return null;
   }
 

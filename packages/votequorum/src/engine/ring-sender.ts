@@ -1,4 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
+import { extraInformationMessage } from "../protocol/extra-information.ts";
 import { DEVICE_FLAGS, DEVICE_NODE_ID, RING_FN } from "../protocol/message-ids.ts";
 import { deviceReconfigure, deviceRegistration, nodeInfo, reconfigure } from "../protocol/ring-messages.ts";
 import type { VoteState } from "./vote-state.ts";
@@ -13,6 +14,7 @@ interface Waiting {
 
 const NODE = "node";
 const DEVICE = "device";
+const EXTRA = "extra information";
 
 /**
  * Multicasts to votequorum on every node. When the ring has no room, messages are queued in order and retried after the
@@ -23,6 +25,8 @@ export class RingSender {
   #retrying = false;
   /** The messages about this node that were multicast and have not come back yet. */
   #nodeInfosInFlight = 0;
+  /** The same count for the messages with extra information. */
+  #extrasInFlight = 0;
   /** False while the members of a new ring may not know this node. */
   #introduced = true;
 
@@ -46,6 +50,7 @@ export class RingSender {
   introduce(): void {
     this.#introduced = true;
     this.ownNodeInfo();
+    if (this.state.us.extraInformation.length > 0) this.extraInformation();
     this.deviceNodeInfo();
   }
 
@@ -80,6 +85,22 @@ export class RingSender {
       encode: () =>
         nodeInfo.encode({ nodeId: DEVICE_NODE_ID, votes: device.votes, expectedVotes: 0, flags: 0 }),
     });
+  }
+
+  /** Sends the extra information of this node's device, as of the moment at which the message leaves. */
+  extraInformation(): void {
+    const { us } = this.state;
+    const encode = () => extraInformationMessage.encode({ nodeId: us.id, information: us.extraInformation });
+    this.#send({ fn: RING_FN.extraInformation, subject: EXTRA, encode });
+  }
+
+  /** Sends the information again if the last message about it is outdated, as `ownNodeInfoDelivered` does. */
+  ownExtraInformationDelivered(information: Uint8Array): void {
+    this.#extrasInFlight = Math.max(0, this.#extrasInFlight - 1);
+    const current = this.state.us.extraInformation;
+    const isCurrent =
+      information.length === current.length && information.every((byte, i) => byte === current[i]);
+    if (!isCurrent && this.#extrasInFlight === 0) this.extraInformation();
   }
 
   reconfigure(parameter: number, nodeId: number, value: number): void {
@@ -124,6 +145,7 @@ export class RingSender {
       if (!this.state.host.multicast(next.fn, new ByteSpan(next.encode()))) return false;
       this.#waiting.shift();
       if (next.subject === NODE) this.#nodeInfosInFlight++;
+      if (next.subject === EXTRA) this.#extrasInFlight++;
     }
     return true;
   }

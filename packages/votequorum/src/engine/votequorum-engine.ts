@@ -1,4 +1,4 @@
-import type { ServerConnection } from "@corosync/ipc";
+import type { PeerCredentials, ServerConnection } from "@corosync/ipc";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
 import type { ConfigurationChange, Proposal } from "@corosync/virtual-synchrony";
 import { NODE_FLAG, VOTEQUORUM_SERVICE_ID } from "../protocol/message-ids.ts";
@@ -8,6 +8,7 @@ import { type QuorumConfigurationFault, readConfiguration } from "./configuratio
 import { ConfigurationWatch } from "./configuration-watch.ts";
 import { Decision } from "./decision.ts";
 import { Deliveries } from "./deliveries.ts";
+import { ExtraInformationEvents } from "./extra-information-events.ts";
 import { Notifications } from "./notifications.ts";
 import { QuorumDevice } from "./quorum-device.ts";
 import { type ExpiryListener, QuorumExpiry } from "./quorum-expiry.ts";
@@ -40,6 +41,12 @@ export interface VotequorumEngineOptions extends ExpiryListener {
    * With this option, the engine rereads the nodelist only when `readNodeList` is called.
    */
   readonly isQuorate?: (() => boolean) | undefined;
+  /**
+   * A function that finds out whether a client's process uses the libvotequorum of Corosync 3.2 or later. The function
+   * must not reject. Older libraries fail on the event about a quorum device's extra information. Without this option,
+   * a client gets that event only after it has made a request about extra information.
+   */
+  readonly hasNewLibrary?: ((client: PeerCredentials) => Promise<boolean>) | undefined;
 }
 
 /** A snapshot of votequorum's state on this node, for the simulator's checks. */
@@ -123,7 +130,7 @@ class VotequorumEngine implements VotequorumServiceEngine {
     host.quorum.provide();
     const { behaviour = VOTEQUORUM_BEHAVIOUR, expectedVotesStore = NO_STORE } = this.#options;
     const state = new VoteState(host, expectedVotesStore);
-    const notifications = new Notifications(state);
+    const notifications = new Notifications(state, new ExtraInformationEvents(this.#options.hasNewLibrary));
     host.quorum.subscribe(() => {
       if (host.quorum.suspended) notifications.notifyQuorum();
     });

@@ -1,7 +1,10 @@
-import { DEVICE_FLAGS, NODE_STATE } from "../protocol/message-ids.ts";
+import { DEVICE_FLAGS, NODE_FLAG, NODE_STATE } from "../protocol/message-ids.ts";
 
 /** A state of `NODE_STATE`. */
 export type NodeStateNumber = (typeof NODE_STATE)[keyof typeof NODE_STATE];
+
+/** The extra information of a node that has none. */
+export const NO_INFORMATION = new Uint8Array(0);
 
 /** The state of a node, as this one knows it (spec services-quorum-cmap-cfg 3.2). */
 export class VoterRecord {
@@ -10,6 +13,7 @@ export class VoterRecord {
   expectedVotes = 0;
   /** Bits of `NODE_FLAG`. */
   flags = 0;
+  #extraInformation: Uint8Array = NO_INFORMATION;
 
   constructor(
     readonly id: number,
@@ -20,6 +24,16 @@ export class VoterRecord {
 
   get isMember(): boolean {
     return this.state === NODE_STATE.member;
+  }
+
+  /** The bytes that the node's quorum device has published. A nodeinfo without the flag withdraws them. */
+  get extraInformation(): Uint8Array {
+    return this.has(NODE_FLAG.deviceHasExtraInformation) ? this.#extraInformation : NO_INFORMATION;
+  }
+
+  set extraInformation(information: Uint8Array) {
+    this.#extraInformation = information;
+    this.setFlag(NODE_FLAG.deviceHasExtraInformation, information.length > 0);
   }
 
   has(flag: number): boolean {

@@ -7,6 +7,7 @@ export const RING_FN = {
   reconfigure: 1,
   deviceRegistration: 2,
   deviceReconfigure: 3,
+  extraInformation: 4,
 } as const;
 
 /** The value that a reconfigure message changes. */
@@ -27,13 +28,15 @@ export const REQUEST_ID = {
   deviceUpdate: 7,
   devicePoll: 8,
   deviceMasterWins: 9,
+  setExtraInformation: 10,
+  getExtraInformation: 11,
 } as const;
 
-/** The ids of responses. Every request but getinfo is answered with just a status. */
-export const RESPONSE_ID = { status: 0, getInfo: 1 } as const;
+/** The ids of responses. Requests that read nothing are answered with just a status. */
+export const RESPONSE_ID = { status: 0, getInfo: 1, extraInformation: 6 } as const;
 
 /** Events that clients get without asking. */
-export const EVENT_ID = { quorum: 3, expectedVotes: 4, nodeList: 5 } as const;
+export const EVENT_ID = { quorum: 3, expectedVotes: 4, nodeList: 5, extraInformation: 7 } as const;
 
 /** The events that a client wants, as bits. */
 export const TRACK = { current: 1, changes: 2, changesOnly: 4 } as const;
@@ -54,11 +57,16 @@ export const NODE_FLAG = {
   deviceAlive: 32,
   deviceCastsVote: 64,
   deviceMasterWins: 128,
+  deviceHasExtraInformation: 256,
 } as const;
 
 /** All flags that describe the node's quorum device. */
 export const DEVICE_FLAGS =
-  NODE_FLAG.deviceRegistered | NODE_FLAG.deviceAlive | NODE_FLAG.deviceCastsVote | NODE_FLAG.deviceMasterWins;
+  NODE_FLAG.deviceRegistered |
+  NODE_FLAG.deviceAlive |
+  NODE_FLAG.deviceCastsVote |
+  NODE_FLAG.deviceMasterWins |
+  NODE_FLAG.deviceHasExtraInformation;
 
 /** The flag bits of a `getinfo` response. */
 export const INFO_FLAG = {
@@ -72,4 +80,5 @@ export const INFO_FLAG = {
   deviceAlive: 128,
   deviceCastsVote: 256,
   deviceMasterWins: 512,
+  deviceHasExtraInformation: 1024,
 } as const;

@@ -186,14 +186,29 @@ function quorumProtocol(): ServiceProtocol {
 function votequorumProtocol(): ServiceProtocol {
   const { RESPONSE_ID: id, EVENT_ID, getInfoResponse, ...layouts } = votequorum.protocol;
   const { nodeInfo, reconfigure, deviceRegistration, deviceReconfigure } = layouts;
-  const messages = [nodeInfo, reconfigure, deviceRegistration, deviceReconfigure];
+  const messages = [
+    nodeInfo,
+    reconfigure,
+    deviceRegistration,
+    deviceReconfigure,
+    layouts.extraInformationMessage,
+  ];
   return {
-    responses: [fixed(id.getInfo, getInfoResponse), ...new Array<ExpectedResponse>(9).fill(bare(id.status))],
+    responses: [
+      fixed(id.getInfo, getInfoResponse),
+      ...new Array<ExpectedResponse>(10).fill(bare(id.status)),
+      {
+        id: id.extraInformation,
+        maxBytes: 32 + layouts.EXTRA_INFORMATION_MAX_BYTES,
+        read: layouts.extraInformationResponse.decode,
+      },
+    ],
     messages: messages.map((layout) => (message: Uint8Array) => layout.decode(message)),
     readEvent: eventReader({
       [EVENT_ID.quorum]: layouts.decodeQuorumEvent,
       [EVENT_ID.expectedVotes]: layouts.decodeExpectedVotesEvent,
       [EVENT_ID.nodeList]: layouts.decodeNodeListEvent,
+      [EVENT_ID.extraInformation]: layouts.extraInformationEvent.decode,
     }),
   };
 }
