@@ -18,9 +18,12 @@ function printed([key, value]: [key: string, value: IcmapValue]): string {
   return `${key} (${value.type}) = ${plainValue(value)}`;
 }
 
+/** C has this key only since 3.1.10, so the recordings lack it. */
+const LINK_PORT = /^runtime\.config\.totem\.interface\.\d\.mcastport /;
+
 function keysOf(map: ConfigMap | null): string[] {
   if (map === null) return [];
-  return [...map].map(printed).filter((line) => !SERVICE_KEYS.test(line));
+  return [...map].map(printed).filter((line) => !SERVICE_KEYS.test(line) && !LINK_PORT.test(line));
 }
 
 const started = configCases.filter(({ start }) => start?.cmap);
@@ -76,6 +79,16 @@ describe("the recorded configurations", () => {
     const ours = keysOf(map);
     expect(ours.filter((line) => !recorded.includes(line))).toEqual(added);
     expect(recorded.filter((line) => !ours.includes(line))).toEqual(missing);
+  });
+
+  it("show the port of each knet link, as 3.1.10 does", () => {
+    const configCase = configCases.find(({ id }) => id === "sem-link-gap");
+    assert(configCase);
+    const { map } = outcomeOf(configCase, { testOnly: false });
+    expect([...(map ?? [])].map(printed).filter((line) => LINK_PORT.test(line))).toEqual([
+      "runtime.config.totem.interface.0.mcastport (u16) = 5405",
+      "runtime.config.totem.interface.3.mcastport (u16) = 5408",
+    ]);
   });
 
   it("fail at startup on what -t does not check", () => {

@@ -29,6 +29,9 @@ const NOT_SHARED: readonly string[] = [
   // The node's own addresses, which are added at startup. C loses them on the first reload.
   "totem.interface.0.bindnetaddr",
   "totem.interface.1.bindnetaddr",
+  // C shows the ports of knet only since 3.1.10.
+  "runtime.config.totem.interface.0.mcastport",
+  "runtime.config.totem.interface.1.mcastport",
 ];
 
 /** On a reload, C derives these keys from the previous token timeout. */

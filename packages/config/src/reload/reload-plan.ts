@@ -92,7 +92,7 @@ function planWith(input: ReloadInput, fixed: readonly string[]): ReloadPlan {
   // Whether a key stays in the map of the node.
   const kept = (key: string) =>
     files.get(key) !== undefined || (behaviour.keepsInterfaceKeys && isDerivedInterfaceKey(key));
-  // The ping times of a removed link are under none of the prefixes that are checked for deleted keys.
+  // The ping times and the port of a removed link are under none of the prefixes that are checked for deleted keys.
   const pingKeys = behaviour.keepsInterfaceKeys ? [...input.live.keys(PING_PREFIX)] : [];
   const ofRemovedLinks = pingKeys.filter((key) => evaluated.get(key) === undefined);
   return {

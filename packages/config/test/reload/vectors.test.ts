@@ -67,7 +67,9 @@ describe("reloads of the C daemon (vectors/tools/reload.json)", () => {
       harness.node.begin();
       ok = harness.node.unreadable("Cannot read /etc/corosync/corosync.conf: No such file or directory").ok;
     } else ok = harness.reload(record.new_config).ok;
-    expect(changes.map(printedChange)).toEqual(record.notifications);
+    // C shows the port of a link only since 3.1.10.
+    const shared = changes.filter(({ key }) => !/^runtime\..*\.mcastport$/.test(key));
+    expect(shared.map(printedChange)).toEqual(record.notifications);
     expect(harness.logLines.map(facts)).toEqual(ownLines(record).map(facts));
     expect(ok).toBe(record.cfgtool.exit === 0);
     expect(harness.applied).toHaveLength(ok ? 1 : 0);

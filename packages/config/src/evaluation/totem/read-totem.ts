@@ -68,7 +68,14 @@ function readRing(draft: TotemDraft, pingTokenTimeoutMs?: number): TotemTimers {
   readNodes(draft);
   const totem = readTotemTimers(draft.map, draft.link(0).members.length, draft.transport === "knet");
   readPingTimers(draft.map, draft.configuredLinks, pingTokenTimeoutMs ?? totem.tokenTimeoutMs);
+  if (draft.transport === "knet") publishPorts(draft);
   return totem;
+}
+
+/** Shows the port of each link, including a default one, as C does since 3.1.10. */
+function publishPorts({ map, configuredLinks }: TotemDraft): void {
+  for (const { linkNumber, port } of configuredLinks)
+    map.setNumber(`runtime.config.totem.interface.${linkNumber}.mcastport`, "u16", port);
 }
 
 function newDraft(map: ConfigMap, environment: ConfigEnvironment, allowUnresolved: boolean): TotemDraft {
