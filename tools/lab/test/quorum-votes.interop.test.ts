@@ -5,6 +5,7 @@ import { CDevice } from "../src/quorum-device.ts";
 import { reloadFrom } from "./cfgtool.ts";
 import { type InteropCluster, MIXES, type Mix, mixTitle, withCluster } from "./interop-cluster.ts";
 import { expectSameKeys, LATE_IN_C } from "./map-keys.ts";
+import { toolOutput } from "./node-tools.ts";
 import { ORDERED, OurNode, type QuorumNode, quorumNode } from "./quorum-node.ts";
 
 const CONFIG = { tokenTimeoutMs: 1000, votequorum: true };
@@ -37,7 +38,7 @@ async function allShow(nodes: readonly QuorumNode[], wanted: object): Promise<vo
   }
 }
 
-/** Adds a quorum device by reload, runs it on a C node, and checks how all nodes see it. */
+/** Adds a quorum device by reload, runs it on a C node and then on ours, and checks how all nodes see it. */
 async function deviceOfC(cluster: InteropCluster, nodes: readonly QuorumNode[]): Promise<void> {
   const [ours, c] = [cluster.ofKind("ts")[0]!, cluster.ofKind("c")[0]!];
   const quorum = { provider: "corosync_votequorum" };
@@ -57,6 +58,15 @@ async function deviceOfC(cluster: InteropCluster, nodes: readonly QuorumNode[]):
   await device.withhold();
   await allSee({ [c]: "A,NV,MW" }, silent, silent);
   await device.unregister();
+  await allSee({}, silent, silent);
+  // The device's library is that of 3.1.7, which would fail on an event about extra information.
+  const host = cluster.lab.host(ours);
+  const oldDevice = await CDevice.start(host, "QD");
+  expect(await toolOutput(host, "corosync-quorumtool", "-X", "disk ok")).toBe("");
+  expect(await toolOutput(host, "corosync-quorumtool", "-l")).toContain(" [disk ok] (local)");
+  await oldDevice.withhold();
+  await allSee({ [ours]: "A,NV,MW" }, silent, silent);
+  await oldDevice.unregister();
   await allSee({}, silent, silent);
 }
 
