@@ -66,7 +66,7 @@ export class Notifications {
   }
 
   notifyExtraInformation(nodeId: number, information: Uint8Array): void {
-    for (const { server, context } of this.#trackers)
+    for (const { server, context } of this.#newestFirst())
       this.extraEvents.send(server, context, nodeId, information);
   }
 
