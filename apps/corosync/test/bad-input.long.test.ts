@@ -69,7 +69,9 @@ describe("a failing start", () => {
     for (const args of [["-f", ...sandbox.args], sandbox.args]) {
       const { code, stderr } = await runDaemon(args, log.environment);
       expect([code, stderr]).toEqual([8, text]);
-      expect(readFileSync(log.path, "utf8")).toMatch(/^--prio-prefix --tag corosync\[\d+\]\n<27>parser /);
+      expect(readFileSync(log.path, "utf8")).toMatch(
+        /^--prio-prefix --socket-errors=on --tag corosync\[\d+\]\n<27>parser /,
+      );
       expect(readFileSync(log.path, "utf8").endsWith(`<27>${text}`)).toBe(true);
       rmSync(log.path);
     }

@@ -16,7 +16,7 @@ export function exitWithoutWaiting(code: number): never {
   process.exit(code);
 }
 
-/** Ends the process without running any more JavaScript. Where node:ffi is missing, a signal replaces the exit code. */
+/** Ends the process without running any more JavaScript. Where node:ffi is unusable, a signal replaces the exit code. */
 export function exitImmediately(code: number): void {
   if (callLibc("_exit", code)) return;
   // Service managers count SIGTERM as a clean stop.
@@ -27,7 +27,7 @@ export function exitImmediately(code: number): void {
 
 /**
  * Runs synchronous calls in a process that is about to end. If they block for `limitS` seconds, the kernel ends the
- * process with SIGALRM. Where node:ffi is missing, there is no limit.
+ * process with SIGALRM. Where node:ffi is unusable, there is no limit.
  */
 export function endProcessIfBlocked<Result>(limitS: number, calls: () => Result): Result {
   callLibc("alarm", limitS);

@@ -1,6 +1,6 @@
 /**
- * Loads node:ffi without Node's warning that it is experimental, about which a program's user can do nothing. The
- * module is missing on Bun, on Deno and in some builds of Node, so callers must catch the errors of using it.
+ * Loads node:ffi without Node's warning that it is experimental, about which a program's user can do nothing. Callers
+ * must catch the errors of using it: some runtimes lack the module, and it fails where executable memory is forbidden.
  */
 export function requireFfi(): typeof import("node:ffi") {
   const { emitWarning } = process;

@@ -6,7 +6,7 @@
  * the failure timeout, and the node cannot join a ring. So the calls run synchronously on worker threads that do
  * nothing else.
  *
- * A thread costs about 7 MB, and takes 30 ms to start. One thread is kept. Others are started while calls overlap, so
+ * A thread costs about 9 MB, and takes 30 ms to start. One thread is kept. Others are started while calls overlap, so
  * that a slow file does not delay the rest, and end when they are idle.
  */
 import * as fs from "node:fs";
