@@ -1,7 +1,15 @@
 import { TestConnector } from "@corosync/service/testing";
 import { expect, it } from "vitest";
 import { RolloutClient } from "../src/client/rollout-client.ts";
-import { FILE_BYTES_MAX, FORMAT_1_LENGTH_MAX } from "../src/rollout/messages.ts";
+import {
+  boundedOutcome,
+  decodeJson,
+  encodeJson,
+  FILE_BYTES_MAX,
+  FORMAT_1_LENGTH_MAX,
+  OUTCOME,
+  type RolloutOutcome,
+} from "../src/rollout/messages.ts";
 import { describeRolloutReasons } from "../src/rollout/reasons.ts";
 import { MemoryDisk } from "../src/testing/index.ts";
 import { OLD, RolloutCluster, RolloutNode } from "./rollout-cluster.ts";
@@ -61,4 +69,34 @@ it("names the limit if the running file is too large", async () => {
   await expect(new RolloutClient(new TestConnector(node.engine)).state()).rejects.toThrow(
     "limit of 786432 bytes",
   );
+});
+
+it("fits the votes of 384 members with 8 links into a response, and leaves those of 32 members complete", () => {
+  const outcomeOf = (count: number): RolloutOutcome => {
+    const nodeIds = Array.from({ length: count }, (_, index) => index + 1);
+    const running = { version: "1", digest: "0".repeat(64), sequence: 1 };
+    const check = {
+      ...{
+        error: null,
+        warnings: Array(20).fill("w".repeat(400)),
+        restartKeys: ["totem.netmtu"],
+        dependents: [],
+      },
+      ...{ version: "2", nodeIds, diskDigest: running.digest, publicKey: "k".repeat(59) },
+      connectedLinks: Object.fromEntries(nodeIds.map((id) => [id, [0, 1, 2, 3, 4, 5, 6, 7]])),
+    };
+    return {
+      result: "checked",
+      reasons: [],
+      votes: nodeIds.map((nodeId) => ({ ...check, nodeId, running })),
+    };
+  };
+  const small = outcomeOf(32);
+  expect(boundedOutcome(small)).toBe(small);
+  const bytes = encodeJson(0, boundedOutcome(outcomeOf(384)));
+  expect(bytes.length).toBeLessThan(1_000_000);
+  expect(decodeJson(0, bytes, OUTCOME).votes.at(-1)).toMatchObject({
+    nodeIds: [384],
+    restartKeys: ["totem.netmtu"],
+  });
 });

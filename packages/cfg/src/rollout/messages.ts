@@ -18,8 +18,8 @@ export const ROLLOUT_FORMATS = { oldest: 1, newest: 2 } as const;
 export const FILE_BYTES_MAX = 768 * 1024;
 /** The longest corosync.conf of format 1, in UTF-16 code units. */
 export const FORMAT_1_LENGTH_MAX = 128 * 1024;
-/** The limit for a proposal as JSON. It leaves room for the other fields of a ring message or a state, within 1 MiB. */
-const PROPOSAL_BYTES_MAX = 1000 * 1024;
+/** The limit for a proposal or an outcome. It leaves room for the other fields of a ring message or a state, within 1 MiB. */
+const JSON_BYTES_MAX = 1000 * 1024;
 /** The most warnings, keys or programs that a node names, and the length of each. Longer texts are cut. */
 const NOTES_MAX = 20;
 const NOTE_LENGTH_MAX = 400;
@@ -250,8 +250,8 @@ export function sizeFault(message: { readonly text: string }): string | null {
   if (fileBytes > FILE_BYTES_MAX) return overLimit("The file", fileBytes, FILE_BYTES_MAX);
   // JSON needs two bytes for a tab or a line feed, and six for another control character.
   const { length } = encodeJson(0, message);
-  return length > PROPOSAL_BYTES_MAX
-    ? overLimit("The message that carries the file as JSON", length, PROPOSAL_BYTES_MAX)
+  return length > JSON_BYTES_MAX
+    ? overLimit("The message that carries the file as JSON", length, JSON_BYTES_MAX)
     : null;
 }
 
@@ -265,6 +265,20 @@ export function boundedCheck(check: FileCheck): FileCheck {
     restartKeys: bounded(check.restartKeys),
     dependents: bounded(check.dependents),
   };
+}
+
+/**
+ * Returns an outcome that fits into a response. Each vote describes all nodes, so the votes of 200 members may not fit.
+ * They then lose their lists of nodes and links, and most warnings. A client treats the links as not known.
+ */
+export function boundedOutcome(outcome: RolloutOutcome): RolloutOutcome {
+  if (encodeJson(0, outcome).length <= JSON_BYTES_MAX) return outcome;
+  const votes = outcome.votes.map(({ connectedLinks: _, ...vote }) => ({
+    ...vote,
+    nodeIds: vote.nodeIds && [vote.nodeId],
+    warnings: vote.warnings.slice(0, 2),
+  }));
+  return { ...outcome, votes };
 }
 
 function shortNote(content: string): string {

@@ -17,6 +17,7 @@ import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { CatchUp } from "./catch-up.ts";
 import type { RolloutEnvironment } from "./environment.ts";
 import {
+  boundedOutcome,
   decodeJson,
   encodeJson,
   FILE_BYTES_MAX,
@@ -179,7 +180,7 @@ class RolloutEngine implements RolloutServiceEngine {
     this.#waiting.add(connection);
     this.#rollout.propose(proposal, (outcome) => {
       this.#waiting.delete(connection);
-      sendResponse(connection, REQUEST_ID.propose, encodeJson(responseHeader.size, outcome));
+      sendResponse(connection, REQUEST_ID.propose, encodeJson(responseHeader.size, boundedOutcome(outcome)));
     });
     return "pending";
   }
