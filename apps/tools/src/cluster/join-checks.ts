@@ -40,9 +40,11 @@ export async function checkJoinable(
       // Another change says nothing about the time at which the host will join.
       return error.code === "busy" ? null : error.message;
     });
+  // A host that is joining through another invitation may be absent only before the dry run, or only after it.
+  const absentBefore = await absentNames(daemon);
   const fault = await faultOf((text) => withPlaceholder(text, addresses));
   if (fault === null) return null;
-  const absent = await absentNames(daemon);
+  const absent = [...new Set([...absentBefore, ...(await absentNames(daemon))])];
   const faultForAll = absent.length === 0 ? fault : await faultOf((text) => text);
   if (faultForAll !== null)
     throw new ToolFailure(

@@ -42,7 +42,7 @@ it.each(["secret\n", "\n\nsecret\nmore", "\ufeffsecret\r\n"])(
 
 it.each(["x", "\n"])("stops reading an endless input of %j", async (character) => {
   const endless = new Readable({ read: () => void endless.push(character.repeat(100)) });
-  expect(await readToken(endless, new PassThrough())).toMatch(/^x*$/);
+  await expect(readToken(endless, new PassThrough())).rejects.toThrow("limit of 1024 characters");
 });
 
 it("ignores white space anywhere in a token from a pipe that stays open", async () => {

@@ -1,6 +1,7 @@
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { ToolFailure } from "../tool-failure.ts";
+import { usageFailure } from "./subcommand.ts";
 import { compact, isPartOfToken } from "./token.ts";
 
 const MAX_CHARACTERS = 1024;
@@ -9,7 +10,7 @@ const MAX_CHARACTERS = 1024;
  * Returns the first line of an input that is not blank, or "" if there is none. If that line is only the beginning of a
  * token, the following lines are appended. On a terminal, asks for the token and does not echo it.
  * @param prompts where the question is written
- * @throws ToolFailure if the user presses Ctrl-C or Ctrl-D at the question
+ * @throws ToolFailure if the user presses Ctrl-C or Ctrl-D at the question, or if the input is too long
  */
 export function readToken(
   input: Readable & { readonly isTTY?: boolean },
@@ -43,7 +44,10 @@ async function pipedToken(input: Readable): Promise<string> {
   let characters = 0;
   for await (const chunk of input.setEncoding("utf8")) {
     for (const character of chunk) {
-      if (++characters > MAX_CHARACTERS) return text;
+      if (++characters > MAX_CHARACTERS)
+        throw usageFailure(
+          `The input has no invitation token within the limit of ${MAX_CHARACTERS} characters. Pass only the token.`,
+        );
       if (character !== "\n") text += character;
       else {
         text = compact(text);
