@@ -21,7 +21,7 @@ it("has its numbers from the start", () => {
 it("has a short and printable reason, unless the service serves", () => {
   const { status, text } = setUp();
   status.setAvailability({ state: "waiting", reason: `a\0${"b".repeat(900)}` });
-  expect([text("state"), text("reason")]).toEqual(["waiting", `a ${"b".repeat(798)}`]);
+  expect([text("state"), text("reason")]).toEqual(["waiting", `a\\x00${"b".repeat(795)}`]);
   status.setAvailability({ state: "serving" });
   expect([text("state"), text("reason")]).toEqual(["serving", null]);
 });
