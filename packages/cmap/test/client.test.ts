@@ -59,6 +59,20 @@ describe("values through the client", () => {
   });
 
   it.each([
+    { length: 215, requests: 1 },
+    { length: 216, requests: 2 },
+    { length: 16_383, requests: 2 },
+    { length: 16_384, requests: 4 },
+  ])("that are strings of $length bytes are read with $requests requests", async ({ length, requests }) => {
+    const handled = vi.fn();
+    const { cmap } = client(undefined, handled);
+    await cmap.set("a.b", "str", "x".repeat(length));
+    handled.mockClear();
+    expect((await cmap.get("a.b")).value).toBe("x".repeat(length));
+    expect(handled).toHaveBeenCalledTimes(requests);
+  });
+
+  it.each([
     ["u8", 256],
     ["u8", 1.5],
     ["i8", -129],

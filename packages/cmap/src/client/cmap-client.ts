@@ -1,4 +1,5 @@
 import type { Struct } from "@corosync/codec";
+import { MAX_VALUE_BYTES } from "@corosync/icmap/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { csErrorCode } from "@corosync/ipc/internal";
 import { abortable, ask, CsError, encodeRequest, type ServiceConnector } from "@corosync/service";
@@ -72,7 +73,9 @@ export class CmapClient {
       );
       const isShort = bufferLength > 0 && responseError(response) === INVALID_PARAM;
       if (!isShort) return cmapValue(decodeValue(response, operation), operation);
-      bufferLength = await this.#length(connection, key, signal);
+      // A large buffer saves the request for the length, except for the longest string, which also has a NUL.
+      bufferLength =
+        bufferLength < MAX_VALUE_BYTES ? MAX_VALUE_BYTES : await this.#length(connection, key, signal);
     }
   }
 

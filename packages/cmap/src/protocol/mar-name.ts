@@ -14,11 +14,13 @@ const TEXT_BYTES = 256;
 export const keyName: Field<string> = {
   size: SIZE,
   read(view, at) {
-    const start = view.byteOffset + at + TEXT_AT;
-    const bytes = new Uint8Array(view.buffer, start, TEXT_BYTES);
-    const end = bytes.indexOf(0);
-    if (end === -1) throw new CodecError("mar_name", "value", "has no NUL");
-    return String.fromCharCode.apply(null, bytes.subarray(0, end) as unknown as number[]);
+    const characters: number[] = [];
+    for (let i = 0; i < TEXT_BYTES; i++) {
+      const character = view.getUint8(at + TEXT_AT + i);
+      if (character === 0) return String.fromCharCode(...characters);
+      characters.push(character);
+    }
+    throw new CodecError("mar_name", "value", "has no NUL");
   },
   write(view, at, key) {
     if (key.length > KEY_MAX_BYTES)
