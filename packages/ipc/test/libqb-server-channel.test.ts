@@ -188,3 +188,28 @@ describe("the ring buffers of a libqb client", () => {
     },
   );
 });
+
+it.each([
+  { pauses: true, expected: [1, 2] },
+  { pauses: false, expected: [2, 2] },
+])("reuses a request's memory for another client unless the sink pauses: %j", ({ pauses, expected }) => {
+  const kept = [1, 2].map((byte) => {
+    const request = new MemoryRingBuffer(WORDS);
+    const response = new MemoryRingBuffer(WORDS);
+    const event = new MemoryRingBuffer(WORDS);
+    const buffers = { request, response, event, setFlowControl: () => undefined, close: () => undefined };
+    const channel = new LibqbServerChannel({ ...QUIET, sink: NO_SINK }, buffers, MAX_BYTES, new ManualLoop());
+    let frames: Uint8Array = new Uint8Array(0);
+    channel.sink = {
+      ...NO_SINK,
+      received: (bytes) => {
+        frames = bytes;
+        if (pauses) channel.pause();
+      },
+    };
+    new RingBufferWriter(request).write(encodeFrame(FrameType.request, new Uint8Array(64).fill(byte)), 0);
+    channel.received(ONE_NOTIFICATION);
+    return frames;
+  });
+  expect(kept.map((frames) => frames.at(-1))).toEqual(expected);
+});

@@ -16,11 +16,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { waitFor } from "@corosync/lab-process";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { connectStream, listenStream, serviceAddress, type TransportServer } from "../src/index.ts";
 import { ACCEPTED } from "../src/protocol/connection.ts";
 import { Errno } from "../src/protocol/errno.ts";
-import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
+import { encodeFrame, FRAME_TYPE_AT, FrameType } from "../src/protocol/frame.ts";
 import {
   AnswerAt,
   AUTHENTICATE,
@@ -35,6 +35,7 @@ import { BacklogLimit } from "../src/server/backlog-limit.ts";
 import { UNKNOWN_PID } from "../src/transports/stream/identity.ts";
 import { AddressInUseError } from "../src/transports/stream/listen.ts";
 import { connectSocket, isAddressServed, listenSocket } from "../src/transports/stream/open-socket.ts";
+import { SocketChannel } from "../src/transports/stream/socket-channel.ts";
 import type { GetPeerCredentials } from "../src/transports/stream/socket-descriptor.ts";
 import { Echo, POST, shortRequest } from "./echo.ts";
 import { EVENT_ID, fillReply, isReply, REPLY_NUMBER_AT, range, request } from "./messages.ts";
@@ -112,6 +113,46 @@ describe("stream transport", () => {
 
   it("reports which address is in use: path", async () => {
     await expectAddressInUse(path, path);
+  });
+
+  it("sends a request's output in the same turn of the event loop", async () => {
+    const echo = new Echo();
+    await listen(path, echo);
+    const client = await connectStream({ address: path });
+    await client.request(shortRequest());
+    const waitingInNextTurn = Promise.withResolvers<number>();
+    echo.before = (connection) => {
+      setImmediate(() => waitingInNextTurn.resolve(connection.counters!.eventsWaiting));
+      fillReply(connection.event(64), EVENT_ID, 0);
+      return "done";
+    };
+    await client.request(shortRequest());
+    expect(await waitingInNextTurn.promise).toBe(0);
+  });
+
+  it("sends the events that a request causes in another service before its response", async () => {
+    const [asked, other] = [new Echo(), new Echo()];
+    await listen(path, asked);
+    await listen(abstract, other);
+    const asker = await connectStream({ address: path });
+    const listener = await connectStream({ address: abstract });
+    await listener.request(shortRequest());
+    asked.before = () => {
+      fillReply(other.opened[0]!.event(64), EVENT_ID, 0);
+      return "done";
+    };
+    const realWrite = SocketChannel.prototype.write;
+    const types: number[] = [];
+    const write = vi.spyOn(SocketChannel.prototype, "write").mockImplementation(function (
+      this: SocketChannel,
+      bytes,
+    ) {
+      types.push(bytes[FRAME_TYPE_AT]!);
+      realWrite.call(this, bytes);
+    });
+    await asker.request(shortRequest());
+    write.mockRestore();
+    expect(types).toEqual([FrameType.request, FrameType.event, FrameType.response]);
   });
 
   it("counts the events of all services against a shared backlog limit", async () => {

@@ -22,6 +22,7 @@ const LEAST_PAGE_BYTES: Partial<Record<NodeJS.Architecture, number>> = { ppc64: 
 const F_DUPFD_CLOEXEC = 1030;
 const PROT_READ_AND_WRITE = 3;
 const MAP_SHARED = 1;
+const FUTEX_WAKE = 1;
 const FUTEX_WAKE_OP = 5;
 const OP_SET = 0;
 const OP_ADD = 1;
@@ -52,11 +53,15 @@ export function linuxSharedMemory(
   const futexArguments = ["long", "uintptr_t", "int", "int", "size_t", "uintptr_t", "uint32_t"];
   const systemCall = library.func("syscall", "long", futexArguments);
 
+  const futex = (address: number, command: number, waking: number, encodedChange: number) => {
+    if (systemCall(number, address, command, waking, 0, address, encodedChange) === -1)
+      throw systemError("futex", koffi.errno());
+  };
+
   /** Changes a word and wakes up to `waking` of its waiters, atomically. */
   const change = (address: number, waking: number, operation: number, operand: number) => {
     const encoded = ((operation << 28) | OLD_VALUE_BELOW_LEAST | ((operand & 0xfff) << 12)) >>> 0;
-    if (systemCall(number, address, FUTEX_WAKE_OP, waking, 0, address, encoded) === -1)
-      throw systemError("futex", koffi.errno());
+    futex(address, FUTEX_WAKE_OP, waking, encoded);
   };
 
   /** @returns how much of an amount one step added */
@@ -101,7 +106,7 @@ export function linuxSharedMemory(
           change(addressOf(at), 1, OP_SET, 0);
         },
         wake(at, count) {
-          change(addressOf(at), count, OP_ADD, 0);
+          futex(addressOf(at), FUTEX_WAKE, count, 0);
         },
         memory() {
           addressOf(0);

@@ -2,7 +2,7 @@
 
 /** Receives the bytes and events of a channel. */
 export interface ByteSink {
-  /** `bytes` belong to the sink from now on. */
+  /** `bytes` belong to the sink from now on, unless the channel says otherwise. */
   received(bytes: Uint8Array): void;
   /** The bytes of the oldest `write` have been sent, and their memory may be reused. */
   written(): void;
@@ -74,4 +74,6 @@ export interface TaskScheduler {
   setTimer(delayMs: number, task: () => void): () => void;
   /** Runs `task` after the current task and its promises. If this method is absent, `schedule` is used. */
   soon?(task: () => void): void;
+  /** Whether no scheduled task is waiting. If this method is present, a server may then respond without scheduling. */
+  isIdle?(): boolean;
 }

@@ -46,6 +46,20 @@ export function writeFrameHeader(view: DataView, at: number, type: FrameType, le
   view.setUint32(at + FRAME_TYPE_AT, type, true);
 }
 
+/** Reads a little-endian word of a header. Creating a `DataView` for each message would take longer than reading it. */
+export function wordAt(bytes: Uint8Array, at: number): number {
+  return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
+}
+
+export function setWordAt(bytes: Uint8Array, at: number, word: number): void {
+  for (let i = 0; i < 4; i++) bytes[at + i] = word >>> (8 * i);
+}
+
+/** Like `subarray`, but creates no view if the range is the whole array, as it is for a single frame. */
+export function rangeOf(bytes: Uint8Array, from: number, to: number): Uint8Array {
+  return to - from === bytes.length ? bytes : bytes.subarray(from, to);
+}
+
 /** Encodes a frame into a new array. Used for the few frames that are not messages. */
 export function encodeFrame(type: FrameType, body: Uint8Array): Uint8Array {
   const frame = new Uint8Array(FRAME_HEADER_BYTES + body.length);

@@ -87,6 +87,8 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   #pause: PauseReason | null = null;
   readonly #throttle: RequestThrottle;
   #turnScheduled = false;
+  /** Whether `received` is handling requests, and will then either send the output or schedule a turn. */
+  #mayRespondAtOnce = false;
   /** The current flow-control word, and the one that was last sent to the client. */
   #flowControl: number = FlowControl.open;
   #sentFlowControl: number = FlowControl.open;
@@ -167,7 +169,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
 
   /** Schedules a turn for this connection. */
   wake(): void {
-    if (this.#turnScheduled) return;
+    if (this.#turnScheduled || this.#mayRespondAtOnce) return;
     this.#turnScheduled = true;
     this.#server.wake(this);
   }
@@ -186,8 +188,13 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   received(bytes: Uint8Array): void {
     if (this.#state !== "open") return;
     this.#reader.push(bytes);
+    const { loop } = this.#server;
+    this.#mayRespondAtOnce = loop.isIdle?.() === true;
     this.#work();
-    this.wake();
+    this.#mayRespondAtOnce = false;
+    // A response must not overtake the events that its request caused on other connections, even of other services.
+    if (this.open && this.#pause === null && loop.isIdle?.()) this.#flush();
+    else this.wake();
   }
 
   written(): void {

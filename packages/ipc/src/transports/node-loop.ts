@@ -13,6 +13,24 @@ export const nodeLoop: TaskScheduler = {
   },
 };
 
+/** The number of tasks that the socket servers of all services have scheduled. */
+let waitingServerTasks = 0;
+
+/** Node's event loop, tuned for a server whose clients are in other processes. */
+export const serverLoop: TaskScheduler = {
+  ...nodeLoop,
+  schedule(task) {
+    waitingServerTasks++;
+    setImmediate(runServerTask, task);
+  },
+  isIdle: () => waitingServerTasks === 0,
+};
+
+function runServerTask(task: () => void): void {
+  waitingServerTasks--;
+  task();
+}
+
 /** Node's event loop, tuned for a client whose server is in another process. */
 export const clientLoop: TaskScheduler = {
   ...nodeLoop,

@@ -1,4 +1,5 @@
 import { fstatSync } from "node:fs";
+import { rangeOf } from "../../protocol/frame.ts";
 import { FileRingBuffer } from "./file-ring-buffer.ts";
 import { bytesBeforeWrap, RingBufferHeader, WORD_BYTES } from "./ring-buffer.ts";
 import type { SharedWords } from "./shared-memory.ts";
@@ -90,7 +91,7 @@ export class MappedRingBuffer extends FileRingBuffer {
     }
     const at = fromWord * WORD_BYTES;
     const tillEnd = bytesBeforeWrap(this, fromWord, bytes.length);
-    mapped.set(bytes.subarray(0, tillEnd), at);
+    mapped.set(rangeOf(bytes, 0, tillEnd), at);
     if (tillEnd < bytes.length) mapped.set(bytes.subarray(tillEnd), 0);
   }
 

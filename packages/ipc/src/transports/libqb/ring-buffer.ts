@@ -1,4 +1,13 @@
-import { FRAME_HEADER_BYTES, type FrameType, ProtocolError, writeFrameHeader } from "../../protocol/frame.ts";
+import {
+  FRAME_HEADER_BYTES,
+  type FrameType,
+  ProtocolError,
+  rangeOf,
+  setWordAt,
+  wordAt,
+  writeFrameHeader,
+} from "../../protocol/frame.ts";
+import { type Chunk, ChunkPool } from "../../protocol/output-buffer.ts";
 
 export const WORD_BYTES = 4;
 
@@ -88,6 +97,25 @@ const READ_AHEAD_BYTES = 512;
 /** The most bytes to read ahead for several messages together. */
 const MAX_READ_AHEAD_BYTES = 16 * 1024;
 
+/**
+ * The memory for the copies of all readers. An allocation takes longer than most requests, and long messages would make
+ * V8 collect all garbage several times a second. These chunks are not zeroed, so they never serve for output.
+ */
+const COPIES = new ChunkPool();
+
+/** Copies of messages that were read from a ring buffer. */
+export interface TakenMessages {
+  readonly count: number;
+  readonly frames: Uint8Array;
+  /** The memory that holds `frames`. */
+  readonly chunk: Chunk;
+}
+
+/** Lets the next read overwrite these messages. Without this call they stay valid. */
+export function recycle({ chunk }: TakenMessages): void {
+  COPIES.release(chunk);
+}
+
 /** Reads messages from a ring buffer. It publishes its read position, but relies only on its private copy. */
 export class RingBufferReader {
   readonly #buffer: ReadableRingBuffer;
@@ -116,11 +144,16 @@ export class RingBufferReader {
    * @returns copies of some of the messages as frames, and their number
    * @throws ProtocolError when there is no valid message at the read position
    */
-  take(count: number): { count: number; frames: Uint8Array } {
-    let bytes = this.#read(Math.min(count * READ_AHEAD_BYTES, MAX_READ_AHEAD_BYTES));
+  take(count: number): TakenMessages {
+    const aheadBytes = Math.min(count * READ_AHEAD_BYTES, MAX_READ_AHEAD_BYTES);
+    let chunk = COPIES.take(aheadBytes, 0);
+    let bytes = this.#read(chunk, aheadBytes);
     const firstBytes = MESSAGE_HEADER_BYTES + this.#lengthAt(bytes, 0);
-    if (firstBytes > bytes.length) bytes = this.#read(firstBytes);
-    const view = new DataView(bytes.buffer);
+    if (firstBytes > bytes.length) {
+      COPIES.release(chunk);
+      chunk = COPIES.take(firstBytes, 0);
+      bytes = this.#read(chunk, firstBytes);
+    }
     let taken = 0;
     let at = 0;
     let end = 0;
@@ -129,7 +162,7 @@ export class RingBufferReader {
       if (at + MESSAGE_HEADER_BYTES + lengthBytes > bytes.length) break;
       // Messages in a ring buffer are word-aligned; frames are not.
       if (end !== at) bytes.copyWithin(end, at, at + MESSAGE_HEADER_BYTES + lengthBytes);
-      writeFrameHeader(view, end, this.#type, lengthBytes);
+      writeFrameHeader(chunk.view, end, this.#type, lengthBytes);
       end += FRAME_HEADER_BYTES + lengthBytes;
       at += messageWords(lengthBytes) * WORD_BYTES;
       taken++;
@@ -137,7 +170,7 @@ export class RingBufferReader {
     if (taken === 0) throw new ProtocolError("a message in the ring buffer changed while it was being read");
     this.#readWord = (this.#readWord + at / WORD_BYTES) % this.#buffer.wordCount;
     this.#unreleased += taken;
-    return { count: taken, frames: bytes.subarray(0, end) };
+    return { count: taken, frames: bytes.subarray(0, end), chunk };
   }
 
   /** Returns the space of all messages read so far to the writer. */
@@ -147,17 +180,16 @@ export class RingBufferReader {
     this.#unreleased = 0;
   }
 
-  #read(lengthBytes: number): Uint8Array {
-    const bytes = new Uint8Array(Math.min(lengthBytes, this.#buffer.wordCount * WORD_BYTES));
+  #read(chunk: Chunk, lengthBytes: number): Uint8Array {
+    const bytes = rangeOf(chunk.bytes, 0, Math.min(lengthBytes, this.#buffer.wordCount * WORD_BYTES));
     this.#buffer.read(bytes, this.#readWord);
     return bytes;
   }
 
   #lengthAt(bytes: Uint8Array, at: number): number {
-    const view = new DataView(bytes.buffer, at, MESSAGE_HEADER_BYTES);
-    if (view.getUint32(MESSAGE_MARK_AT, true) !== COMMITTED)
+    if (wordAt(bytes, at + MESSAGE_MARK_AT) !== COMMITTED)
       throw new ProtocolError("an announced message is not in the ring buffer");
-    const lengthBytes = view.getUint32(MESSAGE_LENGTH_AT, true);
+    const lengthBytes = wordAt(bytes, at + MESSAGE_LENGTH_AT);
     if (lengthBytes > this.#maxMessageBytes)
       throw new ProtocolError(
         `message of ${lengthBytes} bytes exceeds the limit of ${this.#maxMessageBytes}`,
@@ -190,25 +222,24 @@ export class RingBufferWriter {
     at: number,
     maxCount = Number.POSITIVE_INFINITY,
   ): { count: number; next: number } {
-    const view = new DataView(frames.buffer, frames.byteOffset, frames.byteLength);
     let count = 0;
     let next = at;
     /** The bytes between `start` and `next` are already in the ring buffer's format, and are written together. */
     let start = at;
     while (next < frames.length && count < maxCount) {
-      const lengthBytes = view.getUint32(next, true);
+      const lengthBytes = wordAt(frames, next);
       const startWord = this.#writeWord + wordsFor(next - start);
       if (!this.#hasRoom(startWord, lengthBytes)) break;
-      view.setUint32(next + MESSAGE_MARK_AT, COMMITTED, true);
+      setWordAt(frames, next + MESSAGE_MARK_AT, COMMITTED);
       next += FRAME_HEADER_BYTES + lengthBytes;
       count++;
       // Messages in a ring buffer are word-aligned; frames are not.
       if (lengthBytes % WORD_BYTES !== 0) {
-        this.#put(frames.subarray(start, next));
+        this.#put(rangeOf(frames, start, next));
         start = next;
       }
     }
-    if (next > start) this.#put(frames.subarray(start, next));
+    if (next > start) this.#put(rangeOf(frames, start, next));
     if (count > 0) this.#buffer.post(this.#writeWord, count);
     return { count, next };
   }

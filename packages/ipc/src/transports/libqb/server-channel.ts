@@ -7,7 +7,14 @@ import {
   type TaskScheduler,
 } from "../../protocol/byte-channel.ts";
 import { FlowControl } from "../../protocol/connection.ts";
-import { FRAME_HEADER_BYTES, FRAME_TYPE_AT, FrameType, ProtocolError } from "../../protocol/frame.ts";
+import {
+  FRAME_HEADER_BYTES,
+  FRAME_TYPE_AT,
+  FrameType,
+  ProtocolError,
+  rangeOf,
+  wordAt,
+} from "../../protocol/frame.ts";
 import { CoalescedTask, Timer } from "../../protocol/scheduling.ts";
 import { EventAnnouncer } from "./event-announcer.ts";
 import { RequestPacing } from "./request-pacing.ts";
@@ -16,6 +23,7 @@ import {
   type ReadableRingBuffer,
   RingBufferReader,
   RingBufferWriter,
+  recycle,
   type WritableRingBuffer,
 } from "./ring-buffer.ts";
 import { WriteQueue } from "./write-queue.ts";
@@ -49,7 +57,8 @@ const UNPACED_SHARE = 1 / 8;
 
 /**
  * Presents shared-memory ring buffers, and the socket that announces their messages, as a channel of frames (spec ipc
- * 5). This lets the same code serve libqb clients and all others.
+ * 5). This lets the same code serve libqb clients and all others. The sink always receives whole frames, and may keep
+ * them only if it pauses the channel before it returns.
  */
 export class LibqbServerChannel implements ByteChannel, ByteSink {
   sink: ByteSink = NO_SINK;
@@ -197,11 +206,14 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
     let taken = 0;
     // Stop reading requests while the client does not read its responses.
     while (this.#unreadRequests > 0 && this.#pause === null && this.#open && this.#responses.isEmpty) {
-      const { count, frames } = this.#requests.take(this.#unreadRequests);
+      const requests = this.#requests.take(this.#unreadRequests);
+      const { count, frames } = requests;
       this.#unreadRequests -= count;
       taken += count;
       this.#requestBytes = frames.length / count;
       this.sink.received(frames);
+      // A sink that has paused still holds requests.
+      if (this.#pause === null) recycle(requests);
     }
     if (!this.#open) return;
     // While events are queued, the pacing decides when the client gets space for more large requests. With small ones
@@ -237,12 +249,11 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   }
 
   #respond(frames: Uint8Array): void {
-    const view = new DataView(frames.buffer, frames.byteOffset, frames.byteLength);
     for (let at = 0; at < frames.length;) {
-      const end = at + FRAME_HEADER_BYTES + view.getUint32(at, true);
-      const type = view.getUint32(at + FRAME_TYPE_AT, true);
-      if (type === FrameType.response) this.#responses.push(frames.subarray(at, end));
-      else this.#publishFlowControl(view.getUint32(at + FRAME_HEADER_BYTES, true));
+      const end = at + FRAME_HEADER_BYTES + wordAt(frames, at);
+      const type = wordAt(frames, at + FRAME_TYPE_AT);
+      if (type === FrameType.response) this.#responses.push(rangeOf(frames, at, end));
+      else this.#publishFlowControl(wordAt(frames, at + FRAME_HEADER_BYTES));
       at = end;
     }
     this.#responses.move();

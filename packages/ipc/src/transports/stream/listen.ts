@@ -18,7 +18,7 @@ import { SERVER_LIMITS, type ServerLimits } from "../../server/limits.ts";
 import type { TransportLog } from "../../server/transport-log.ts";
 import { libqbAcceptor } from "../libqb/acceptor.ts";
 import type { SharedMemory } from "../libqb/shared-memory.ts";
-import { nodeLoop } from "../node-loop.ts";
+import { serverLoop } from "../node-loop.ts";
 import { describeAddress, isAbstract } from "./address.ts";
 import { canProveIdentity, shmIdentityCheck } from "./identity.ts";
 import { isAddressServed, listenSocket } from "./open-socket.ts";
@@ -103,7 +103,7 @@ export async function listenStream(options: ListenStreamOptions): Promise<Transp
   const server = new IpcServer({
     service: options.service,
     handler: options.handler,
-    loop: nodeLoop,
+    loop: serverLoop,
     log,
     limits,
     connectionLimit: options.connectionLimit,
