@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { MessagePort } from "node:worker_threads";
 import type { Cluster } from "@corosync/client";
+import { setUsesThreadPool } from "@corosync/support/system";
 import { onTestFinished, vi } from "vitest";
 import { replicatedMap } from "../../src/index.ts";
 import { TICK_MS } from "../../src/protocol/replica.ts";
@@ -19,6 +20,9 @@ interface Joined {
   readonly pid: number;
   readonly receiver: Record<"message" | "membership" | "configuration", (...event: unknown[]) => void>;
 }
+
+// A group closes every port that has sent a message, which would include the port of a file thread.
+setUsesThreadPool(true);
 
 /** Whole stores with their clients and files, in this thread and on the test's clock. Their group delivers at once. */
 export class StoreGroup {
