@@ -152,6 +152,11 @@ export class Log {
     return this.#startIndex;
   }
 
+  /** The estimated memory of the entries that are in the log. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   get commitIndex(): number {
     return this.#commitIndex;
   }

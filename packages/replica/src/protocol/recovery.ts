@@ -35,6 +35,11 @@ import {
  * progress and does not time out.
  */
 const PART_BYTES = 256 * 1024;
+/**
+ * A member without a copy replays a log of up to this size. For a longer log it gets a snapshot, because a store with a
+ * few keys can have a history of 100,000 writes.
+ */
+const REPLAY_BYTES = 64 * 1024;
 
 /**
  * Yields the encoded `part` messages of a state transfer: the head, then the chunks, and finally the return value of
@@ -98,11 +103,12 @@ export function fetchRequest(
  * Decides whether a member that is in sync answers a `fetch` request with log entries or with a snapshot, and whether
  * the requester's log has diverged.
  */
-export function transferHead({ log }: Copy, request: Fetch): TransferHead {
+export function transferHead({ log, appliedIndex }: Copy, request: Fetch): TransferHead {
   const { index, digest, lastWrite } = request;
   const hasLastWrite = lastWrite === null || log.contains(lastWrite);
   const isFork = !hasLastWrite || (index >= log.startIndex && log.digestAt(index) !== digest);
-  const holds = isFork || index < log.startIndex ? "snapshot" : "entries";
+  const skipsHistory = index === 0 && appliedIndex > 0 && log.bytes > REPLAY_BYTES;
+  const holds = isFork || index < log.startIndex || skipsHistory ? "snapshot" : "entries";
   return { holds, hasLastWrite, isFork, commitIndex: log.commitIndex };
 }
 

@@ -101,6 +101,20 @@ describe("a request", () => {
   });
 });
 
+it.each([
+  { writes: 100, applied: 100, own: 0, holds: "entries" },
+  { writes: 300, applied: 300, own: 0, holds: "snapshot" },
+  { writes: 300, applied: 300, own: 1, holds: "entries" },
+  { writes: 300, applied: 0, own: 0, holds: "entries" },
+])(
+  "sends $holds to a member with $own entries, after $writes writes of which $applied are applied",
+  (row) => {
+    const log = [term(1), ...Array.from({ length: row.writes }, (_, i) => write(i + 1))];
+    const request = requestOf(copyOf(log.slice(0, row.own), row.own));
+    expect(transferHead(copyOf(log, row.applied), request).holds).toBe(row.holds);
+  },
+);
+
 describe("a transfer", () => {
   it("carries the entries after the committed ones, and nothing after its end", () => {
     const receiver = copyOf(LOG, 2);
