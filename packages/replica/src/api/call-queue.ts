@@ -37,14 +37,16 @@ const CANCEL_MS = 200;
 /** The memory that a call takes in the queue, beside its command. */
 const CALL_BYTES = 256;
 /**
- * The most of a program's commands that are sent and not yet applied. Renewals of leases, health checks and the writes
- * of other programs wait only for these.
+ * The window limits the commands of a program that are sent and not yet applied. Renewals of leases, health checks and
+ * the writes of other programs wait only for these. The window has the size of the writes that were applied in about
+ * the last `WINDOW_MS`, within these bounds, so it grows only if the network and the disks are fast.
  */
-const [WINDOW_BYTES, WINDOW_CALLS] = [256 * 1024, 1000];
+const [WINDOW_BYTES, WINDOW_BYTES_MAX, WINDOW_CALLS] = [256 * 1024, 2 * 1024 * 1024, 1000];
+const WINDOW_MS = 100;
 
 /** A program's calls, from their start until they are answered or given up. */
 export class CallQueue {
-  /** The store's limit for one write. A small store has a window of that size. */
+  /** The store's limit for one write. The window is never larger. */
   maxWriteBytes = WINDOW_BYTES;
   /** The memory of the calls that wait for their turn. */
   queuedBytes = 0;
@@ -56,6 +58,8 @@ export class CallQueue {
   #lastId = 0;
   /** When a write was last applied. Writes are applied in order, so that is progress for all calls that wait. */
   #progressMs = Number.NEGATIVE_INFINITY;
+  /** The value of `#recentBytes` at that time. */
+  #appliedBytes = 0;
 
   constructor(
     readonly clock: Clock,
@@ -89,7 +93,10 @@ export class CallQueue {
     if (answer === "cancelled") this.#notApplied(pending, stopError);
     else if (typeof answer === "string") this.#settle(pending).reject(pending.call.errorFor(answer));
     else {
-      if (pending.call.kind === "write") this.#progressMs = this.clock.monotonicMs();
+      if (pending.call.kind === "write") {
+        this.#appliedBytes = this.#recentBytes + pending.call.bytes;
+        this.#progressMs = this.clock.monotonicMs();
+      }
       this.#settle(pending).resolve(answer);
     }
   }
@@ -134,11 +141,19 @@ export class CallQueue {
     return [...this.#sent.values(), ...this.#sentReads.values(), ...this.#queued];
   }
 
+  /** The size of the writes that were applied, of which older ones count exponentially less. */
+  get #recentBytes(): number {
+    return this.#appliedBytes * Math.exp((this.#progressMs - this.clock.monotonicMs()) / WINDOW_MS);
+  }
+
   #fitsWindow({ kind, bytes }: Call): boolean {
     if (kind !== "write" || this.#sentBytes === 0) return true;
-    return (
-      this.#sentBytes + bytes <= Math.min(WINDOW_BYTES, this.maxWriteBytes) && this.#sent.size < WINDOW_CALLS
+    const windowBytes = Math.min(
+      Math.max(WINDOW_BYTES, this.#recentBytes),
+      WINDOW_BYTES_MAX,
+      this.maxWriteBytes,
     );
+    return this.#sentBytes + bytes <= windowBytes && this.#sent.size < WINDOW_CALLS;
   }
 
   #tableOf({ kind }: Call): Map<number, PendingCall> {
