@@ -241,7 +241,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
       const [rows, next] = namespace.query((reader, map) => reader.keys(map, start, first));
       const { timeMs } = namespace;
       from = next;
-      for (const [, key, expiresAtMs] of rows) if (!hasExpired({ expiresAtMs }, timeMs)) yield decodeKey(key);
+      for (const [key, expiresAtMs] of rows) if (!hasExpired({ expiresAtMs }, timeMs)) yield decodeKey(key);
     }
   }
 

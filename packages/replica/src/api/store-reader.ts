@@ -1,11 +1,20 @@
 import { type Connection, openSqlite } from "../storage/sqlite.ts";
-import { type Entry, encodeKey, findEntry, keyAfter, SLICE_ENTRIES } from "../store/entry.ts";
+import {
+  type Entry,
+  encodeKey,
+  findEntries,
+  findEntry,
+  isFullSlice,
+  keyAfter,
+  keyRange,
+  SLICE_ENTRIES,
+} from "../store/entry.ts";
 
 /** An iteration holds about this much of values at most. */
 const SLICE_BYTES = 16 * 1024 * 1024;
 const IN_MAP = "map = (SELECT id FROM maps WHERE name = ?)";
 
-type KeyRow = [id: number, key: Buffer, expiresAtMs: number | null, valueBytes: number];
+type KeyRow = [key: Buffer, expiresAtMs: number | null];
 
 /**
  * The program's own connection to the store's database. It sees whole transactions, and it and the store's thread never
@@ -41,28 +50,19 @@ export class StoreReader {
 
   /** Returns the first keys from `from` on that have the prefix, and where the next slice begins if there may be one. */
   keys(map: Buffer, prefix: Buffer, from: Buffer): [KeyRow[], next: Buffer | null] {
-    const end = endOfPrefix(prefix);
-    const rows = this.#connection.all<KeyRow>(
-      `SELECT id, key, expires, length(value) FROM entries WHERE ${IN_MAP} AND key >= ? ${end.map(() => "AND key < ?")}
-       ORDER BY key LIMIT ${SLICE_ENTRIES + 1}`,
-      ...[map, from, ...end],
-    );
-    return [rows.slice(0, SLICE_ENTRIES), rows[SLICE_ENTRIES]?.[1] ?? null];
+    const [range, ...keys] = keyRange(prefix, from);
+    const sql = `SELECT key, expires FROM entries WHERE ${IN_MAP} AND ${range} LIMIT ${SLICE_ENTRIES + 1}`;
+    const rows = this.#connection.all<KeyRow>(sql, map, ...keys);
+    return [rows.slice(0, SLICE_ENTRIES), rows[SLICE_ENTRIES]?.[0] ?? null];
   }
 
   /** Like `keys`, with the entries as they are at one moment. */
   entries(map: Buffer, prefix: Buffer, from: Buffer): [Entry[], next: Buffer | null] {
     this.#connection.exec("BEGIN");
     try {
-      const [rows, next] = this.keys(map, prefix, from);
-      const entries: Entry[] = [];
-      let bytes = 0;
-      for (const [id, key, , valueBytes] of rows) {
-        entries.push(findEntry(this.#connection, "id = ?", id)!);
-        bytes += valueBytes;
-        if (bytes > SLICE_BYTES) return [entries, keyAfter(key)];
-      }
-      return [entries, next];
+      const [range, ...keys] = keyRange(prefix, from);
+      const entries = findEntries(this.#connection, SLICE_BYTES, `${IN_MAP} AND ${range}`, map, ...keys);
+      return [entries, isFullSlice(entries, SLICE_BYTES) ? keyAfter(entries.at(-1)!.key) : null];
     } finally {
       this.#connection.rollBack();
     }
@@ -71,10 +71,4 @@ export class StoreReader {
   close(): void {
     this.#connection.close();
   }
-}
-
-/** Returns the first key after all that have the prefix, unless there is none. */
-function endOfPrefix(prefix: Buffer): [Buffer] | [] {
-  const last = prefix.findLastIndex((byte) => byte < 0xff);
-  return last < 0 ? [] : [Buffer.concat([prefix.subarray(0, last), Buffer.of(prefix[last]! + 1)])];
 }

@@ -41,6 +41,65 @@ export function findEntry(
   return row && checked(entryOf(row));
 }
 
+/** The numbers of a row, and the lengths of its key and value. */
+type RowHead = [number, number, number, number | null, number, keyBytes: number, valueBytes: number];
+const ROW_HEAD = "id, map, revision, expires, checksum, length(key), length(value)";
+/** A search reads this many rows first, and estimates from their sizes how many more it needs. */
+const FIRST_ROWS = 8;
+
+/**
+ * Returns the first entries that meet a condition in SQL, which must give them an order. The result ends with the entry
+ * that reaches `maxBytes` of keys and values, and has `SLICE_ENTRIES` at most. The connection must not see changes
+ * meanwhile.
+ *
+ * The binding takes longer to create a Buffer than SQLite takes to find a row. So the keys and values are fetched as
+ * one blob, whose memory all entries share.
+ * @throws DamageError
+ */
+export function findEntries(
+  connection: Connection,
+  maxBytes: number,
+  condition: string,
+  ...parameters: (number | Buffer)[]
+): Entry[] {
+  const rows = `entries WHERE ${condition} LIMIT ?`;
+  const heads: RowHead[] = [];
+  let bytes = 0;
+  for (let wanted = FIRST_ROWS; wanted > 0;) {
+    const found = connection.all<RowHead>(
+      `SELECT ${ROW_HEAD} FROM ${rows} OFFSET ?`,
+      ...parameters,
+      wanted,
+      heads.length,
+    );
+    for (const head of found) {
+      if (bytes >= maxBytes) break;
+      heads.push(head);
+      bytes += head[5] + head[6];
+    }
+    if (found.length < wanted) break;
+    const growth = Math.min(FIRST_ROWS, (maxBytes - bytes) / bytes);
+    wanted = Math.min(Math.ceil(growth * heads.length), SLICE_ENTRIES - heads.length);
+  }
+  if (heads.length === 0) return [];
+  const joined = `SELECT CAST(group_concat(key || value, '') AS BLOB) FROM (SELECT key, value FROM ${rows})`;
+  const blob = connection.get<[Buffer | null]>(joined, ...parameters, heads.length)![0] ?? Buffer.alloc(0);
+  let at = 0;
+  const take = (length: number) => {
+    at += length;
+    return blob.subarray(at - length, at);
+  };
+  return heads.map(([id, mapId, revision, expiresAtMs, checksum, keyBytes, valueBytes]) =>
+    checked({ id, mapId, key: take(keyBytes), revision, expiresAtMs, value: take(valueBytes), checksum }),
+  );
+}
+
+/** Whether a result of `findEntries` has reached a limit, so that more entries may follow. */
+export function isFullSlice(entries: readonly Entry[], maxBytes: number): boolean {
+  const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+  return entries.length === SLICE_ENTRIES || bytes >= maxBytes;
+}
+
 export function entryOf([id, mapId, key, revision, expiresAtMs, checksum, value]: Row): Entry {
   return { id, mapId, key, revision, expiresAtMs, value, checksum };
 }
@@ -70,8 +129,13 @@ export function keyAfter(key: Buffer): Buffer {
   return Buffer.concat([key, Buffer.of(0)]);
 }
 
-export function hasPrefix(key: Buffer, prefix: Buffer): boolean {
-  return prefix.equals(key.subarray(0, prefix.length));
+/** Returns the condition in SQL, and its parameters, for the keys from `from` on that have the prefix, in their order. */
+export function keyRange(prefix: Buffer, from: Buffer): [condition: string, ...parameters: Buffer[]] {
+  const start = from.compare(prefix) < 0 ? prefix : from;
+  const last = prefix.findLastIndex((byte) => byte < 0xff);
+  if (last < 0) return ["key >= ? ORDER BY key", start];
+  const end = Buffer.concat([prefix.subarray(0, last), Buffer.of(prefix[last]! + 1)]);
+  return ["key >= ? AND key < ? ORDER BY key", start, end];
 }
 
 /** The numbers and headers of an entry's row, of its row in the index of keys, and its rows in the other indexes. */

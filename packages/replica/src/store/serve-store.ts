@@ -10,6 +10,7 @@ import { SnapshotLostError, scanEntries } from "./snapshot.ts";
 import type { Store, StoreListener } from "./store.ts";
 import {
   type Answer,
+  type Gap,
   type MapChange,
   type Report,
   type Reports,
@@ -27,6 +28,7 @@ import { isValidCommand } from "./store-state.ts";
 const UNREAD_BYTES_MAX = 32 * 1024 * 1024;
 
 interface Watch {
+  readonly id: number;
   readonly map: string;
   readonly counters: Int32Array;
   /** Whether the last change was dropped, and the program has been told. */
@@ -39,6 +41,8 @@ export class StoreServer implements StoreListener {
   /** For each round of the replica's reads, the last of the program's reads that waits for it. */
   readonly #reads = new Map<number, number>();
   readonly #watches = new Map<number, Watch>();
+  /** The same by the name of their map. A program has a watch for each map that it has open. */
+  readonly #watchesOfMap = new Map<string, Set<Watch>>();
   /** A dump is null after a restart of the member. */
   readonly #dumps = new Map<number, { readonly timeMs: number; scan: Generator<Entry[], void> | null }>();
   #reports: Report[];
@@ -90,8 +94,10 @@ export class StoreServer implements StoreListener {
   committed(changes: readonly (StateChange | null)[], isTick: boolean): void {
     const { replica, state, readOnlyReason } = this.store;
     // A watcher that is not counted yet reads after this transaction, so it misses nothing.
-    for (const [id, watch] of changes.length === 0 ? [] : this.#watches)
-      if (Atomics.load(watch.counters, WATCHERS) > 0) this.#report(id, watch, changes);
+    for (const change of changes)
+      for (const watch of (change === null ? this.#watches.values() : this.#watchesOfMap.get(change.map)) ??
+        [])
+        if (Atomics.load(watch.counters, WATCHERS) > 0) this.#report(watch, change);
     const urgent = [readOnlyReason?.code, replica.isOpen, replica.lastTerm, state.tables.totals.limitBytes];
     if (isTick || urgent.some((part, i) => part !== this.#urgent[i])) this.#updateStatus();
     this.#urgent = urgent;
@@ -150,14 +156,14 @@ export class StoreServer implements StoreListener {
       case "endDump":
         this.#dumps.get(request.dump)?.scan?.return();
         return void this.#dumps.delete(request.dump);
-      case "watch":
-        return void this.#watches.set(request.id, {
-          map: request.map,
-          counters: request.counters,
-          hasDropped: false,
-        });
+      case "watch": {
+        const { id, map, counters } = request;
+        const watch = { id, map, counters, hasDropped: false };
+        this.#watches.set(id, watch);
+        return void this.#watchesOfMap.set(map, (this.#watchesOfMap.get(map) ?? new Set<Watch>()).add(watch));
+      }
       case "unwatch":
-        return void this.#watches.delete(request.id);
+        return void this.#unwatch(request.id);
       case "recover":
         if (request.when === "always") replica.recovers = true;
         else replica.setRecovering(request.when === "now");
@@ -176,24 +182,28 @@ export class StoreServer implements StoreListener {
       this.#reports.push({ type: "answer", id, answer: replica.cancel(proposal!) ? ifUnsent : "unknown" });
   }
 
-  #report(id: number, watch: Watch, changes: readonly (StateChange | null)[]): void {
-    for (const change of changes) {
-      if (change === null) this.#reports.push({ type: "change", watch: id, change: "snapshot" });
-      if (change?.map !== watch.map) continue;
-      // A reader may have taken the entry for expired before the touch arrived here, so it is reported as set again.
-      if (change.type === "touch" && change.wasExpiringMs > this.store.replica.timeMs) continue;
-      if (change.type === "dropped") {
-        this.#reports.push({ type: "change", watch: id, change: "overflow" });
-        continue;
-      }
-      const drops = Atomics.load(watch.counters, UNREAD_BYTES) > UNREAD_BYTES_MAX;
-      if (!drops) {
-        const decoded = decodeChange(change);
-        Atomics.add(watch.counters, UNREAD_BYTES, sizeOfChange(decoded));
-        this.#reports.push({ type: "change", watch: id, change: decoded });
-      } else if (!watch.hasDropped) this.#reports.push({ type: "change", watch: id, change: "overflow" });
-      watch.hasDropped = drops;
-    }
+  #unwatch(id: number): void {
+    const watch = this.#watches.get(id);
+    if (watch === undefined) return;
+    this.#watches.delete(id);
+    const others = this.#watchesOfMap.get(watch.map)!;
+    if (others.delete(watch) && others.size === 0) this.#watchesOfMap.delete(watch.map);
+  }
+
+  #report(watch: Watch, change: StateChange | null): void {
+    const report = (news: MapChange<string> | Gap) =>
+      this.#reports.push({ type: "change", watch: watch.id, change: news });
+    if (change === null) return void report("snapshot");
+    // A reader may have taken the entry for expired before the touch arrived here, so it is reported as set again.
+    if (change.type === "touch" && change.wasExpiringMs > this.store.replica.timeMs) return;
+    if (change.type === "dropped") return void report("overflow");
+    const drops = Atomics.load(watch.counters, UNREAD_BYTES) > UNREAD_BYTES_MAX;
+    if (!drops) {
+      const decoded = decodeChange(change);
+      Atomics.add(watch.counters, UNREAD_BYTES, sizeOfChange(decoded));
+      report(decoded);
+    } else if (!watch.hasDropped) report("overflow");
+    watch.hasDropped = drops;
   }
 
   #dump(id: number, name: string): Answer {

@@ -1,5 +1,5 @@
 /** Reads all entries in steps, in the order of their ids, while commands go on changing them. */
-import { type Entry, entryBytes } from "./entry.ts";
+import { type Entry, entryBytes, isFullSlice } from "./entry.ts";
 import { type Chunk, encodeChunk, encodeFirstChunk } from "./snapshot-chunk.ts";
 import type { RowObserver, Tables } from "./tables.ts";
 import type { TablesHead } from "./tables-head.ts";
@@ -61,10 +61,10 @@ export function* snapshotChunks(tables: Tables): Generator<Uint8Array, void, und
       removedIds.push(id);
     }
     while (bytes < maxBytes) {
-      const entry = tables.find("id > ? ORDER BY id", readId);
-      if (entry === undefined) break;
-      readId = entry.id;
-      add(entry);
+      const unread = tables.findAll(maxBytes - bytes, "id > ? ORDER BY id", readId);
+      if (unread.length === 0) break;
+      readId = unread.at(-1)!.id;
+      for (const entry of unread) add(entry);
     }
     // Updates come last, so that a key which is often written is seldom sent.
     for (; bytes < maxBytes; bytes += ID_BYTES) {
@@ -111,14 +111,29 @@ export function* scanEntries(tables: Tables, mapId: number): Generator<Entry[], 
     const isAhead = entry.id > readId && entry.id <= lastId && entry.mapId === mapId;
     if (!isAhead || updatedIds.has(entry.id)) return;
     if (change === "update") updatedIds.add(entry.id);
-    kept.push(entry);
+    // An entry of `findAll` would keep the memory of its whole slice.
+    kept.push({ ...entry, key: Buffer.from(entry.key), value: Buffer.from(entry.value) });
     keptBytes += sizeOf(entry);
     if (keptBytes + ID_BYTES * updatedIds.size > KEPT_BYTES) tables.observers.delete(observe);
   };
-  const nextRow = (): Entry | undefined => {
-    const entry = tables.find("map = ? AND id > ? AND id <= ? ORDER BY id", mapId, readId, lastId);
-    readId = entry?.id ?? lastId;
-    return entry;
+  const takeKept = (): Entry[] => {
+    const entries: Entry[] = [];
+    for (const endBytes = keptBytes - CHUNK_BYTES; kept.length > 0 && keptBytes > endBytes;) {
+      entries.push(kept.pop()!);
+      keptBytes -= sizeOf(entries.at(-1)!);
+    }
+    return entries;
+  };
+  const takeRows = (): Entry[] => {
+    const rows = tables.findAll(
+      CHUNK_BYTES,
+      "map = ? AND id > ? AND id <= ? ORDER BY id",
+      mapId,
+      readId,
+      lastId,
+    );
+    readId = isFullSlice(rows, CHUNK_BYTES) ? rows.at(-1)!.id : lastId;
+    return rows.filter(({ id }) => !updatedIds.delete(id));
   };
 
   tables.observers.add(observe);
@@ -126,16 +141,7 @@ export function* scanEntries(tables: Tables, mapId: number): Generator<Entry[], 
     yield [];
     while (readId < lastId) {
       if (!tables.observers.has(observe)) throw new SnapshotLostError();
-      const entries: Entry[] = [];
-      for (let bytes = 0; bytes < CHUNK_BYTES;) {
-        const old = kept.pop();
-        const entry = old ?? nextRow();
-        if (entry === undefined) break;
-        bytes += sizeOf(entry);
-        if (old !== undefined) keptBytes -= sizeOf(old);
-        if (old !== undefined || !updatedIds.delete(entry.id)) entries.push(entry);
-      }
-      yield entries;
+      yield kept.length > 0 ? takeKept() : takeRows();
     }
   } finally {
     tables.observers.delete(observe);

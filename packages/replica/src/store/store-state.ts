@@ -12,8 +12,9 @@ import {
   encodeKey,
   entryBytes,
   hasExpired,
-  hasPrefix,
+  isFullSlice,
   keyAfter,
+  keyRange,
   SLICE_ENTRIES,
 } from "./entry.ts";
 import { scanEntries, snapshotChunks } from "./snapshot.ts";
@@ -117,9 +118,7 @@ export class StoreState implements Application {
 
   /** The size of the entries of caches, which give way to all others. */
   get cacheBytes(): number {
-    let bytes = 0;
-    for (const map of this.tables.maps.values()) bytes += map.isCache ? map.bytes : 0;
-    return bytes;
+    return this.tables.caches.bytes;
   }
 
   hasExpired(nowMs: number): boolean {
@@ -231,12 +230,9 @@ export class StoreState implements Application {
         this.#clear(map, encodeKey(""), null);
         if (map.count === 0) tables.deleteMap(map);
         return map.count === 0;
-      case "expire": {
-        const byId = new Map([...tables.maps.values()].map((each) => [each.id, each]));
-        for (const entry of slice(() => tables.find("expires <= ? ORDER BY expires, id", this.#nowMs)))
-          this.#remove(byId.get(entry.mapId)!, entry, "expire");
+      case "expire":
+        this.#remove(tables.findAll(SLICE_BYTES, "expires <= ? ORDER BY expires, id", this.#nowMs), "expire");
         return this.#nowMs;
-      }
       case "evict":
         this.#evictAll(tables.bytes - args[0]);
         return true;
@@ -270,18 +266,21 @@ export class StoreState implements Application {
   /** Keys that were set after the first slice stay, so that a `clear` ends while others write. */
   #clear(map: MapRow, prefix: Buffer, resume: ClearResult[1]): ClearResult {
     const revision = resume?.[1] ?? this.tables.totals.revision;
-    let from = resume === null ? prefix : encodeKey(resume[0]);
-    const next = () => {
-      const entry = this.tables.find("map = ? AND key >= ? ORDER BY key", map.id, from);
-      return entry !== undefined && hasPrefix(entry.key, prefix) ? entry : undefined;
+    const from = (key: Buffer) => {
+      const [range, ...keys] = keyRange(prefix, key);
+      return [`map = ? AND ${range}`, map.id, ...keys] as const;
     };
-    let count = 0;
-    for (const entry of slice(next)) {
-      if (entry.revision <= revision) count += Number(this.#remove(map, entry, "delete"));
-      from = keyAfter(entry.key);
-    }
-    const rest = next();
-    return [count, rest === undefined ? null : [decodeKey(rest.key), revision]];
+    const entries = this.tables.findAll(
+      SLICE_BYTES,
+      ...from(resume === null ? prefix : encodeKey(resume[0])),
+    );
+    const count = this.#remove(
+      entries.filter((entry) => entry.revision <= revision),
+      "delete",
+    );
+    const rest =
+      isFullSlice(entries, SLICE_BYTES) && this.tables.find(...from(keyAfter(entries.at(-1)!.key)));
+    return [count, rest ? [decodeKey(rest.key), revision] : null];
   }
 
   /** Returns the entry of a key. One that has expired is removed instead. */
@@ -289,7 +288,7 @@ export class StoreState implements Application {
     const map = this.tables.maps.get(name);
     const entry = map && this.tables.entry(map, key);
     if (entry === undefined || !hasExpired(entry, this.#nowMs)) return entry;
-    this.#remove(map!, entry, "expire");
+    this.#remove([entry], "expire");
     return undefined;
   }
 
@@ -310,16 +309,13 @@ export class StoreState implements Application {
   /** Takes the least recently written entries from the largest cache. It takes one slice at most. */
   #evict(targetBytes: number): void {
     const { tables } = this;
-    if (tables.bytes <= targetBytes) return;
-    const caches = [...tables.maps.values()].filter(({ isCache }) => isCache);
-    let largest: MapRow | undefined;
-    const next = () => {
-      largest = caches.reduce((one, other) => (other.bytes > one!.bytes ? other : one), caches[0]);
-      return largest && tables.bytes > targetBytes
-        ? tables.find("map = ? ORDER BY id", largest.id)
-        : undefined;
-    };
-    for (const entry of slice(next)) this.#remove(largest!, entry, "evict");
+    for (let count = 0, bytes = 0; count < SLICE_ENTRIES && bytes < SLICE_BYTES; count++) {
+      const largest = tables.bytes > targetBytes ? tables.caches.largest : undefined;
+      const entry = largest && tables.find("map = ? ORDER BY id", largest.id);
+      if (entry === undefined) return;
+      bytes += entry.key.length + entry.value.length;
+      this.#remove([entry], "evict");
+    }
   }
 
   #evictAll(targetBytes: number): void {
@@ -343,29 +339,24 @@ export class StoreState implements Application {
 
   #delete(name: string, key: string): boolean {
     const entry = this.#getOrExpire(name, encodeKey(key));
-    return entry !== undefined && this.#remove(this.tables.maps.get(name)!, entry, "delete");
+    return entry !== undefined && this.#remove([entry], "delete") === 1;
   }
 
-  /** @returns whether the entry had not expired */
-  #remove(map: MapRow, entry: Entry, type: "delete" | "expire" | "evict"): boolean {
-    const isLive = !hasExpired(entry, this.#nowMs);
-    this.tables.remove(map, entry);
-    this.changed({ type: isLive ? type : "expire", map: map.name, key: entry.key, was: entry.value });
-    return isLive;
+  /** @returns how many of the entries had not expired */
+  #remove(entries: readonly Entry[], type: "delete" | "expire" | "evict"): number {
+    this.tables.remove(entries);
+    let liveCount = 0;
+    for (const entry of entries) {
+      const isLive = !hasExpired(entry, this.#nowMs);
+      const map = this.tables.mapsById.get(entry.mapId)!.name;
+      this.changed({ type: isLive ? type : "expire", map, key: entry.key, was: entry.value });
+      liveCount += Number(isLive);
+    }
+    return liveCount;
   }
 
   #expiryOf(ttl: Ttl, was: Entry | undefined): number | null {
     return ttl === "keep" ? (was?.expiresAtMs ?? null) : ttl === null ? null : this.#nowMs + ttl;
-  }
-}
-
-/** Yields what `next` returns, up to the size of one step. */
-function* slice(next: () => Entry | undefined): Generator<Entry, void, undefined> {
-  for (let count = 0, bytes = 0; count < SLICE_ENTRIES && bytes < SLICE_BYTES; count++) {
-    const entry = next();
-    if (entry === undefined) return;
-    bytes += entry.key.length + entry.value.length;
-    yield entry;
   }
 }
 

@@ -6,6 +6,7 @@
  */
 import { invariantViolated } from "@corosync/support";
 import { checksumOf, DamageError, type Database } from "../storage/database.ts";
+import { Caches } from "./caches.ts";
 import {
   checked,
   decodeKey,
@@ -14,6 +15,7 @@ import {
   entryBytes,
   entryChecksum,
   entryOf,
+  findEntries,
   findEntry,
   type Row,
   SLICE_ENTRIES,
@@ -55,6 +57,8 @@ const entriesSchema = (table: string, generation: number) => `
 export class Tables {
   totals: Totals;
   maps = new Map<string, MapRow>();
+  mapsById = new Map<number, MapRow>();
+  caches = new Caches();
   /** The size of all maps and their entries. */
   bytes = 0;
   readonly #changed = new Set<MapRow>();
@@ -95,6 +99,11 @@ export class Tables {
     return findEntry(this.database.connection, condition, ...parameters);
   }
 
+  /** See `findEntries`. */
+  findAll(maxBytes: number, condition: string, ...parameters: (number | Buffer)[]): Entry[] {
+    return findEntries(this.database.connection, maxBytes, condition, ...parameters);
+  }
+
   /** Every write begins with this, so it does not read the columns that it knows. */
   entry({ id: mapId }: MapRow, key: Buffer): Entry | undefined {
     const sql = "SELECT id, revision, expires, checksum, value FROM entries WHERE map = ? AND key = ?";
@@ -111,13 +120,17 @@ export class Tables {
   createMap(name: string, isCache: boolean): MapRow {
     const map = { id: ++this.totals.lastId, name, isCache, count: 0, bytes: 0 };
     this.maps.set(name, map);
+    this.mapsById.set(map.id, map);
+    this.caches.add(map);
     this.bytes += mapBytes(name);
     this.#changed.add(map);
     return map;
   }
 
   setCache(map: MapRow, isCache: boolean): void {
+    this.caches.delete(map);
     map.isCache = isCache;
+    this.caches.add(map);
     this.#changed.add(map);
   }
 
@@ -125,6 +138,8 @@ export class Tables {
     if (map.count !== 0 || map.bytes !== 0)
       invariantViolated(`map ${map.id} is deleted with ${map.count} entries of ${map.bytes} bytes`);
     this.maps.delete(map.name);
+    this.mapsById.delete(map.id);
+    this.caches.delete(map);
     this.bytes -= mapBytes(map.name);
     this.#changed.delete(map);
     this.database.write("DELETE FROM maps WHERE id = ?", map.id);
@@ -146,9 +161,14 @@ export class Tables {
     this.database.write(sql, revision, expiresAtMs, checksum, value, id);
   }
 
-  remove(map: MapRow, entry: Entry): void {
-    this.#account(map, entry, undefined);
-    this.database.write("DELETE FROM entries WHERE id = ?", entry.id);
+  remove(entries: readonly Entry[]): void {
+    if (entries.length === 0) return;
+    for (const entry of entries) this.#account(this.mapsById.get(entry.mapId)!, entry, undefined);
+    const ids = Buffer.from(JSON.stringify(entries.map(({ id }) => id)));
+    this.database.write(
+      "DELETE FROM entries WHERE id IN (SELECT value FROM json_each(CAST(? AS TEXT)))",
+      ids,
+    );
   }
 
   save(): void {
@@ -181,7 +201,8 @@ export class Tables {
     const add = (bytes: Buffer) => {
       const chunk = decodeChunk(bytes, head === undefined);
       head = chunk.head ?? head;
-      incoming.expectedBytes = head!.maps.reduce((sum, map) => sum + map.bytes, 0);
+      if (chunk.head !== undefined)
+        incoming.expectedBytes = chunk.head.maps.reduce((sum, map) => sum + map.bytes, 0);
       for (const id of chunk.removedIds) {
         const row = database.connection.get<Row>(`SELECT * FROM ${table} WHERE id = ?`, id);
         if (row !== undefined) count(entryOf(row), -1);
@@ -234,6 +255,9 @@ export class Tables {
 
   #setMaps(maps: readonly MapRow[]): void {
     this.maps = new Map(maps.map((map) => [map.name, map]));
+    this.mapsById = new Map(maps.map((map) => [map.id, map]));
+    this.caches = new Caches();
+    for (const map of maps) this.caches.add(map);
     this.bytes = maps.reduce((sum, { name, bytes }) => sum + mapBytes(name) + bytes, 0);
   }
 
@@ -255,7 +279,9 @@ export class Tables {
     this.writtenBytes += bytesAfter;
     if (growthBytes === 0) return;
     this.bytes += growthBytes;
+    this.caches.delete(map);
     map.bytes += growthBytes;
+    this.caches.add(map);
     map.count += Number(after !== undefined) - Number(before !== undefined);
     if (map.count < 0 || map.bytes < 0)
       invariantViolated(`map ${map.id} has ${map.count} entries of ${map.bytes} bytes`);

@@ -1,6 +1,7 @@
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { DamageError } from "../../src/storage/database.ts";
-import { dumpLines, encodeKey, entryBytes } from "../../src/store/entry.ts";
+import { dumpLines, encodeKey, entryBytes, SLICE_ENTRIES } from "../../src/store/entry.ts";
 import { stateWith } from "./test-state.ts";
 
 // A release that counted otherwise would refuse and evict other entries than the rest of its cluster.
@@ -16,6 +17,43 @@ it.each([
 ])("counts an entry as format 2 does: %j", ({ keyBytes, valueBytes, bytes }) => {
   expect(entryBytes(Buffer.alloc(keyBytes), Buffer.alloc(valueBytes))).toBe(bytes);
 });
+
+it("finds the same entries in one search as one by one, up to the entry that reaches the size", async () => {
+  const ttl = fc.option(fc.double({ min: 1, max: 1e13, noNaN: true }));
+  const text = fc.oneof(fc.string({ unit: "binary" }), fc.constantFrom("", "\0", "x".repeat(3000)));
+  const writes = fc.array(fc.tuple(text, text, ttl), { maxLength: 100, size: "max" });
+  const property = fc.property(writes, fc.integer({ min: 1, max: 60_000 }), (entries, maxBytes) => {
+    const { state, set } = stateWith();
+    for (const entry of entries) set("m", ...entry);
+    const expected = [];
+    for (let bytes = 0; bytes < maxBytes;) {
+      const entry = state.tables.find("id > ? ORDER BY id", expected.at(-1)?.id ?? 0);
+      if (entry === undefined) break;
+      expected.push(entry);
+      bytes += entry.key.length + entry.value.length;
+    }
+    expect(JSON.stringify(state.tables.findAll(maxBytes, "id > ? ORDER BY id", 0))).toBe(
+      JSON.stringify(expected),
+    );
+  });
+  await fc.assert(property, { numRuns: 20 });
+});
+
+it("finds no more than a slice of entries in one search", () => {
+  const { state, set } = stateWith();
+  for (let i = 0; i <= SLICE_ENTRIES; i++) set("m", `${i}`);
+  expect(state.tables.findAll(2 ** 20, "map = ? ORDER BY key", 1)).toHaveLength(SLICE_ENTRIES);
+});
+
+it.each(["value = x'77'", "value = x''", "value = NULL", "key = x'00'"])(
+  "finds damage in a search: %s",
+  (damage) => {
+    const { state, set, database } = stateWith();
+    set("m", "k");
+    database.write(`UPDATE entries SET ${damage}`);
+    expect(() => state.tables.findAll(1000, "id > ? ORDER BY id", 0)).toThrow(DamageError);
+  },
+);
 
 it("refuses a row whose value has changed", () => {
   const { database, set, keysOf } = stateWith();

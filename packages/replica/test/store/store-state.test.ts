@@ -244,6 +244,25 @@ it("evicts from the older of two caches of the same size", () => {
   expect({ older: keysOf("older"), newer: keysOf("newer") }).toEqual({ older: [], newer: ["k"] });
 });
 
+it("counts and evicts a map only while it is a cache", () => {
+  const { state, run, set, keysOf } = stateWith();
+  for (const name of ["was", "becomes"]) {
+    run(name, ["open", [name === "was"]]);
+    set(name, "k", name);
+    run(name, ["open", [name !== "was"]]);
+  }
+  expect(state.cacheBytes).toBe(sizeOf("k", "becomes"));
+  run("", ["evict", [1000]]);
+  expect([keysOf("was"), keysOf("becomes"), state.cacheBytes]).toEqual([["k"], [], 0]);
+});
+
+it("clears no key before the prefix, wherever it is told to continue", () => {
+  const { run, set, keysOf } = stateWith();
+  for (const key of ["a", "b1", "c"]) set("m", key);
+  run("m", ["clear", ["b", ["a", 99]]]);
+  expect(keysOf("m")).toEqual(["a", "c"]);
+});
+
 it("follows the limit that a command has set", () => {
   const { run, set } = stateWith(1);
   expect(run("", ["limit", [2 ** 20]])).toBe(true);

@@ -86,9 +86,8 @@ describe("the tables", () => {
 
   it.each([{ count: 0 }, { bytes: 0 }])("refuse to remove an entry from a map that has %j", (content) => {
     const { tables, entry } = stateOf("a");
-    expect(() => tables.remove({ ...tables.maps.get("m")!, ...content }, entry("m", "a")!)).toThrow(
-      "map 1 has",
-    );
+    Object.assign(tables.maps.get("m")!, content);
+    expect(() => tables.remove([entry("m", "a")!])).toThrow("map 1 has");
   });
 });
 
