@@ -13,7 +13,7 @@ export type { SubsystemLogSettings } from "./evaluation/logging.ts";
 export { knetLinks, ringMembers } from "./evaluation/ring-options.ts";
 export { sharedSettings } from "./evaluation/shared-settings.ts";
 export { acceptsRemoteConfig } from "./evaluation/system-settings.ts";
-export { inlineKey } from "./evaluation/totem/crypto-settings.ts";
+export { cipherSuite, inlineKey } from "./evaluation/totem/crypto-settings.ts";
 export { volatileTotem } from "./evaluation/totem/volatile-totem.ts";
 export type { StartFault } from "./findings/finding.ts";
 export { shownValue, withoutSecret } from "./findings/secret-lines.ts";
@@ -46,4 +46,4 @@ export {
   type ReloadTarget,
 } from "./reload/node-reload.ts";
 export { timerConflicts, timerConflictsInFile } from "./warnings/timer-conflicts.ts";
-export { unencryptedRing } from "./warnings/unencrypted-ring.ts";
+export { SUITE_KEYS, unencryptedRing } from "./warnings/unencrypted-ring.ts";

@@ -5,6 +5,7 @@ import { type NodeStatus, parseNodeStatus, STATUS_KEYS, statusFromMaps } from "@
 import { nodeKey } from "@corosync/icmap";
 import { UntrustedServerError } from "@corosync/ipc/internal";
 import type { DaemonProcess } from "./daemon-process.ts";
+import { ENCRYPTED_PACKETS_KEY } from "./default-encryption.ts";
 import type { DaemonEvidence, Echoes, NodeHistory, NodeReport } from "./evidence.ts";
 import { measureMessages, median } from "./message-wait.ts";
 
@@ -53,6 +54,7 @@ export async function askDaemon(process: DaemonProcess | null, sinceMs: number):
           "system.",
           "uidgid.config.",
           "runtime.members.",
+          ENCRYPTED_PACKETS_KEY,
           ...STATUS_KEYS.otherPrefixes,
         ],
         signal,

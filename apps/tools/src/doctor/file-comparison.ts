@@ -3,6 +3,7 @@ import {
   ASSUMED_FILES,
   catalogueKey,
   changedKeys,
+  cipherSuite,
   evaluate,
   filePath,
   hostEnvironment,
@@ -26,13 +27,15 @@ const NOT_COMPARED = /^(totem\.key|quorum\.cancel_wait_for_all|nodelist\.local_n
  * @param isC whether to plan a reload in the daemon's place. Our daemon does that itself, for its report.
  */
 export async function compareFile(
-  { cmap, links, transport }: Configuration,
+  { cmap, links, transport, crypto }: Configuration,
   keys: RunningKeys,
   isC: boolean,
 ): Promise<Pick<FileEvidence, "notLoaded" | "restartKeys" | "refusal" | "unencrypted">> {
   const loaded = withRunningValues(cmap.copy(), keys);
   const notLoaded = changedKeys(loaded, cmap);
-  const risk = unencryptedRing({ cmap: loaded, links, transport });
+  // A cipher that the file does not choose is the default of C Corosync 3.2.
+  const isEncryptedByDefault = crypto.cipher !== cipherSuite(cmap).cipher;
+  const risk = isEncryptedByDefault ? null : unencryptedRing({ cmap: loaded, links, transport });
   const compared = { notLoaded, ...(risk && { unencrypted: `${risk.text}. ${risk.reason}` }) };
   if (!isC || notLoaded.length === 0) return compared;
   const environmentOf = async (map: ConfigMap) => ({ ...(await hostEnvironment(map, {})), ...ASSUMED_FILES });

@@ -21,6 +21,7 @@ import {
   isServedByRoot,
   resolveForDaemon,
 } from "./daemon-process.ts";
+import { withDefaultEncryption } from "./default-encryption.ts";
 import type { DaemonEvidence, Evidence, FileEvidence, LogEvidence, Probe } from "./evidence.ts";
 import { isAboutLocalNode } from "./file-causes.ts";
 import { compareFile, compareQnetd } from "./file-comparison.ts";
@@ -102,7 +103,9 @@ export async function gatherEvidence(
         (one.text.includes("Cannot resolve node address") || isAboutLocalNode(one))
       ),
   );
-  const configuration = loaded?.configuration ?? null;
+  const asWritten = loaded?.configuration ?? null;
+  const configuration =
+    asWritten && answers?.isC && keys ? withDefaultEncryption(asWritten, keys) : asWritten;
   const written = configuration === null ? null : fileSettings(configuration);
   const settings = answers === null ? written : runningSettings(answers, written);
   const stateDirectory = resolve(

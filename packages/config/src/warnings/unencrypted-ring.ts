@@ -4,7 +4,7 @@ import { cipherSuite } from "../evaluation/totem/crypto-settings.ts";
 import type { RiskySetting } from "./risky-settings.ts";
 
 /** The keys that choose the cipher suite. The warning points at the first that the file has. */
-const SUITE_KEYS = ["totem.crypto_cipher", "totem.crypto_hash", "totem.secauth"];
+export const SUITE_KEYS = ["totem.crypto_cipher", "totem.crypto_hash", "totem.secauth"];
 
 /** Describes the risk of a ring without a cipher. Returns null if it has one, or if all its addresses are loopback. */
 export function unencryptedRing({
