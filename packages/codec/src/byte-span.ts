@@ -1,3 +1,6 @@
+/** The length from which a copy is faster if its memory is not zeroed first. */
+const LONG_COPY_BYTES = 512;
+
 /**
  * A range of bytes within a larger buffer, with a `DataView` for reading and writing it.
  *
@@ -62,8 +65,11 @@ export class ByteSpan {
   /** Returns a copy of the span's bytes. */
   copy(from = 0, to = this.length): Uint8Array {
     // The `slice` of a Node Buffer shares its memory. That of a plain array copies, without allocating a view first.
-    if (this.bytes.constructor !== Uint8Array) return new Uint8Array(this.subarray(from, to));
-    return this.bytes.slice(this.offset + from, this.offset + to);
+    // However, `slice` zeroes the new array before it copies, which costs more than a view if the array is long.
+    const maySlice = to - from < LONG_COPY_BYTES && this.bytes.constructor === Uint8Array;
+    return maySlice
+      ? this.bytes.slice(this.offset + from, this.offset + to)
+      : new Uint8Array(this.subarray(from, to));
   }
 
   /**

@@ -142,7 +142,8 @@ export class CbcEnvelope implements Envelope {
     if (encryption !== null) {
       const paddedLength = this.#paddedLength(length);
       const padding = paddedLength - length;
-      scratch.fill(padding, DATA_AT + length, DATA_AT + paddedLength);
+      // The call of `fill` costs more than this loop over at most one block.
+      for (let i = length; i < paddedLength; i++) scratch[DATA_AT + i] = padding;
       if (label === undefined) this.#saltPool.take(scratch, SALT_AT);
       else encryption.labels.encrypt(label, scratch, SALT_AT);
       encryption.cipher.encrypt(paddedLength);

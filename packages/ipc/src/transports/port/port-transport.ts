@@ -84,7 +84,8 @@ class PortChannel implements ByteChannel {
 
   write(bytes: Uint8Array): void {
     if (this.#endSent) return;
-    const copy = bytes.slice();
+    // Unlike `slice`, the constructor does not zero the memory first.
+    const copy = new Uint8Array(bytes);
     this.#port.postMessage(copy, [copy.buffer]);
   }
 
