@@ -8,6 +8,7 @@ import type { Datagrams, KnetEnvironment, SendRefused } from "./knet-environment
 import { count, type Link, type LinkCounters, type Route } from "./link.ts";
 import { type MessageCompression, ZSTD } from "./message-compression.ts";
 import type { ReplayReport } from "./replay-report.ts";
+import type { DatagramBatch } from "./sockets/peer-socket.ts";
 
 /** At each multiple of this message number all hosts are pinged, so that idle ones keep up (spec knet 5.1). */
 const FORCED_PING_SEQUENCES = 8191;
@@ -72,14 +73,41 @@ export class FrameSender {
 
   multicast(message: Uint8Array, offset: number, length: number): void {
     checkLength(length);
+    this.#addMulticast(message, offset, length);
+    this.#sendToAll(true);
+  }
+
+  multicastBatch({ bytes, offsets, lengths, count, maySegment = true }: DatagramBatch): void {
+    for (let i = 0; i < count; i++) checkLength(lengths[i]!);
+    // With "rr", each message takes the next link.
+    const sharedBytes = this.#table.topology.policy === "rr" ? 0 : this.#table.dataMtuBytes;
+    for (let i = 0; i < count; i++) {
+      const isAlone = lengths[i]! > sharedBytes;
+      // A forced ping announces the next message's number, and must not overtake the messages before that.
+      const forcesPing = (this.#sequence + 1) % FORCED_PING_SEQUENCES === 0;
+      if (isAlone || forcesPing || this.#datagrams.count === FRAGMENTS_MAX) this.#sendToAll(maySegment);
+      this.#addMulticast(bytes, offsets[i]!, lengths[i]!);
+      // Whether the fragments of one message are segmented is decided by `#suspendSegmentation` alone.
+      if (isAlone) this.#sendToAll(true);
+    }
+    this.#sendToAll(maySegment);
+  }
+
+  #addMulticast(message: Uint8Array, offset: number, length: number): void {
     count(this.#counters.toSelf, length);
-    if (this.#table.routes.length === 0) return;
-    this.#seal(message, offset, length, ALL_RECEIVERS);
-    this.#datagrams.maySegment =
-      this.#datagrams.count > 1 && this.#environment.now() >= this.#segmentationResumesMs;
+    if (this.#table.routes.length > 0) this.#seal(message, offset, length, ALL_RECEIVERS);
+  }
+
+  /** Sends the datagrams that `#seal` has prepared, if any, to every reachable host. */
+  #sendToAll(maySegment: boolean): void {
+    const datagrams = this.#datagrams;
+    if (datagrams.count === 0) return;
+    datagrams.maySegment =
+      maySegment && datagrams.count > 1 && this.#environment.now() >= this.#segmentationResumesMs;
     if (this.#table.topology.policy === "rr") {
       for (const host of this.#table.recipients) this.#sendTo(host);
     } else for (const route of this.#table.routes) this.#send(route);
+    datagrams.count = 0;
   }
 
   send(hostId: number, message: Uint8Array, offset: number, length: number, fragmentCopies: number): boolean {
@@ -92,6 +120,7 @@ export class FrameSender {
     const copies = this.#datagrams.count > 1 ? fragmentCopies : 1;
     if (copies > 1) this.#suspendSegmentation(host);
     for (let i = 0; i < copies; i++) this.#sendTo(host);
+    this.#datagrams.count = 0;
     return true;
   }
 
@@ -112,12 +141,16 @@ export class FrameSender {
   #send({ link, links, hostIds }: Route): void {
     const datagrams = this.#datagrams;
     let bytes = 0;
-    for (let i = 0; i < datagrams.count; i++) bytes += datagrams.lengths[i]!;
+    let longestBytes = 0;
+    for (let i = 0; i < datagrams.count; i++) {
+      bytes += datagrams.lengths[i]!;
+      longestBytes = Math.max(longestBytes, datagrams.lengths[i]!);
+    }
     for (let i = 0; i < links.length; i++) {
       const { counters, mtu } = links[i]!;
       counters.tx.data.packets += datagrams.count;
       counters.tx.data.bytes += bytes;
-      mtu.sent(datagrams.lengths[0]!);
+      mtu.sent(longestBytes);
     }
     this.#dataRefused[link] ??= this.#refusalCounter(link, "data");
     if (this.#environment.send(link, hostIds, datagrams, this.#dataRefused[link])) this.#isBufferInUse = true;
@@ -133,7 +166,7 @@ export class FrameSender {
     };
   }
 
-  /** Cuts a message into frames and seals each once, whatever the number of receivers. */
+  /** Cuts a message into frames, seals each once for all receivers, and appends them to `#datagrams`. */
   #seal(message: Uint8Array, offset: number, length: number, receiver: number): void {
     const { hostId } = this.#table.topology;
     const shorter = this.#compress(message, offset, length);
@@ -145,9 +178,7 @@ export class FrameSender {
     const fragments = Math.ceil((end - at) / payloadBytes);
     const slotBytes = this.#envelope.sealedLength(DATA_HEADER_BYTES + Math.min(payloadBytes, end - at));
     const datagrams = this.#datagrams;
-    if (this.#isBufferInUse || datagrams.bytes.length < fragments * slotBytes)
-      datagrams.bytes = new Uint8Array(fragments * slotBytes);
-    this.#isBufferInUse = false;
+    const start = this.#makeRoom(fragments * slotBytes);
     const sequence = this.#nextSequence();
     for (let i = 0; i < fragments; i++, at += payloadBytes) {
       const next = Math.min(at + payloadBytes, end);
@@ -162,10 +193,25 @@ export class FrameSender {
         i + 1,
       );
       this.#frame.set(source.subarray(at, next), DATA_HEADER_BYTES);
-      datagrams.offsets[i] = i * slotBytes;
-      datagrams.lengths[i] = this.#sealFrame(frameBytes, datagrams.bytes, i * slotBytes, receiver);
+      const slot = start + i * slotBytes;
+      datagrams.offsets[datagrams.count] = slot;
+      datagrams.lengths[datagrams.count] = this.#sealFrame(frameBytes, datagrams.bytes, slot, receiver);
+      datagrams.count++;
     }
-    datagrams.count = fragments;
+  }
+
+  /** Returns the offset of `neededBytes` free bytes behind the datagrams that are waiting in `#datagrams`. */
+  #makeRoom(neededBytes: number): number {
+    const datagrams = this.#datagrams;
+    const last = datagrams.count - 1;
+    const usedBytes = last < 0 ? 0 : datagrams.offsets[last]! + datagrams.lengths[last]!;
+    if (this.#isBufferInUse || datagrams.bytes.length < usedBytes + neededBytes) {
+      const bytes = new Uint8Array(2 * usedBytes + neededBytes);
+      bytes.set(datagrams.bytes.subarray(0, usedBytes));
+      datagrams.bytes = bytes;
+    }
+    this.#isBufferInUse = false;
+    return usedBytes;
   }
 
   #sealFrame(length: number, out: Uint8Array, outOffset: number, receiver: number): number {

@@ -11,6 +11,7 @@ import type { Link } from "./link.ts";
 import { LinkMonitor } from "./link-monitor.ts";
 import type { MessageCompression } from "./message-compression.ts";
 import { ReplayReport } from "./replay-report.ts";
+import type { DatagramBatch } from "./sockets/peer-socket.ts";
 
 /**
  * The kronosnet (knet) protocol as a state machine. The protocol carries messages of up to 64 KiB between known hosts,
@@ -117,6 +118,14 @@ export class KnetCore {
    */
   multicast(message: Uint8Array, offset = 0, length = message.length - offset): void {
     this.#sender.multicast(message, offset, length);
+  }
+
+  /**
+   * Sends several messages to every reachable host, as `multicast` does.
+   * @throws RangeError if a message is empty or too long; nothing is sent then
+   */
+  multicastBatch(messages: DatagramBatch): void {
+    this.#sender.multicastBatch(messages);
   }
 
   /**

@@ -21,7 +21,7 @@ import { checkCompression, checkNetwork, KNET_OPTIONS } from "./option-checks.ts
 import { AddressBinding, whyUnbound } from "./sockets/address-binding.ts";
 import type { OpenDatagramSocket } from "./sockets/native-peer-socket.ts";
 import { openPeerSocket } from "./sockets/open-peer-socket.ts";
-import type { Endpoint, PeerSocket } from "./sockets/peer-socket.ts";
+import type { DatagramBatch, Endpoint, PeerSocket } from "./sockets/peer-socket.ts";
 import { trafficClassOf } from "./sockets/traffic-class.ts";
 
 /** The interval between attempts to bind an address that this machine does not have yet. */
@@ -253,6 +253,15 @@ export class Knet implements AsyncDisposable {
    */
   multicast(message: Uint8Array, offset = 0, length = message.length - offset): void {
     if (!this.#closed) this.core.multicast(message, offset, length);
+  }
+
+  /**
+   * Sends several messages to every reachable host, as `multicast` does. Messages that fit one datagram each are passed
+   * to the socket together, which saves system calls.
+   * @throws RangeError if a message is empty or too long; nothing is sent then
+   */
+  multicastBatch(messages: DatagramBatch): void {
+    if (!this.#closed) this.core.multicastBatch(messages);
   }
 
   /**
