@@ -3,7 +3,8 @@
  *
  * One member of an encrypted ring without daemons. It prints "ready" when all members have joined, and then obeys lines:
  *   send BYTES       prints "sending", and multicasts messages of that size until the process ends
- *   count SECONDS    prints "received BYTES_PER_SECOND" after that time
+ *   tick             prints "ticking", and multicasts the time in a small message 50 times a second
+ *   count SECONDS    prints "received BYTES_PER_SECOND MEDIAN_DELAY_MS" after that time; the delay is that of the ticks
  */
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -24,13 +25,24 @@ export interface BulkMemberOptions {
 }
 
 const PORT = 5405;
+const TICK_MS = 20;
+const TICK_BYTES = BigInt64Array.BYTES_PER_ELEMENT;
 
 const options: BulkMemberOptions = JSON.parse(process.argv[2]!);
 let receivedBytes = 0;
+let delaysMs: number[] = [];
 let mostMembers = 0;
 
 function countBytes({ data }: { data: Uint8Array }): void {
-  receivedBytes += data.length;
+  if (data.length !== TICK_BYTES) receivedBytes += data.length;
+  // All hosts are on one machine, and so share this clock.
+  else delaysMs.push(Number(process.hrtime.bigint() - Buffer.from(data).readBigInt64LE()) / 1e6);
+}
+
+function tick(): Uint8Array {
+  const message = Buffer.alloc(TICK_BYTES);
+  message.writeBigInt64LE(process.hrtime.bigint());
+  return message;
 }
 
 function countMembers({ members }: { members: readonly unknown[] }): void {
@@ -68,8 +80,15 @@ for await (const line of createInterface({ input: process.stdin })) {
     console.log("sending");
     for (;;) await group.multicast(message);
   }
+  if (command === "tick") {
+    setInterval(() => group.multicast(tick()), TICK_MS);
+    console.log("ticking");
+    continue;
+  }
   receivedBytes = 0;
+  delaysMs = [];
   const startMs = performance.now();
   await pause(Number(argument) * 1000);
-  console.log(`received ${(1000 * receivedBytes) / (performance.now() - startMs)}`);
+  const medianMs = delaysMs.sort((a, b) => a - b)[delaysMs.length >> 1];
+  console.log(`received ${(1000 * receivedBytes) / (performance.now() - startMs)} ${medianMs}`);
 }
