@@ -55,11 +55,11 @@ const SCHED_RR = 2;
 const realtimeAllowed = spawnSync("chrt", ["--rr", "99", "true"]).status === 0;
 /** An account that owns nothing. */
 const NOBODY = 65_534;
-const KOFFI_HOOK = `export const resolve = (name, context, next) => {
+const KOFFI_HOOK = `(name, context, next) => {
   if (name === "koffi") throw new Error("no such package");
   return next(name, context);
 }`;
-const WITHOUT_KOFFI = `import { register } from "node:module"; register("data:text/javascript,${encodeURIComponent(KOFFI_HOOK)}");`;
+const WITHOUT_KOFFI = `import { registerHooks } from "node:module"; registerHooks({ resolve: ${KOFFI_HOOK} });`;
 
 describe("a setuid or setgid daemon", () => {
   it.each([

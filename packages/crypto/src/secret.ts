@@ -3,7 +3,7 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex } from "@noble/hashes/utils.js";
 import { authkeyFromBytes, MIN_AUTHKEY_BYTES } from "./authkey.ts";
 import { CRYPTO_LIBRARIES, type CryptoLibrary } from "./envelope/crypto-library.ts";
-import type { PacketFormat } from "./envelope/envelope-options.ts";
+import type { EnvelopeOptions } from "./envelope/envelope-options.ts";
 import { isOpenFailure, type PacketEnvelope } from "./envelope/packet-envelope.ts";
 
 /** HKDF does not slow down guessing, so the secret itself must be too long to guess. */
@@ -12,6 +12,11 @@ const ADVICE = 'Make one with "openssl rand -hex 32", and give all instances the
 /** With `insecure`, packets have the same format, so that a node can tell that its peer has no secret. */
 const PUBLIC_SECRET = "insecure";
 const DIGEST_BYTES = 8;
+
+interface SecretOptions extends Pick<EnvelopeOptions, "format" | "openssl"> {
+  /** Defaults to "openssl". */
+  readonly library?: CryptoLibrary;
+}
 
 /**
  * Returns the secrets that keys are derived from, the newest first. Surrounding white space, such as a file's line end,
@@ -54,12 +59,8 @@ function checkSecret(secret: unknown, option: string): string {
  * from `old` to `[new, old]`, and then to `new`.
  * @param secrets the newest first
  */
-export function secretEnvelope(
-  secrets: readonly string[],
-  format: PacketFormat = "corosync2",
-  library: CryptoLibrary = "openssl",
-): PacketEnvelope {
-  const envelopes = secrets.map((secret) => derivedEnvelope(secret, format, library));
+export function secretEnvelope(secrets: readonly string[], options: SecretOptions = {}): PacketEnvelope {
+  const envelopes = secrets.map((secret) => derivedEnvelope(secret, options));
   const oldest = envelopes.at(-1);
   if (oldest === undefined) throw new RangeError("an envelope needs at least one secret");
   let sealing = oldest;
@@ -101,10 +102,10 @@ export function secretDigests(secrets: readonly string[]): string[] {
 }
 
 /** Returns an envelope with AES-256 and HMAC-SHA-256, whose key is derived from the secret. */
-function derivedEnvelope(secret: string, format: PacketFormat, library: CryptoLibrary): PacketEnvelope {
+function derivedEnvelope(secret: string, { library = "openssl", ...options }: SecretOptions): PacketEnvelope {
   const key = authkeyFromBytes(derive(secret, "corosync embedded authkey", MIN_AUTHKEY_BYTES), "secret");
   const createEnvelope = CRYPTO_LIBRARIES[library];
-  return createEnvelope({ cipher: "aes256", hash: "sha256", key, format });
+  return createEnvelope({ ...options, cipher: "aes256", hash: "sha256", key });
 }
 
 /** Derives bytes from a secret by HKDF. The results for different purposes reveal nothing about each other. */

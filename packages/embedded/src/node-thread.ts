@@ -11,6 +11,7 @@ import type { Logger } from "@corosync/totem";
 import { RingIdFileError } from "@corosync/totem/internal/ring-id-file-error";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import { notLoaded } from "./load-services.ts";
+import { endBeforeExit, newThreadState } from "./orderly-exit.ts";
 import type { PeerNodeOptions } from "./peer-node.ts";
 import { abandonThreads } from "./stalled-exit.ts";
 import { type FromThread, LINE_COUNT_INDEX, type ThreadData, type ToThread } from "./thread-messages.ts";
@@ -51,7 +52,7 @@ export async function connectThread(
     emitWarning(`The thread of the store has failed: ${message}`, "ReplicaWarning"),
   );
   const storeExited = new Promise((resolve) => store.worker.once("exit", resolve));
-  const data: ThreadData = { options, queuedLines, store: store.ring };
+  const data: ThreadData = { options, queuedLines, store: store.ring, state: newThreadState() };
   let worker: Worker;
   try {
     worker = startThread(thread, data, [store.ring]);
@@ -59,6 +60,7 @@ export async function connectThread(
     store.ring.close();
     throw error;
   }
+  if (data.state !== null) endBeforeExit(worker, data.state);
   let runs = true;
   const exited = new Promise<void>((resolve) => {
     worker.once("exit", () => {

@@ -88,7 +88,7 @@ export interface PeerOptions {
   readonly services?: readonly ServiceOption<ServiceModule>[];
   /**
    * Timeouts and other settings of the ring; see `NodeOptions.settings`. Here `netMtuBytes` defaults to 1280, and
-   * `windowScale` defaults to 3.
+   * the window begins with a `windowScale` of 3.
    */
   readonly settings?: TotemSettings;
   /**

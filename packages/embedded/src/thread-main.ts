@@ -5,6 +5,8 @@ import type { Listen } from "@corosync/executive";
 import { type PortServer, servePorts } from "@corosync/ipc/internal";
 import { endNameLookups, hasFileThreadCalls, prepareFileThread } from "@corosync/support/system";
 import type { Logger } from "@corosync/totem";
+import { loadPacketCalls } from "@corosync/totem/internal";
+import { closedAtExit } from "./orderly-exit.ts";
 import { type PeerNode, startPeerNode } from "./peer-node.ts";
 import type { StartedNode } from "./start-node.ts";
 import {
@@ -58,6 +60,7 @@ let isStoreStalled = false;
 
 // The program may end the node before it is ready.
 program.on("message", async (message: ToThread) => {
+  if (message.type === "exit") process.exit();
   if (message.type !== "end") return;
   isEnding = true;
   // The timers that limit the following waits do not keep the thread alive.
@@ -83,7 +86,7 @@ function serve(node: PeerNode): void {
 }
 
 prepareFileThread();
-const { options, queuedLines, store } = workerData as ThreadData;
+const { options, queuedLines, store, state } = workerData as ThreadData;
 const logger = queuedLines === null ? undefined : programLogger(queuedLines);
 const starting = (node: Promise<StartedNode>) => {
   startingNode = node;
@@ -91,10 +94,15 @@ const starting = (node: Promise<StartedNode>) => {
 const storeStalled = () => {
   isStoreStalled = true;
 };
+const isTerminable = state === null;
+const loading = loadPacketCalls(isTerminable);
+const packetCalls = isTerminable ? loading : closedAtExit(loading, state);
 // There is no top-level await here, because a CommonJS bundle cannot have one.
 // An exception, unlike a rejection, ends the thread and reaches the program whatever options Node has.
-startPeerNode(options, { listen, logger, warn, store, starting, storeStalled }).then(serve, (error) =>
-  setImmediate(() => {
-    if (!isEnding) throw error;
-  }),
+startPeerNode(options, { listen, logger, warn, store, starting, storeStalled, packetCalls }).then(
+  serve,
+  (error) =>
+    setImmediate(() => {
+      if (!isEnding) throw error;
+    }),
 );

@@ -5,6 +5,9 @@ import type { PeerNodeOptions } from "./peer-node.ts";
 /** The index of the only element of `queuedLines`. */
 export const LINE_COUNT_INDEX = 0;
 
+/** One word of shared memory, in which a node's thread says that it has closed its sockets and is ending. */
+export type ThreadState = Int32Array;
+
 /** What the thread of a node starts with. */
 export interface ThreadData {
   readonly options: PeerNodeOptions;
@@ -12,12 +15,17 @@ export interface ThreadData {
   readonly store: MessagePort;
   /** Counts the log lines that the program has not taken yet. Null if it has no logger. */
   readonly queuedLines: Int32Array | null;
+  /** Null if the thread can be terminated without notice. */
+  readonly state: ThreadState | null;
 }
 
 export type ToThread =
   | { readonly type: "connect"; readonly service: string; readonly port: MessagePort }
   | { readonly type: "store"; readonly port: MessagePort }
-  | { readonly type: "end" };
+  /** Asks the node to leave the ring, and its thread to end. */
+  | { readonly type: "end" }
+  /** Asks the thread to end at once, because the program is exiting. */
+  | { readonly type: "exit" };
 
 export type LoggerMethod = Exclude<keyof Logger, "child">;
 

@@ -93,6 +93,14 @@ describe("a node in a thread of its own", () => {
     ]);
   });
 
+  it("has native sockets, and lets the program exit while datagrams arrive", async () => {
+    expect(await play("exits")).toEqual({ sockets: "native", crypto: "native", reason: null });
+  });
+
+  it("has Node's sockets if a worker thread opens it, which may then be terminated", async () => {
+    expect(await play("terminated")).toMatchObject({ sockets: "node", crypto: "native" });
+  });
+
   it("is lost like a daemon when its thread fails", async () => {
     expect(await play("fails")).toMatchObject([
       { code: "CS_ERR_LIBRARY" },

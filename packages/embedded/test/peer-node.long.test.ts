@@ -8,6 +8,7 @@ import { waitFor } from "@corosync/lab-process";
 import { leader } from "@corosync/lock";
 import { replicatedMap } from "@corosync/replica";
 import { startStoreThread, storeDirectory, storeSettings } from "@corosync/replica/internal";
+import { loadPacketCalls } from "@corosync/totem/internal";
 import { describe, expect, it, type TestContext } from "vitest";
 import { connectNode } from "../src/embedded-cluster.ts";
 import { parsePeer, parsePeers } from "../src/peer-list.ts";
@@ -48,6 +49,7 @@ function network({ onTestFinished }: TestContext) {
         store: startStoreThread().ring,
         logger: undefined,
         storeStalled: () => undefined,
+        packetCalls: loadPacketCalls(),
         warn: (text) => warnings.push(text),
         starting: () => undefined,
       },
@@ -102,6 +104,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     await waitFor(() => node.ringConfig.joinMs === 60);
     expect(node.ringConfig).toMatchObject({
       windowScale: 3,
+      maxWindowScale: 48,
       windowSizePackets: 150,
       maxMessagesPackets: 100,
     });

@@ -4,10 +4,12 @@
  * Nodes in threads of their own, from the build as users have it. Prints what happened, as JSON.
  */
 import { execFileSync } from "node:child_process";
+import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { closeSync, mkdtempSync, open, openSync, readdirSync, rmSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { openCluster } from "@corosync/embedded";
+import { isMainThread, parentPort, Worker } from "node:worker_threads";
+import { openCluster, packetPath } from "@corosync/embedded";
 import { leader } from "@corosync/lock";
 import { replicatedMap } from "@corosync/replica";
 import { pino } from "pino";
@@ -40,6 +42,8 @@ async function fails() {
   const end = await group.closed;
   const later = await cluster.cpg.join("greetings").catch(summary);
   await cluster.close();
+  // This fails if the thread has left its socket open.
+  await once(createSocket("udp4").bind(Number(port), "127.0.0.1").unref(), "listening");
   return [summary(end), summary(await warning), later];
 }
 
@@ -139,6 +143,37 @@ async function stalledDisk() {
   process.on("exit", () => console.log(JSON.stringify(message)));
 }
 
-const scenarios = { peers, aborted, fails, opens, busyPool, hangingLookup, stalledDisk };
+/** Keeps the node's thread busy with datagrams, so that it is reading its socket when this function returns. */
+async function flood() {
+  const socket = createSocket("udp4").unref();
+  socket.connect(Number(port), "127.0.0.1");
+  await once(socket, "connect");
+  // The kernel queues these faster than the node can find out that they are not authentic.
+  for (let i = 0; i < 100; i++) socket.send(Buffer.alloc(60_020, 0xfe));
+}
+
+/** The program exits without closing its node. */
+async function exits() {
+  await openCluster(options);
+  console.log(JSON.stringify(await packetPath()));
+  await flood();
+  process.exit();
+}
+
+/** A worker thread of the program opens a node, and is terminated. */
+async function terminated() {
+  if (!isMainThread) {
+    await openCluster(options);
+    parentPort?.postMessage(await packetPath());
+    await new Promise(() => {});
+  }
+  const worker = new Worker(import.meta.filename, { argv: process.argv.slice(2) });
+  const [path] = await once(worker, "message");
+  await flood();
+  await worker.terminate();
+  return path;
+}
+
+const scenarios = { peers, aborted, fails, opens, busyPool, hangingLookup, stalledDisk, exits, terminated };
 const result = await scenarios[/** @type {keyof typeof scenarios} */ (scenario)]();
 if (result !== undefined) console.log(JSON.stringify(result));

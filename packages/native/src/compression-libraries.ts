@@ -1,4 +1,4 @@
-import koffi from "koffi";
+import { koffi } from "./loaded-koffi.ts";
 
 /** The compression formats that are implemented by system libraries. Most systems have all of these libraries. */
 export type CompressionLibrary = "lz4" | "lz4hc" | "lzo2" | "lzma" | "bzip2";

@@ -1,9 +1,9 @@
 import { readdirSync } from "node:fs";
 import { endianness } from "node:os";
-import koffi from "koffi";
 import { compressionCodec } from "./compression-libraries.ts";
 import { datagramCalls } from "./datagrams/datagram-calls.ts";
 import { LinuxDatagramSocket } from "./datagrams/linux-datagram-socket.ts";
+import { koffi } from "./loaded-koffi.ts";
 import type { Native } from "./native.ts";
 import { nodeOpenssl } from "./openssl.ts";
 import { openPacketTap } from "./packet-tap.ts";

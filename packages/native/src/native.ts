@@ -99,6 +99,9 @@ export interface Native {
    * Opens a UDP socket that sends and receives many datagrams in one system call. Throws the system's error if the
    * address or port is unavailable. This field is null on big-endian systems, whose C structures have a different
    * layout.
+   *
+   * A worker thread must close its sockets before it ends. If a datagram arrives while the thread is being terminated,
+   * koffi aborts the whole process.
    */
   readonly openDatagramSocket: ((options: DatagramSocketOptions) => DatagramSocket) | null;
 

@@ -1,4 +1,4 @@
-import koffi from "koffi";
+import { koffi } from "./loaded-koffi.ts";
 
 /** A cipher in CBC mode that either encrypts or decrypts, and works on a buffer at a fixed address. */
 export interface ChainedCipher {
@@ -119,6 +119,9 @@ function opensslOf(library: ReturnType<typeof koffi.load>): Openssl {
   };
 }
 
+/** Frees the contexts whose owners have dropped them without calling `free`. */
+const DROPPED_CONTEXTS = new FinalizationRegistry<() => void>((free) => free());
+
 /** A context of OpenSSL, and the memory that it may touch. Addresses are numbers below 2^53. */
 class Context {
   readonly #memory: Uint8Array;
@@ -131,6 +134,7 @@ class Context {
     this.#free = free;
     this.#memory = memory;
     this.#memoryAddress = Number(koffi.address(memory));
+    DROPPED_CONTEXTS.register(this, free.bind(null, address), this);
   }
 
   get address(): number {
@@ -149,6 +153,7 @@ class Context {
   }
 
   free(): void {
+    DROPPED_CONTEXTS.unregister(this);
     if (this.#address !== 0) this.#free(this.#address);
     this.#address = 0;
   }

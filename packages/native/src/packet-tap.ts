@@ -1,4 +1,4 @@
-import koffi from "koffi";
+import { koffi } from "./loaded-koffi.ts";
 import { systemError } from "./system-error.ts";
 
 /** A packet that an interface of this machine received or sent. */

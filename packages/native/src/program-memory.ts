@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
-import koffi from "koffi";
 import { fileMappings, type Mapping, outside } from "./file-mappings.ts";
+import { koffi } from "./loaded-koffi.ts";
 import { systemError } from "./system-error.ts";
 
 type Library = ReturnType<typeof koffi.load>;

@@ -1,5 +1,5 @@
 import { endianness } from "node:os";
-import koffi from "koffi";
+import { koffi } from "./loaded-koffi.ts";
 import type { SharedMemory } from "./native.ts";
 import { systemError } from "./system-error.ts";
 

@@ -1,10 +1,9 @@
 /**
  * Unix datagram sockets, which Node cannot open.
  *
- * This is a separate entry, which loads koffi at the first call, and in a way that bundlers do not follow.
+ * This is a separate entry, which loads koffi at the first call.
  */
-import { createRequire } from "node:module";
-import type Koffi from "koffi";
+import { requireKoffi } from "./koffi.ts";
 import { systemError } from "./system-error.ts";
 
 const AF_UNIX = 1;
@@ -23,8 +22,7 @@ type ConnectUnixSocket = (name: string) => number;
  * @throws when koffi is missing or has no binary for this machine
  */
 export function loadUnixSockets(): ConnectUnixSocket {
-  // A CommonJS bundle has no import.meta.url.
-  const koffi: typeof Koffi = createRequire(import.meta.url || __filename)("koffi");
+  const koffi = requireKoffi();
   const library = koffi.load(null);
   const socket = library.func("socket", "int", ["int", "int", "int"]);
   const close = library.func("close", "int", ["int"]);

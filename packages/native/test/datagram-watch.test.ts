@@ -4,8 +4,8 @@ import { afterAll, expect, it, vi } from "vitest";
 /** A fake of libuv's polling, with the events that were requested and the callback. */
 const poll = { starts: [] as unknown[], call: (_status: number): void => undefined };
 vi.resetModules();
-vi.doMock("koffi", () => ({
-  default: {
+vi.doMock("../src/loaded-koffi.ts", () => ({
+  koffi: {
     node: {
       poll: (_descriptor: number, _events: unknown, callback: (status: number) => void) => {
         poll.call = callback;
@@ -16,7 +16,7 @@ vi.doMock("koffi", () => ({
 }));
 const { datagramCalls } = await import("../src/datagrams/datagram-calls.ts");
 afterAll(() => {
-  vi.doUnmock("koffi");
+  vi.doUnmock("../src/loaded-koffi.ts");
   vi.resetModules();
 });
 

@@ -31,13 +31,13 @@ describe("loadNative", () => {
   });
 
   it("returns null with a reason when koffi is missing", () => {
-    const hook = `export const resolve = (name, context, next) => {
+    const hook = `(name, context, next) => {
       if (name === "koffi") throw new Error("no koffi");
       return next(name, context);
     }`;
-    const register = `import { register } from "node:module"; register("data:text/javascript,${encodeURIComponent(hook)}");`;
+    const register = `import { registerHooks } from "node:module"; registerHooks({ resolve: ${hook} });`;
     const loader = `data:text/javascript,${encodeURIComponent(register)}`;
-    expect(run("console.log(native)", ["env", `NODE_OPTIONS=--no-deprecation --import ${loader}`])).toBe(
+    expect(run("console.log(native)", ["env", `NODE_OPTIONS=--import ${loader}`])).toBe(
       "failed: no koffi\nnull\n",
     );
   });

@@ -13,6 +13,7 @@ export type { TotemConfig, TotemSettings } from "./ring/totem-config.ts";
 export { RingIdFileError } from "./ring-id-file-error.ts";
 export { type KnetLinks, type KnetSettings, knet } from "./transport/knet.ts";
 export { createMemoryNetwork, type MemoryNetwork } from "./transport/memory-network.ts";
+export { type PacketPath, packetPath } from "./transport/packet-path.ts";
 export type {
   LinkStatus,
   Member,

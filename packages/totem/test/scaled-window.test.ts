@@ -13,6 +13,7 @@ import { ringIn } from "./protocol/scripted-ring.ts";
 import { freePort, LONG_TIMEOUTS, loopbackNetwork } from "./socket-ring.ts";
 
 const SCALED = { windowScale: 3 };
+const GROWING = { ...SCALED, maxWindowScale: 24 };
 
 describe("a visit with a scaled window (spec totem 10.9)", () => {
   const lagging = (packets: number) => ({ seq: packets, aru: 0, aruAddr: 3 });
@@ -92,6 +93,14 @@ describe("members that send all they can, 2 ms apart (spec totem 10.9)", { tags:
     expect(receivedOf(SCALED)[0]).toBeGreaterThan(2.5 * receivedOf({})[0]!);
   });
 
+  it("carry over 5 times as much again with a window that grows", () => {
+    expect(receivedOf(GROWING)[0]).toBeGreaterThan(5 * receivedOf(SCALED)[0]!);
+  });
+
+  it("leave a member with a fixed window most of its rate, if another's window grows", () => {
+    expect(receivedOf(SCALED, GROWING)[0]).toBeGreaterThan(0.8 * receivedOf(SCALED, SCALED)[0]!);
+  });
+
   it.each([1, 2, 3])("leave a member without a scale most of its rate, if %i have one", (count) => {
     const [amongUnscaled] = receivedOf({}, ...Array(count).fill({}));
     const [amongScaled] = receivedOf({}, ...Array(count).fill(SCALED));
@@ -105,12 +114,13 @@ describe("createRing", () => {
    * visits. Those share a window, because the token still counts a node's last visit.
    */
   async function watchedRing(open: OpenTransport, settings: TotemSettings = {}) {
-    const most = { packets: 0, packetBytes: 0 };
+    const most = { packets: 0, batchPackets: 0, packetBytes: 0 };
     let lastCount = 0;
     const transport: OpenTransport = async (input) => {
       const opened = await open(input);
       vi.spyOn(opened, "multicast").mockImplementation(({ count, lengths }) => {
         most.packets = Math.max(most.packets, lastCount + count);
+        most.batchPackets = Math.max(most.batchPackets, count);
         lastCount = count;
         most.packetBytes = Math.max(most.packetBytes, ...lengths.slice(0, count));
       });
@@ -139,10 +149,8 @@ describe("createRing", () => {
   }
 
   it.each([
-    { packetBytes: 1500, settings: {}, packets: 150 },
-    { packetBytes: 600, settings: {}, packets: 150 },
-    { packetBytes: 2000, settings: {}, packets: 100 },
-    { packetBytes: 9000, settings: {}, packets: 34 },
+    { packetBytes: 1500, settings: { maxWindowScale: 3 }, packets: 150 },
+    { packetBytes: 1500, settings: { maxWindowScale: 2 }, packets: 100 },
     { packetBytes: 1500, settings: { windowScale: 1 }, packets: 34 },
     { packetBytes: 1500, settings: { windowScale: 6 }, packets: 300 },
     { packetBytes: 1500, settings: { windowSizePackets: 50 }, packets: 34 },
@@ -155,7 +163,36 @@ describe("createRing", () => {
     expect(packets).toBeGreaterThan(0.95 * row.packets);
   });
 
-  it("tells the transport how many packets a visit can have", async () => {
+  it.each([
+    { packetBytes: 1500, packets: 100 },
+    { packetBytes: 600, packets: 100 },
+    { packetBytes: 2000, packets: 67 },
+    { packetBytes: 9000, packets: 17 },
+  ])("begins with visits of $packets packets of $packetBytes bytes", async ({ packetBytes, packets }) => {
+    const { load } = await watchedRing(memoryWith(packetBytes));
+    expect((await load()).batchPackets).toBe(packets);
+  });
+
+  it.each([
+    [{}, 48],
+    [{ maxWindowScale: 8 }, 8],
+    [{ windowScale: 6, maxWindowScale: 8 }, 8],
+    [{ windowScale: 6 }, undefined],
+    [{ windowSizePackets: 80 }, undefined],
+    [{ maxMessagesPackets: 30 }, undefined],
+  ])("given %o, lets the scale grow to %s", async (settings, maxWindowScale) => {
+    const open = vi.fn(memoryWith(1500));
+    await watchedRing(open, settings);
+    expect(open.mock.lastCall?.[0].config.maxWindowScale).toBe(maxWindowScale);
+  });
+
+  it("refuses a largest scale below the scale", async () => {
+    await expect(watchedRing(memoryWith(1500), { windowScale: 6, maxWindowScale: 5 })).rejects.toThrow(
+      "settings: maxWindowScale must be at least windowScale (6), but is 5",
+    );
+  });
+
+  it("tells the transport how many packets a batch can have", async () => {
     const open = vi.fn(memoryWith(1500));
     await watchedRing(open);
     expect(open.mock.lastCall?.[0].config.maxMessagesPackets).toBe(100);
@@ -164,7 +201,7 @@ describe("createRing", () => {
   it("keeps the scale when the member list changes", async () => {
     const { ring, members, load } = await watchedRing(memoryWith(2000));
     await ring.setMemberList(members);
-    expect((await load()).packets).toBeOneOf([99, 100]);
+    expect((await load()).batchPackets).toBe(67);
   });
 
   it.each([0, 1.5, 65])("refuses a scale of %d", async (windowScale) => {

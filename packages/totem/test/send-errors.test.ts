@@ -74,7 +74,7 @@ it.each([
 ])(
   "on a connected socket, which also reports a peer's firewall, %s points to this host: %s",
   async (code, isLocal) => {
-    const node = await openNode(udpu({ port: await freePort(address(1)) }));
+    const node = await openNode(udpu({ port: await freePort(address(1)), openDatagramSocket: null }));
     const send = vi.spyOn(Socket.prototype, "send").mockImplementation((...values: unknown[]) => {
       (values.at(-1) as (error: Error) => void)(errorWith(code));
     });

@@ -87,7 +87,9 @@ async function bundleLibrary(folder: string, manifest: Manifest): Promise<Output
   // A worker's file may also be exported, for the bundlers of users.
   if (entries.some((entry) => workers.has(entry)))
     chunks = await bundleEntries(entries.filter((entry) => !workers.has(entry)));
-  const isInWorker = (name: string) => name.startsWith("@corosync/") || COPIED.includes(name);
+  // The native package finds koffi next to itself.
+  const isInWorker = (name: string) =>
+    (name.startsWith("@corosync/") && name !== "@corosync/native") || COPIED.includes(name);
   for (const worker of workers) {
     const chunkNames = `${basename(worker, ".js")}-[name].js`;
     chunks.push(...(await bundleFiles(dist, [worker], chunkNames, workers, isInWorker)));

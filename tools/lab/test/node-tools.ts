@@ -14,7 +14,7 @@ export function toolOutput(host: Host, name: string, ...args: string[]): Promise
   return host.run(["sh", "-c", '"$@" 2>&1 || true', "sh", ...command], { timeoutMs: 60_000 });
 }
 
-const HIDE_KOFFI = `export const resolve = (name, context, next) => {
+const HIDE_KOFFI = `(name, context, next) => {
   if (name === "koffi") throw new Error("no such package");
   return next(name, context);
 }`;
@@ -22,5 +22,5 @@ const asModule = (source: string) => `data:text/javascript,${encodeURIComponent(
 /** The arguments with which Node runs a program as if koffi were not installed. */
 export const WITHOUT_KOFFI = [
   "--import",
-  asModule(`import { register } from "node:module"; register(${JSON.stringify(asModule(HIDE_KOFFI))});`),
+  asModule(`import { registerHooks } from "node:module"; registerHooks({ resolve: ${HIDE_KOFFI} });`),
 ];

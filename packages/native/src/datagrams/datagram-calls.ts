@@ -1,4 +1,4 @@
-import koffi from "koffi";
+import { koffi } from "../loaded-koffi.ts";
 import { systemError } from "../system-error.ts";
 import type { DatagramCalls } from "./linux-datagram-socket.ts";
 import type { AddressCalls } from "./socket-addresses.ts";

@@ -1,5 +1,5 @@
 import { readdirSync } from "node:fs";
-import koffi from "koffi";
+import { koffi } from "../loaded-koffi.ts";
 import { systemError } from "../system-error.ts";
 import { ADDRESS_BYTES, type AddressCalls, writeAddress } from "./socket-addresses.ts";
 

@@ -83,7 +83,7 @@ export interface CreateRingOptions {
   readonly forExecutive?: boolean;
   /**
    * Timeouts, the window size and other protocol settings. Omitted settings have Corosync's defaults, except that the
-   * window is larger; see `windowScale`.
+   * window is larger and grows; see `windowScale` and `maxWindowScale`.
    */
   readonly settings?: TotemSettings;
   /**

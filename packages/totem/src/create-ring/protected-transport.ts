@@ -3,6 +3,7 @@ import type { CryptoLibrary } from "@corosync/crypto";
 import { CRYPTO_LIBRARIES, checkSecrets, secretEnvelope } from "@corosync/crypto/internal";
 import { secretWarnings } from "@corosync/support";
 import { SYSTEM_DEFAULTS } from "@corosync/support/defaults";
+import { loadPacketCalls } from "../transport/packet-path.ts";
 import type { Member, OpenTransport, Transport, TransportInput } from "../transport/transport.ts";
 import { emitClusterWarning } from "./sender-warnings.ts";
 
@@ -52,12 +53,13 @@ export function protectedTransport(
   const secrets = checkSecrets(secret, false);
   for (const text of secretWarnings(secrets)) emitClusterWarning(text);
   return async (input) => {
+    const { openssl } = await loadPacketCalls();
     let isTaken = false;
     const transport = await open({
       ...input,
       envelope: (format) => {
         isTaken = true;
-        return secretEnvelope(secrets, format, cryptoLibrary);
+        return secretEnvelope(secrets, { format, library: cryptoLibrary, openssl });
       },
     });
     if (isTaken) return transport;

@@ -50,6 +50,7 @@ const LIMITS: Readonly<Record<SettingOfType<number>, Limits>> = {
 /** The limits of the settings that a complete configuration may lack. */
 const OPTIONAL_LIMITS = {
   windowScale: { min: UNSCALED, max: 64 },
+  maxWindowScale: { min: UNSCALED, max: 64 },
   sequenceBase: { min: 0, max: U32_MAX },
 } as const;
 
@@ -117,6 +118,12 @@ function checkRelations(config: TotemConfig): void {
   if (failureTimeoutMs !== NO_FAILURE_TIMEOUT && failureTimeoutMs < FAILURE_TIMEOUT_MIN_MS) {
     throw new RangeError(
       `settings: failureTimeoutMs must be 0 or at least ${FAILURE_TIMEOUT_MIN_MS}, but is ${failureTimeoutMs}`,
+    );
+  }
+  const { windowScale = UNSCALED, maxWindowScale = windowScale } = config;
+  if (maxWindowScale < windowScale) {
+    throw new RangeError(
+      `settings: maxWindowScale must be at least windowScale (${windowScale}), but is ${maxWindowScale}`,
     );
   }
   if (consensusMs < joinMs) {

@@ -8,9 +8,18 @@ const DEFAULT_WINDOW_BYTES = 225_000;
  * datagrams. Shorter ones can take as much room there, so they do not get a larger scale.
  */
 const DEFAULT_SCALE_MAX = 3;
+/** A visit then carries up to 1,600 packets, which is about what the send queue and a socket buffer of 4 MiB hold. */
+const DEFAULT_GROWN_SCALE = 48;
+
+/** Adds the default `maxWindowScale`, which lets the window grow, unless any of the window's settings is given. */
+export function withGrowingWindow(settings: TotemSettings): TotemSettings {
+  const { windowScale, maxWindowScale, windowSizePackets, maxMessagesPackets } = settings;
+  const given = windowScale ?? maxWindowScale ?? windowSizePackets ?? maxMessagesPackets;
+  return given === undefined ? { ...settings, maxWindowScale: DEFAULT_GROWN_SCALE } : settings;
+}
 
 /**
- * Adds the default `windowScale` of a ring that has no daemons in it (spec totem 10.9), unless a window is given.
+ * Adds the default `windowScale` and `maxWindowScale` of a ring that has no daemons in it (spec totem 10.9), unless a window is given.
  * Corosync's window suits the packets of 64 KiB that a daemon sends over knet. With short packets, it leaves a long line
  * idle for most of the time.
  * @param packetBytes the longest packet that the ring sends
@@ -18,5 +27,7 @@ const DEFAULT_SCALE_MAX = 3;
 export function withScaledWindow(settings: TotemSettings, packetBytes: number): TotemSettings {
   if (settings.windowScale !== undefined || settings.windowSizePackets !== undefined) return settings;
   const fitting = Math.floor(DEFAULT_WINDOW_BYTES / (TOTEM_DEFAULTS.window_size * packetBytes));
-  return fitting > UNSCALED ? { ...settings, windowScale: Math.min(fitting, DEFAULT_SCALE_MAX) } : settings;
+  const growing = withGrowingWindow(settings);
+  const windowScale = Math.min(fitting, DEFAULT_SCALE_MAX, growing.maxWindowScale ?? Infinity);
+  return windowScale > UNSCALED ? { ...growing, windowScale } : growing;
 }

@@ -1,4 +1,6 @@
 import { LONG_AGO } from "./times.ts";
+import { type TotemConfig, UNSCALED } from "./totem-config.ts";
+import { WindowGrowth } from "./window-growth.ts";
 
 /** The window with which a slow start begins. It is the size of knet's largest packet. */
 const INITIAL_BYTES = 65_536;
@@ -11,6 +13,11 @@ const SCALED_INITIAL_BYTES = 22_000;
 export const LEAST_BYTES = 4096;
 /** The part of the timeout by which packets may prolong a rotation, in the network's queues and in the members. */
 const QUEUE_PART = 1 / 4;
+/**
+ * The time by which a grown window may prolong a rotation, because the other members' messages wait for that long. If an
+ * empty rotation takes longer than this, a grown window may double it.
+ */
+const GROWN_QUEUE_MS = 4;
 
 /**
  * Limits the bytes of a visit, whether new, retransmitted or recovered, so that load does not make a rotation outlast
@@ -19,10 +26,12 @@ const QUEUE_PART = 1 / 4;
  *
  * It follows delay and not loss: a window that is halved for each loss carries less than C does on a long line with
  * random loss. A failure timeout is so short that the window has to begin with a slow start (RFC 9002, section 7.3).
+ *
+ * Flow control limits a visit too. On a path that can take more, `growth` raises that limit, from the same measurements.
  */
 export class CongestionWindow {
-  /** Whether the node has a window scale. */
-  isScaled = false;
+  readonly growth = new WindowGrowth();
+  #initialBytes = INITIAL_BYTES;
   #bytes = INITIAL_BYTES;
   /** The bytes of the last visit. */
   #sentBytes = 0;
@@ -33,6 +42,11 @@ export class CongestionWindow {
   /** The time of a rotation that a smaller window would not shorten. */
   #baseMs = 0;
 
+  configure({ windowScale = UNSCALED, maxWindowScale = windowScale }: TotemConfig): void {
+    this.#initialBytes = windowScale > UNSCALED ? SCALED_INITIAL_BYTES : INITIAL_BYTES;
+    this.growth.setLimits(windowScale, maxWindowScale);
+  }
+
   /**
    * Begins a slow start for a new ring. Messages have piled up while it was formed. Sent at once, they would overflow a
    * short queue, and the next ring would have to wait for the recovery of all that was lost.
@@ -40,10 +54,7 @@ export class CongestionWindow {
   restart(nowMs: number): void {
     this.#bytes = Math.min(this.#bytes, this.#initialBytes);
     this.#usedMs = nowMs;
-  }
-
-  get #initialBytes(): number {
-    return this.isScaled ? SCALED_INITIAL_BYTES : INITIAL_BYTES;
+    this.growth.restart();
   }
 
   /**
@@ -54,6 +65,7 @@ export class CongestionWindow {
   open(startsSlowly: boolean, timeoutMs: number, nowMs: number): number {
     // A window that is not in use says nothing about the path as it is now.
     if (nowMs - this.#usedMs >= timeoutMs) this.#bytes = startsSlowly ? this.#initialBytes : Infinity;
+    this.growth.open(timeoutMs, nowMs);
     this.#sentBytes = 0;
     this.#othersBytes = 0;
     return this.#bytes;
@@ -93,6 +105,7 @@ export class CongestionWindow {
     const wasUnloaded = this.#sentBytes <= LEAST_BYTES && this.#othersBytes <= 2 * LEAST_BYTES;
     if (wasUnloaded || rotationMs < this.#baseMs) this.#baseMs = Math.min(rotationMs, timeoutMs / 2);
     const queueMs = rotationMs - this.#baseMs;
+    this.growth.returned(queueMs, Math.min(Math.max(GROWN_QUEUE_MS, this.#baseMs), limitMs / 2));
     if (queueMs > limitMs) {
       // Backlogs grow while a rotation lasts, so even a node that has sent little would prolong the next one. That is
       // why what it has sent is halved, and not the unused window.

@@ -31,6 +31,11 @@ export class PacketBatch {
    * target's nodes. Ignoring the target is harmless.
    */
   repairTarget: RepairTarget | null = null;
+  /**
+   * Whether several of the packets may be passed to the kernel as one buffer (UDP segmentation offload). The value is
+   * false for a while after packets were lost.
+   */
+  maySegment = true;
 
   constructor(capacity: number) {
     this.offsets = new Uint32Array(capacity);

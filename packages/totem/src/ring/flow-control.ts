@@ -3,7 +3,7 @@ import { hasRequests, isAruComplete, OrfToken } from "../wire/orf-token.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceBefore, sequenceLessThan } from "./sequence.ts";
-import { UNSCALED } from "./totem-config.ts";
+import { type TotemConfig, UNSCALED } from "./totem-config.ts";
 
 /** Flow control uses the ring-wide sums in the token (spec totem 10.1). It counts packets, not bytes. */
 
@@ -29,16 +29,22 @@ export function repairFlowControl(core: RingCore, token: DataView): void {
  * lacks packets: one on a narrow line would lose more in each rotation than it can request, and fall ever further behind.
  * Nor is it while the others have packets queued but have sent none, because their windows may be very small.
  */
-export function visitScale({ config, flow }: RingCore, token: DataView): number {
+export function visitScale({ config, flow, congestion }: RingCore, token: DataView): number {
+  const { scale } = congestion.growth;
   const lagLimit = sequenceAfter(
     token.getUint32(OrfToken.aruAt, true),
-    LAG_WINDOWS * config.windowSizePackets,
+    LAG_WINDOWS * atScale(config.windowSizePackets, scale, config),
   );
   const lags = sequenceLessThan(lagLimit, token.getUint32(OrfToken.seqAt, true));
   const othersWait =
     token.getUint32(OrfToken.backlogAt, true) > flow.previousBacklog &&
     token.getUint32(OrfToken.fccAt, true) === flow.transmitCount;
-  return hasRequests(token) || lags || othersWait ? UNSCALED : (config.windowScale ?? UNSCALED);
+  return hasRequests(token) || lags || othersWait ? UNSCALED : scale;
+}
+
+/** Converts a number of packets from the configured scale to another. */
+function atScale(packets: number, scale: number, { windowScale = UNSCALED }: TotemConfig): number {
+  return Math.ceil((packets * scale) / windowScale);
 }
 
 /**
@@ -46,14 +52,17 @@ export function visitScale({ config, flow }: RingCore, token: DataView): number 
  * @param scale the result of `visitScale`
  */
 export function allowedPackets(core: RingCore, token: DataView, backlog: number, scale: number): number {
-  const { flow } = core;
-  const { maxMessagesPackets, windowSizePackets, windowScale = UNSCALED } = core.config;
-  const windowPackets = Math.ceil((windowSizePackets * scale) / windowScale);
+  const { flow, config } = core;
+  const { maxMessagesPackets, windowSizePackets, windowScale = UNSCALED } = config;
+  const windowPackets = atScale(windowSizePackets, scale, config);
+  // A visit that falls back to the unscaled window also falls back to Corosync's limit for one visit.
+  const visitPackets =
+    scale < windowScale
+      ? Math.min(maxMessagesPackets, TOTEM_DEFAULTS.max_messages)
+      : atScale(maxMessagesPackets, scale, config);
   const fcc = token.getUint32(OrfToken.fccAt, true);
   // A member with a larger window may have overdrawn this node's (spec totem Q12).
-  let allowed = Math.min(maxMessagesPackets, Math.max(0, windowPackets - scale * fcc));
-  // A visit that falls back to the unscaled window also falls back to Corosync's limit for one visit.
-  if (scale < windowScale) allowed = Math.min(allowed, TOTEM_DEFAULTS.max_messages);
+  let allowed = Math.min(visitPackets, Math.max(0, windowPackets - scale * fcc));
   // Each member gets a share of the window in proportion to its backlog.
   const ringBacklog = toUint32(token.getUint32(OrfToken.backlogAt, true) + backlog - flow.previousBacklog);
   if (ringBacklog > 0) {
@@ -86,6 +95,18 @@ export function updateFlowControl(core: RingCore, token: DataView, packets: numb
   const backlog = token.getUint32(OrfToken.backlogAt, true);
   token.setUint32(OrfToken.backlogAt, toUint32(backlog + flow.currentBacklog - flow.previousBacklog), true);
   flow.previousBacklog = flow.currentBacklog;
+}
+
+/**
+ * Tells the congestion window how much of its allowance a visit has used.
+ * @param scale the result of `visitScale`
+ */
+export function noteWindowUse(core: RingCore, scale: number, allowed: number, fresh: number): void {
+  const { growth } = core.congestion;
+  const isUsedUp = scale === growth.scale && fresh === allowed && core.flow.currentBacklog > fresh;
+  // C daemons are known to work only with the window that is configured.
+  const isLimited = isUsedUp && !(growth.canGrow && core.includesCNode(core.newMembers));
+  growth.visited(fresh, isLimited, core.nowMs);
 }
 
 /** Wraps a result as the unsigned arithmetic of C does. */

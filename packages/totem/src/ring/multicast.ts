@@ -32,8 +32,11 @@ export function multicastNew(
   const { slab, view } = store;
   const batch = beginBatch(core, slab, null);
   upper.beginVisit(allowed);
-  while (batch.count < allowed) {
-    const seq = sequenceAfter(highestSeq, batch.count + 1);
+  let count = 0;
+  for (; count < allowed; count++) {
+    // A grown window is sent in several batches, so that the receivers work on one while the next is encrypted.
+    if (batch.full) multicastBatch(core);
+    const seq = sequenceAfter(highestSeq, count + 1);
     const at = store.slotOffset(seq);
     const payloadBytes = upper.nextPacket(slab, view, at + Mcast.payloadAt, limitBytes);
     if (payloadBytes === 0) break;
@@ -43,9 +46,8 @@ export function multicastNew(
     store.occupy(seq, Mcast.payloadAt + payloadBytes);
     batch.add(at, Mcast.payloadAt + payloadBytes);
   }
-  const count = batch.count;
   if (count === 0) return 0;
-  multicastBatch(core);
+  if (batch.count > 0) multicastBatch(core);
   core.counters.mcast_tx += count;
   messages.unsafeSeq = sequenceAfter(highestSeq, count);
   return count;
@@ -87,10 +89,12 @@ function beginBatch({ batch }: RingCore, bytes: Uint8Array, repairTarget: Repair
 }
 
 /**
- * Sends the batch to all other members. Its packets also count as received, because in C every packet, even a
+ * Sends the batch to all other members, and empties it. Its packets also count as received, because in C every packet, even a
  * retransmission, loops back to its sender (spec totem 18). Here the ring already has its own copies.
  */
-function multicastBatch({ batch, counters, environment }: RingCore): void {
+function multicastBatch({ batch, congestion, counters, environment }: RingCore): void {
   counters.mcast_rx += batch.count;
+  batch.maySegment = congestion.growth.maySegment;
   environment.multicast(batch);
+  batch.count = 0;
 }

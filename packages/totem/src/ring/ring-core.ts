@@ -32,7 +32,7 @@ import { RttEstimator } from "./rtt-estimator.ts";
 import { TimeoutWarnings } from "./timeout-warnings.ts";
 import { TokenHold } from "./token-hold.ts";
 import { TokenTimes } from "./token-times.ts";
-import { NO_FAILURE_TIMEOUT, type TotemConfig, UNSCALED } from "./totem-config.ts";
+import { NO_FAILURE_TIMEOUT, type TotemConfig } from "./totem-config.ts";
 
 /**
  * The reasons for entering the GATHER state, in which nodes agree on the next ring. Each reason has a number and a text
@@ -180,7 +180,7 @@ export class RingCore {
       : PASSIVE_POLICY;
     this.detector = new FailureDetector(config.failureTimeoutMs);
     this.batch = packetBatch(config);
-    this.congestion.isScaled = isScaled(config);
+    this.congestion.configure(config);
     this.deadlines = new Deadlines((deadlineMs) => environment.wakeAt(deadlineMs));
   }
 
@@ -278,7 +278,7 @@ export class RingCore {
     this.detector.reconfigure(config.failureTimeoutMs, this.nowMs);
     if (this.started) this.armProbe();
     this.batch = packetBatch(config);
-    this.congestion.isScaled = isScaled(config);
+    this.congestion.configure(config);
   }
 
   /**
@@ -400,10 +400,6 @@ export class RingCore {
     this.hold.released();
     return this.environment.sendToken(target, bytes, length);
   }
-}
-
-function isScaled({ windowScale = UNSCALED }: TotemConfig): boolean {
-  return windowScale > UNSCALED;
 }
 
 function packetBatch({ maxMessagesPackets }: TotemConfig): PacketBatch {

@@ -98,8 +98,9 @@ export function tokenMissed(core: RingCore): void {
   sendTokenAgain(core);
 }
 
-/** Sends the saved token again at once if the path to the successor has changed. */
+/** Handles a new path to a node, which may be narrower. If the node is the successor, it gets the saved token again. */
 export function pathChanged(core: RingCore, nodeId: number): void {
+  core.congestion.growth.restart();
   if (core.state === "gather" || core.hold.isHolding || nodeId !== core.savedToken.target) return;
   if (!core.behaviour.measureRotation) return;
   core.counters.token_retx++;

@@ -9,6 +9,7 @@ import { deliverReceived, freeMessages, noteSafe } from "./delivery.ts";
 import {
   allowedPackets,
   guardWindow,
+  noteWindowUse,
   repairFlowControl,
   updateFlowControl,
   visitScale,
@@ -126,9 +127,10 @@ function visit(core: RingCore, token: DataView): void {
   }
 
   repairFlowControl(core, token);
+  core.congestion.open(core.detector.timeoutMs !== NO_FAILURE_TIMEOUT, core.silenceLimitMs, core.nowMs);
   const scale = visitScale(core, token);
   // Steps 9 to 12: retransmissions first, then new packets, both within the flow control's allowance.
-  const allowed = openWindows(core, token, scale);
+  const allowed = openFlowWindow(core, token, scale);
   const store = currentStore(core);
   const retransmitted = answerRequests(
     core,
@@ -147,6 +149,7 @@ function visit(core: RingCore, token: DataView): void {
   repair.nextVisit = wasCrowdedOut && mayDeferRequests(core) ? "sendsOwnPackets" : "answersRequests";
   const isRepairing = retransmitted > 0 || hasRequests(token);
   updateFlowControl(core, token, retransmitted + fresh, scale);
+  noteWindowUse(core, scale, allowed, fresh);
 
   updateAru(core, token, lastAru);
   const lacking = token.getUint32(OrfToken.aruAddrAt, true);
@@ -158,6 +161,8 @@ function visit(core: RingCore, token: DataView): void {
     excludeThisNode(core);
     return;
   }
+  if (isRepairing || rotation.aruCount >= LOSS_ROTATIONS)
+    core.congestion.growth.lost(rotation.lastAru, token.getUint32(OrfToken.seqAt, true));
   if (rotation.aruCount >= LOSS_ROTATIONS && lacking !== core.nodeId && core.behaviour.repairEarly) {
     repair.lackingMs.set(lacking, core.nowMs);
     core.environment.checkLinks?.(lacking);
@@ -225,17 +230,16 @@ function currentStore({ state, messages }: RingCore): PacketStore {
 }
 
 /**
- * Records the backlog, and opens the flow control and congestion windows for this visit.
+ * Records the backlog, and opens the flow control window for this visit.
  * @returns how many packets the visit may send, including retransmissions
  */
-function openWindows(core: RingCore, token: DataView, scale: number): number {
+function openFlowWindow(core: RingCore, token: DataView, scale: number): number {
   const recovering = core.state === "recovery";
   if (recovering) dropRecovered(core);
   const backlog = recovering ? core.recovery.queueLength : core.upper.backlogPackets();
   core.flow.currentBacklog = backlog;
   const allowed = allowedPackets(core, token, backlog, scale);
   core.tokenTimes.received(core.nowMs, backlog);
-  core.congestion.open(core.detector.timeoutMs !== NO_FAILURE_TIMEOUT, core.silenceLimitMs, core.nowMs);
   return allowed;
 }
 

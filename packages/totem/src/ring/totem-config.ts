@@ -129,9 +129,16 @@ export interface TotemConfig {
    * (spec totem 10.9).
    *
    * For `createRing` and for embedded nodes with `peers`, the factor defaults to 3, or to less if packets are longer
-   * than 1500 bytes. The factor defaults to 1 everywhere else, and whenever `windowSizePackets` is set.
+   * than 1500 bytes. The factor defaults to 1 everywhere else, and whenever `windowSizePackets` is set. A factor that
+   * is set stays fixed, unless `maxWindowScale` is set too.
    */
   readonly windowScale?: number;
+  /**
+   * The factor, up to 64, to which the window may grow from `windowScale` while no packet is lost and the token's
+   * rotation stays short (spec totem 10.9). For `createRing` and for embedded nodes it defaults to 48. If `windowScale`,
+   * `windowSizePackets` or `maxMessagesPackets` is set, the window does not grow by default.
+   */
+  readonly maxWindowScale?: number;
   /**
    * A value above 0 enables the heartbeat timeout, which detects a lost token sooner than the token timeout does.
    * Defaults to 0.

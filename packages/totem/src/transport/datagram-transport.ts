@@ -51,7 +51,7 @@ export abstract class DatagramTransport<Sockets extends { close(): Promise<void>
       });
     this.replays = this.filter?.report;
     this.packets = new PacketReceiver(this.peers, this.filter, blocksRemoved, options);
-    this.seal = packetSeal(this.filter?.guard ?? null, options.batchPackets, options.packetBytes);
+    this.seal = packetSeal(this.filter?.guard ?? null);
   }
 
   /** Sends a packet that the replay filter has sealed, such as a challenge. */

@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import { ChangingEnvelope } from "@corosync/crypto/internal";
 import { type Knet, type KnetNetwork, type KnetOptions, openKnet } from "@corosync/knet";
-import type { HostEvents } from "@corosync/knet/internal";
+import type { HostEvents, OpenDatagramSocket } from "@corosync/knet/internal";
 import {
   checkOptions,
   expecting,
@@ -22,6 +22,7 @@ import {
   UNHEARD_ADVICE,
 } from "../ring/path-warnings.ts";
 import { HEADER_BYTES, PacketType, TARGET_NODE_ID_AT, TYPE_AT } from "../wire/header.ts";
+import { loadPacketCalls } from "./packet-path.ts";
 import { PendingDiscard } from "./pending-discard.ts";
 import type { LinkStatus, Member, Transport, TransportInput, TransportReceiver } from "./transport.ts";
 import { refuseMemberPorts, SOCKET_SETTINGS } from "./udp-options.ts";
@@ -52,8 +53,17 @@ export interface KnetSettings
   extends KnetLinks,
     Omit<
       KnetOptions,
-      keyof KnetNetwork | "hostId" | "received" | "reachable" | "oneWay" | "log" | keyof HostEvents
+      | keyof KnetNetwork
+      | "hostId"
+      | "received"
+      | "reachable"
+      | "oneWay"
+      | "log"
+      | "openDatagramSocket"
+      | keyof HostEvents
     > {
+  /** As in `UdpuSettings`: by default, the native sockets are used where they are available. */
+  readonly openDatagramSocket?: OpenDatagramSocket | null;
   /** Called with knet's own log lines. By default, these lines go to the ring's log. */
   readonly log?: (level: LogLevel, text: string) => void;
 }
@@ -142,9 +152,11 @@ export class KnetTransport implements Transport {
     if (envelope === null)
       input.checkUnprotected?.(input.members.find(({ nodeId }) => nodeId === input.nodeId)?.addresses ?? []);
     else input.declareProtected?.();
+    const { openDatagramSocket = (await loadPacketCalls()).openDatagramSocket } = settings;
     const opened = await openKnet({
       log: input.log,
       ...settings,
+      openDatagramSocket,
       envelope,
       hostId: input.nodeId,
       hosts: hostsOf(input.members),
@@ -195,15 +207,12 @@ export class KnetTransport implements Transport {
     return this.#members.find((member) => member.nodeId === this.#nodeId)?.addresses ?? [];
   }
 
-  multicast({ bytes, offsets, lengths, count, repairTarget }: PacketBatch): void {
-    for (let i = 0; i < count; i++) {
-      const offset = offsets[i]!;
-      const length = lengths[i]!;
-      if (repairTarget === null) this.knet.multicast(bytes, offset, length);
-      else
-        for (const id of repairTarget.nodeIds)
-          this.knet.send(id, bytes.subarray(offset, offset + length), repairTarget.fragmentCopies);
-    }
+  multicast(batch: PacketBatch): void {
+    const { repairTarget } = batch;
+    if (repairTarget === null) this.knet.multicastBatch(batch);
+    else
+      for (const packet of batch.packets())
+        for (const id of repairTarget.nodeIds) this.knet.send(id, packet, repairTarget.fragmentCopies);
   }
 
   multicastControl(packet: Uint8Array): void {

@@ -25,6 +25,15 @@ function batchOf(...packets: Uint8Array[]): PacketBatch {
 }
 
 describe("sealing a batch", () => {
+  it.each([true, false])("overwrites the last batch only if it may: %s", (mayReuse) => {
+    const options = { nodeId: 1, envelope: envelope("md5"), fillRandom: () => {}, isPeer: () => true };
+    const seal = packetSeal(new ReplayGuard(options));
+    const { bytes } = seal.sealBatch(batchOf(Uint8Array.of(1)), mayReuse);
+    const before = bytes.slice();
+    seal.sealBatch(batchOf(Uint8Array.of(2)), mayReuse);
+    expect(Buffer.from(bytes).equals(before)).toBe(!mayReuse);
+  });
+
   it("grows its buffer when a new hash makes packets longer", () => {
     const changing = new ChangingEnvelope(envelope("md5"));
     const guard = new ReplayGuard({
@@ -33,12 +42,11 @@ describe("sealing a batch", () => {
       fillRandom: () => {},
       isPeer: () => true,
     });
-    const seal = packetSeal(guard, 2, PACKET_BYTES);
+    const seal = packetSeal(guard);
     const plain = [1, 2].map((byte) => new Uint8Array(PACKET_BYTES).fill(byte));
     const check = (hash: HashName) => {
-      // There are more rounds than buffers, so that every buffer is used.
-      for (let round = 0; round < 5; round++) {
-        const { bytes, offsets, lengths, count } = seal.sealBatch(batchOf(...plain));
+      for (const mayReuse of [true, false]) {
+        const { bytes, offsets, lengths, count } = seal.sealBatch(batchOf(...plain), mayReuse);
         expect(count).toBe(2);
         const peer = envelope(hash);
         for (let i = 0; i < count; i++) {

@@ -71,8 +71,6 @@ export interface UdpOptions {
   /** The port of members that have none of their own. */
   readonly defaultPort: number;
   readonly envelope: PacketEnvelope | null;
-  /** Packets of the largest batch. */
-  readonly batchPackets: number;
   /** Longest packet before it is sealed. */
   readonly packetBytes: number;
   readonly log: (level: LogLevel, text: string) => void;
@@ -167,7 +165,6 @@ export function udpOptions(settings: SocketSettings, input: TransportInput): Udp
     port: self?.port ?? port,
     defaultPort: port,
     envelope,
-    batchPackets: config.maxMessagesPackets,
     packetBytes: config.netMtuBytes - lostBytes,
     log,
     onRefused: input.undecryptable,

@@ -9,6 +9,7 @@ import { DatagramTransport } from "./datagram-transport.ts";
 import { type GroupOptions, GroupSockets, SENDER_PORT_BELOW } from "./group-sockets.ts";
 import { InterfaceWatch } from "./interface-watch.ts";
 import { MulticastFirst } from "./multicast-first.ts";
+import { loadPacketCalls } from "./packet-path.ts";
 import type { Member, OpenTransport, Transport } from "./transport.ts";
 import {
   checkPort,
@@ -36,8 +37,8 @@ export interface UdpSettings extends SocketSettings {
    */
   readonly ttl?: number;
   /**
-   * A function that gives the ring's packets priority over the host's other traffic. Pass `prioritizeSocket` of
-   * `@corosync/native`. By default, the packets have no priority.
+   * A function that gives the ring's packets priority over the host's other traffic. Defaults to that of
+   * `@corosync/native` where it is available. With null, the packets have no priority.
    */
   readonly prioritizeSocket?:
     | ((socket: { address: string; port: number; trafficClass: number }) => void)
@@ -68,8 +69,8 @@ const SETTINGS: OptionSchemas<UdpSettings> = {
  */
 export function udp(settings: UdpSettings): OpenTransport {
   checkOptions(settings, SETTINGS, ["port", "group"]);
-  const { group, ttl = LINK_DEFAULTS.ttl, port, dscp = DEFAULT_DSCP, prioritizeSocket } = settings;
-  const trafficClass = trafficClassOf(dscp, Boolean(prioritizeSocket));
+  const { group, ttl = LINK_DEFAULTS.ttl, port, dscp = DEFAULT_DSCP } = settings;
+  trafficClassOf(dscp, settings.prioritizeSocket !== null);
   checkPort(port, PORT_MIN + SENDER_PORT_BELOW);
   if (!Number.isInteger(ttl) || ttl < 0 || ttl > 255) {
     throw new RangeError(`udp: ttl must be an integer between 0 and 255, but is ${ttl}`);
@@ -87,12 +88,13 @@ export function udp(settings: UdpSettings): OpenTransport {
         `udp: group ${group} and address ${options.bindAddress} belong to different address families`,
       );
     }
+    const { prioritizeSocket = (await loadPacketCalls()).prioritizeSocket } = settings;
     return UdpTransport.open({
       ...options,
       group: groupAddress,
       ttl,
       broadcast,
-      trafficClass,
+      trafficClass: trafficClassOf(dscp, prioritizeSocket !== null),
       prioritizeSocket,
     });
   };
@@ -169,7 +171,8 @@ class UdpTransport extends DatagramTransport<GroupSockets> implements Transport 
   multicast(batch: PacketBatch): void {
     const sockets = this.sockets;
     if (sockets === null) return;
-    const { bytes, offsets, lengths, count } = this.seal.sealBatch(batch);
+    const mayReuse = false;
+    const { bytes, offsets, lengths, count } = this.seal.sealBatch(batch, mayReuse);
     for (let i = 0; i < count; i++)
       sockets.sender.send(bytes, offsets[i]!, lengths[i]!, this.port, sockets.groupAddress);
   }

@@ -16,6 +16,7 @@ import type { PacketBatch } from "../ring/environment.ts";
 import { bindWhenPossible } from "./bind-when-possible.ts";
 import { DatagramTransport } from "./datagram-transport.ts";
 import { InterfaceWatch } from "./interface-watch.ts";
+import { loadPacketCalls } from "./packet-path.ts";
 import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport.ts";
 import {
   checkPort,
@@ -35,14 +36,14 @@ import {
 /** The settings of the udpu transport. */
 export interface UdpuSettings extends SocketSettings {
   /**
-   * A function that opens a socket which sends and receives many datagrams per system call. Pass `openDatagramSocket`
-   * of `@corosync/native`. By default, Node's own sockets are used. Those make one system call per datagram, and their
-   * packets have no priority over other traffic.
+   * A function that opens a socket which sends and receives many datagrams per system call. Defaults to that of
+   * `@corosync/native` where it is available; see `packetPath`. With null, Node's own sockets are used. Those make one
+   * system call per datagram, and their packets have no priority over other traffic.
    */
   readonly openDatagramSocket?: OpenDatagramSocket | null;
   /**
-   * The differentiated services code point (DSCP) with which packets are marked, from 1 to 63. Requires
-   * `openDatagramSocket`. By default, packets are not marked.
+   * The differentiated services code point (DSCP) with which packets are marked, from 1 to 63. Requires native
+   * sockets. By default, packets are not marked.
    */
   readonly dscp?: number;
   /**
@@ -77,11 +78,13 @@ const SETTINGS: OptionSchemas<UdpuSettings> = {
 export function udpu(settings: UdpuSettings): OpenTransport {
   checkOptions(settings, SETTINGS, ["port"]);
   checkPort(settings.port, PORT_MIN);
-  const trafficClass = trafficClassOf(settings.dscp ?? DEFAULT_DSCP, Boolean(settings.openDatagramSocket));
-  return (input) =>
-    UdpuTransport.open({
+  const { dscp = DEFAULT_DSCP } = settings;
+  trafficClassOf(dscp, settings.openDatagramSocket !== null);
+  return async (input) => {
+    const { openDatagramSocket = (await loadPacketCalls()).openDatagramSocket } = settings;
+    return UdpuTransport.open({
       ...udpOptions(settings, input),
-      trafficClass,
+      trafficClass: trafficClassOf(dscp, openDatagramSocket !== null),
       members: input.members,
       blockUnlistedIps: input.config.blockUnlistedIps,
       hearsAll: settings.hearsAll ?? false,
@@ -91,8 +94,9 @@ export function udpu(settings: UdpuSettings): OpenTransport {
         settings.onRefused?.(address, reason);
         input.undecryptable?.(address);
       },
-      openDatagramSocket: settings.openDatagramSocket ?? null,
+      openDatagramSocket,
     });
+  };
 }
 
 interface UdpuOptions extends UdpOptions {
@@ -185,7 +189,8 @@ class UdpuTransport extends DatagramTransport<PeerSocket> implements Transport {
       repairTarget === null
         ? this.#recipients
         : this.#recipients.filter((id) => repairTarget.nodeIds.includes(id));
-    this.sockets?.multicast(recipients, this.seal.sealBatch(batch));
+    const mayReuse = this.#options.openDatagramSocket !== null;
+    this.sockets?.multicast(recipients, this.seal.sealBatch(batch, mayReuse));
   }
 
   multicastControl(packet: Uint8Array): void {
