@@ -6,7 +6,7 @@
 import { execFileSync } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { closeSync, mkdtempSync, open, openSync, readdirSync, rmSync } from "node:fs";
+import { closeSync, mkdtempSync, open, openSync, readdirSync, renameSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { isMainThread, parentPort, Worker } from "node:worker_threads";
 import { openCluster, packetPath } from "@corosync/embedded";
@@ -104,8 +104,9 @@ async function opens() {
 
 /** Opening a named pipe for reading or for writing alone hangs. @param {string} path */
 function makePipe(path) {
-  rmSync(path, { force: true });
-  execFileSync("mkfifo", [path]);
+  // The node would create a file that is missing for a moment.
+  execFileSync("mkfifo", [`${path}.pipe`]);
+  renameSync(`${path}.pipe`, path);
 }
 
 /** The node starts, writes and stops while the program holds all threads of Node's pool. */
