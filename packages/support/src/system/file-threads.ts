@@ -14,7 +14,8 @@ import * as fs from "node:fs";
 import { clearInterval, setInterval } from "node:timers";
 import type { Worker } from "node:worker_threads";
 
-const THREADS_MAX = 8;
+/** In Deno, a descriptor is valid only in the thread that has opened it, so the calls use Deno's own pool. */
+const THREADS_MAX = "deno" in process.versions ? 0 : 8;
 /** An additional thread ends when it has had no call for this long, or at most twice as long. */
 const IDLE_MS = 5_000;
 
