@@ -18,8 +18,9 @@ for (const name of names) {
     platform: "node",
     // Koffi is optional and has a binary for each architecture, so it is loaded at run time.
     external: ["koffi"],
-    // A module of Node is left out when the code that imported it is, and so is a layout that nothing reads.
-    treeshake: { moduleSideEffects: "no-external", manualPureFunctions: ["struct"] },
+    // A module is left out if nothing uses its exports, and so is a layout that nothing reads. Compiling the bundle is
+    // the largest part of a tool's own time, and no module of these programs is imported only for its side effects.
+    treeshake: { moduleSideEffects: false, manualPureFunctions: ["struct"] },
     // A slow machine must not fail the build.
     checks: { bundlerTimings: false },
     onLog: (_level, { message }) => {
@@ -29,6 +30,8 @@ for (const name of names) {
       dir: programs,
       format: "cjs",
       comments: false,
+      // A single other character would make V8 store and scan the whole file with two bytes for each character.
+      charset: "ascii",
       // A real `import()` would start Node's loader of modules.
       dynamicImportInCjs: false,
       entryFileNames: `${name}.cjs`,
