@@ -105,7 +105,7 @@ async function start(
 
 function decodeChange(event: ByteSpan): CmapChange | null {
   if (event.i32(0) !== EVENT_ID.notify) return null;
-  const { key, event: number, newValue, oldValue } = decodeNotification(event.copy());
+  const { key, event: number, newValue, oldValue } = decodeNotification(event.subarray());
   const type = EVENT_NAMES.get(number);
   if (type === undefined) throw new CodecError("cmap notify", "event", `unknown event ${number}`);
   const value = (found: typeof newValue) => (found === null ? null : cmapValue(found, "cmap notify"));
