@@ -8,8 +8,8 @@ import { ROWS, TOOL } from "./operations.ts";
 
 const SERVICE = join(ROOT, "tools/bench/dist/defined-service/orders-service.js");
 const INTERFACES = ["embedded", "daemon"] as const;
-/** V8 compiles the programs meanwhile. */
-const WARM_UP = ["set, 64 callers", "set", "read", "service command", "service query"];
+/** The rows that run first, each for this many times the length of a measurement. V8 optimizes the programs meanwhile. */
+const WARM_UP = { "set, 64 callers": 3, set: 20, read: 10, "service command": 8, "service query": 3 };
 
 type Interface = (typeof INTERFACES)[number];
 
@@ -60,8 +60,8 @@ export async function compareCalls(
     for (const serves of source === "etcd" ? [used] : used.map((through) => [through])) {
       const callers = await start(labs.use(await createLab()), source, serves[0]!);
       clusters.push({ column, serves, callers });
-      for (const name of WARM_UP) {
-        await Promise.all(callers.map((caller) => ask(caller, "rate", name, 2 * seconds)));
+      for (const [name, factor] of Object.entries(WARM_UP)) {
+        await Promise.all(callers.map((caller) => ask(caller, "rate", name, factor * seconds)));
         await ask(callers[0]!, "tearDown", name);
       }
     }
