@@ -113,7 +113,7 @@ export const storeCommand = benchCommand(
   "maps, locks and services on three nodes, compared with etcd through its JSON gateway, and with another checkout",
   { rounds: 1 },
 )
-  .addOption(secondsOption(0.3, 20))
+  .addOption(secondsOption(0.25, 20))
   .option(
     "--rows <pattern>",
     "the rows of the part calls, as a regular expression",
