@@ -68,3 +68,6 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     ignored,
   };
 }
+
+/** A command line that runs the daemon, or tests its configuration. */
+export type RunCommand = Extract<CommandLine, { kind: "run" }>;

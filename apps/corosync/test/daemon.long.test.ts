@@ -48,6 +48,13 @@ describe("the configuration test, -t", () => {
     expect(existsSync(sandbox.pidPath)).toBe(false);
   });
 
+  it("does not load the ring and the services", async () => {
+    const { code, stderr } = await runDaemon(["-t", ...sandbox.args], { NODE_DEBUG: "esm" });
+    expect(code).toBe(0);
+    expect(stderr).toContain("/programs/run-daemon.js");
+    expect(stderr).not.toContain("/programs/daemon.js");
+  });
+
   it("warns of a file that is not named with -c", async () => {
     const { code, stderr } = await runDaemon(["-t", "new.conf", ...sandbox.args]);
     expect([code, stderr]).toEqual([0, expect.stringMatching(/"new.conf" is ignored.* with -c\./)]);
