@@ -226,6 +226,13 @@ describe("tracking through the client", () => {
     ]);
   });
 
+  it("of too many keys is refused with the limit", { tags: "slow" }, async () => {
+    const names = Array.from({ length: 16_385 }, (_, i) => `k.${i}`);
+    await expect(client().cmap.track(names)).rejects.toThrow(
+      "CS_ERR_NO_RESOURCES. The call tracks 16385 keys, but the limit is 16384.",
+    );
+  });
+
   it("of every key, and of ten thousand", { tags: "slow" }, async () => {
     const { cmap, node } = client();
     const names = Array.from({ length: 10_000 }, (_, i) => `k.${i}`);

@@ -24,6 +24,12 @@ async function listed(from: ClientConnection, options?: GroupIterationOptions): 
   return entries;
 }
 
+it("an iteration beyond the limit is refused with that limit", async () => {
+  const from = await connection();
+  for (let count = 0; count < 64; count++) await iterateGroups(from).next();
+  await expect(listed(from)).rejects.toThrow("CS_ERR_NO_RESOURCES. This client is at its limit of 64 open");
+});
+
 describe("the membership of a group", () => {
   it("is complete and ordered when the members do not fit into one response", async () => {
     const node = new CpgNode();

@@ -16,10 +16,8 @@ import {
   type Message,
   REFUSAL,
   REQUEST,
+  REQUESTS_MAX,
 } from "./protocol.ts";
-
-/** The maximum number of locks that the clients of one node may hold or wait for. */
-const REQUESTS_MAX = 16_384;
 
 /** The lock service of one node. */
 export class LockEngine implements ServiceEngine {

@@ -1,6 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { ClientConnection, ServiceConnector } from "@corosync/service";
 import { abortable, ask, CsError, SharedConnection, whenAborted } from "@corosync/service";
+import { withAdvice } from "@corosync/service/internal";
 import {
   checkArgument,
   checkOptions,
@@ -10,12 +11,15 @@ import {
   STRING,
 } from "@corosync/support";
 import { type Clock, SYSTEM_CLOCK } from "./clock.ts";
-import { EVENT, REFUSAL, REQUEST } from "./protocol.ts";
+import { CLAIMS_MAX, EVENT, REFUSAL, REQUEST, REQUESTS_MAX } from "./protocol.ts";
 
 /** The longest delay of a Node timer, about 24 days. A timer with a longer one expires at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 /** The program ends its lease at this share of its length, so that clocks may differ in speed and timers may be late. */
 const USED_SHARE = 0.9;
+const RELEASE_SOME = "locks that are held or waited for. Release locks that are not needed.";
+const NODE_FULL = `This node is at its limit of ${REQUESTS_MAX} ${RELEASE_SOME}`;
+const RING_FULL = `The ring is at its limit of ${CLAIMS_MAX} ${RELEASE_SOME}`;
 
 /**
  * A distributed lock that this program has acquired. The lock's lease is renewed in the background, as long as the
@@ -62,6 +66,7 @@ export interface AcquireOptions {
 /** A request for a lock that has not been released. */
 interface Request {
   readonly name: string;
+  readonly waits: boolean;
   /** Aborts when the wait fails for any reason or, later, when the lock is lost. */
   readonly loss: AbortController;
   readonly grant: (token: bigint) => void;
@@ -108,8 +113,8 @@ export class Locks {
    *
    * - CS_ERR_TIMEOUT if the lock is not granted within `waitMs`. If the ring grants no locks, the message says why.
    * - CS_ERR_INVALID_PARAM if the name is empty or longer than 255 bytes.
-   * - CS_ERR_NO_RESOURCES if this node has too many lock requests.
-   * - CS_ERR_BUSY if the whole ring has too many lock requests.
+   * - CS_ERR_NO_RESOURCES if the clients of this node hold or wait for 16,384 locks.
+   * - CS_ERR_BUSY if the clients of the whole ring hold or wait for 100,000 locks.
    * - CS_ERR_INTERRUPT if the lock is lost as soon as it is granted.
    *
    * @throws CsError as listed above; the signal's reason when it aborts; TypeError for an invalid argument, such as a name
@@ -157,13 +162,20 @@ export class Locks {
     try {
       const connection = await this.#connection.get(loss.signal);
       const number = ++this.#lastNumber >>> 0;
-      const granted = new Promise<bigint>((grant) => this.#requests.set(number, { name, loss, grant }));
+      const granted = new Promise<bigint>((grant) =>
+        this.#requests.set(number, { name, waits, loss, grant }),
+      );
       const cancel = async () => {
         if (this.#requests.delete(number)) await send(connection, REQUEST.release.encode({ number }));
       };
       // The program's own listeners run first.
       whenAborted(loss.signal, () => queueMicrotask(cancel));
-      await ask(connection, REQUEST.acquire.encode({ number, waits, name }), `lock ${name}`, loss.signal);
+      await ask(
+        connection,
+        REQUEST.acquire.encode({ number, waits, name }),
+        `lock ${name}`,
+        loss.signal,
+      ).catch(withAdvice(`lock ${name}`, { CS_ERR_NO_RESOURCES: NODE_FULL }));
       const token = await abortable(granted, loss.signal);
       loss.signal.throwIfAborted();
       const isHeld = () => this.#requests.has(number) && !loss.signal.aborted && this.#hasLease;
@@ -244,7 +256,10 @@ export class Locks {
 
   #lost({ number, token }: { number: number; token: bigint }): void {
     const code = token === 0n ? "CS_ERR_BUSY" : "CS_ERR_INTERRUPT";
-    this.#requests.get(number)?.loss.abort(new CsError(code, "lock", this.#advice));
+    const request = this.#requests.get(number);
+    // A request that waits is refused only when the ring is full.
+    const advice = token === 0n && request?.waits ? { advice: RING_FULL } : this.#advice;
+    request?.loss.abort(new CsError(code, "lock", advice));
   }
 
   #expire(): void {

@@ -6,6 +6,8 @@ import type { Voters } from "@corosync/service/internal";
 
 /** The limit on claims in a ring, far above normal use. A claim beyond it is lost at once. */
 export const CLAIMS_MAX = 100_000;
+/** The maximum number of locks that the clients of one node may hold or wait for. */
+export const REQUESTS_MAX = 16_384;
 const NAME_BYTES_MAX = 255;
 
 /**

@@ -1,8 +1,9 @@
 import { waitFor } from "@corosync/lab-process";
 import { leader, service } from "@corosync/lock";
 import type { ServiceConnector } from "@corosync/service";
-import { TestConnector } from "@corosync/service/testing";
+import { TestClient, TestConnector } from "@corosync/service/testing";
 import { beforeEach, describe, expect, it } from "vitest";
+import { REQUEST } from "../src/protocol.ts";
 import { LockCluster } from "./lock-cluster.ts";
 
 let cluster: LockCluster;
@@ -29,6 +30,17 @@ describe("Locks", () => {
     await lock.release();
     expect(await locks.status("a")).toEqual({ holder: null, waiting: 0 });
     expect(lock.signal.aborted).toBe(false);
+  });
+
+  it("names the node's limit when it refuses a request", { tags: "slow" }, async () => {
+    const filler = new TestClient(cluster.node(1).engine);
+    for (let number = 0; number < 16_384; number++) {
+      filler.request(REQUEST.acquire.encode({ number, waits: true, name: `${number}` }));
+      if (number % 64 === 0) settle();
+    }
+    await expect((await connect()).acquire("a")).rejects.toThrow(
+      "lock a: CS_ERR_NO_RESOURCES. This node is at its limit of 16384 locks",
+    );
   });
 
   it("refuses a list of names, a duration in place of the options, and an unknown option", async () => {

@@ -6,7 +6,7 @@ export { createDefinedClient } from "./client/defined-client.ts";
 export { EVENT_BYTES, EventStream } from "./client/event-stream.ts";
 export { type EventOf, type EventType, Listeners } from "./client/listeners.ts";
 export { pause } from "./client/pause.ts";
-export { encodeBareRequest, requireOk } from "./client/requests.ts";
+export { type ErrorAdvice, encodeBareRequest, requireOk, withAdvice } from "./client/requests.ts";
 export { createEngineOf } from "./create-engine.ts";
 export { DefinedEngine } from "./defined/defined-engine.ts";
 export { outlineOf } from "./defined/definition.ts";

@@ -3,7 +3,7 @@ import { MAX_VALUE_BYTES } from "@corosync/icmap/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { csErrorCode } from "@corosync/ipc/internal";
 import { abortable, ask, CsError, encodeRequest, type ServiceConnector } from "@corosync/service";
-import { responseError } from "@corosync/service/internal";
+import { type ErrorAdvice, responseError, withAdvice } from "@corosync/service/internal";
 import { signalOf } from "@corosync/support";
 import { MAP_BOUNDS } from "../protocol/map-bounds.ts";
 import { KEY_MAX_BYTES } from "../protocol/mar-name.ts";
@@ -20,7 +20,7 @@ const USUAL_VALUE_BYTES = 216;
 /** The answer to a get when the value is longer than the client had room for. */
 const INVALID_PARAM = csErrorCode("CS_ERR_INVALID_PARAM");
 /** The rules behind the errors that the daemon reports only by their codes. */
-const SET_ADVICE: Readonly<Record<string, string>> = {
+const SET_ADVICE: ErrorAdvice = {
   CS_ERR_NAME_TOO_LONG: `A key must have 3 to ${KEY_MAX_BYTES} characters from a-z A-Z 0-9 . _ / : -`,
   CS_ERR_NO_RESOURCES: `The map is at its limit of ${MAP_BOUNDS.keys} keys or ${MAP_BOUNDS.bytes} bytes. Delete keys that are not needed.`,
 };
@@ -104,10 +104,9 @@ export class CmapClient {
     signal?: AbortSignal,
   ): Promise<void> {
     const request = encodeSetRequest(keyText(key, "cmap set"), inputValue(type, value));
-    await ask(await this.#access.connection(signal), request, "cmap set", signal).catch((cause: unknown) => {
-      if (!(cause instanceof CsError) || SET_ADVICE[cause.code] === undefined) throw cause;
-      throw new CsError(cause.code, "cmap set", { advice: SET_ADVICE[cause.code]! });
-    });
+    await ask(await this.#access.connection(signal), request, "cmap set", signal).catch(
+      withAdvice("cmap set", SET_ADVICE),
+    );
   }
 
   /**

@@ -2,15 +2,17 @@ import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { ClientConnection } from "@corosync/ipc";
 import {
   abortable,
+  ask,
   encodeRequest,
   type ServiceConnector,
   type Subscription,
   type SubscriptionEvent,
   subscribe,
 } from "@corosync/service";
-import { requireOk } from "@corosync/service/internal";
+import { withAdvice } from "@corosync/service/internal";
 import { BOOLEAN, checkOptions, expecting, type OptionSchemas, SIGNAL } from "@corosync/support";
 import { decodeNotification } from "../protocol/events.ts";
+import { MAX_TRACKERS } from "../protocol/map-bounds.ts";
 import { EVENT_ID, REQUEST_ID, TRACK } from "../protocol/message-ids.ts";
 import { trackAddRequest } from "../protocol/requests.ts";
 import { type CmapValue, cmapValue } from "./cmap-value.ts";
@@ -99,8 +101,10 @@ async function start(
   signal: AbortSignal,
 ): Promise<void> {
   await selectMap(connection, map, signal);
-  const responses = Promise.all(requests.map((request) => connection.request(request)));
-  for (const response of await abortable(responses, signal)) requireOk(response, "cmap track_add");
+  const operation = "cmap track_add";
+  const advice = `The call tracks ${requests.length} keys, but the limit is ${MAX_TRACKERS}. Track a prefix of the keys instead.`;
+  const added = Promise.all(requests.map((request) => ask(connection, request, operation)));
+  await abortable(added, signal).catch(withAdvice(operation, { CS_ERR_NO_RESOURCES: advice }));
 }
 
 function decodeChange(event: ByteSpan): CmapChange | null {

@@ -3,12 +3,12 @@ import type { ServerConnection } from "@corosync/ipc";
 import type { CsErrorName } from "@corosync/service";
 import { writeResponseHeader } from "@corosync/service/internal";
 import { notificationLength, writeNotification } from "../protocol/events.ts";
+import { MAX_TRACKERS } from "../protocol/map-bounds.ts";
 import { EVENT_ID, TRACK } from "../protocol/message-ids.ts";
 import type { ClientMap } from "./client-map.ts";
 
 /** The maximum number of open iterations of one client. C has no limit. */
 const MAX_ITERATIONS = 1024;
-const MAX_TRACKERS = 16_384;
 
 /** The position of an iteration. */
 export interface Iteration {

@@ -7,3 +7,6 @@ export interface MapBounds {
 
 /** The default limits. C has none. */
 export const MAP_BOUNDS: MapBounds = { keys: 262_144, bytes: 64 * 1024 * 1024 };
+
+/** The maximum number of trackers on one connection. C has no limit. */
+export const MAX_TRACKERS = 16_384;

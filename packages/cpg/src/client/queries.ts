@@ -1,11 +1,12 @@
 import type { ClientConnection } from "@corosync/ipc";
 import { abortable, ask, CsError, decodeResponse, encodeRequest } from "@corosync/service";
-import { encodeBareRequest, requireOk } from "@corosync/service/internal";
+import { encodeBareRequest, requireOk, withAdvice } from "@corosync/service/internal";
 import { abortableOpening, checkArgument, exactUtf8, overLimit, STRING_OR_BYTES } from "@corosync/support";
 import { CPG_NAME_MAX_BYTES } from "../protocol/cpg-name.ts";
 import { ITERATION_TYPE, REQUEST_ID } from "../protocol/message-ids.ts";
 import {
   iterationRequest,
+  MAX_ITERATIONS,
   membershipGetRequest,
   namedIterationInitializeRequest,
 } from "../protocol/requests.ts";
@@ -98,7 +99,11 @@ export async function* iterateGroups(
     name,
     type,
   });
-  const opened = ask(connection, opening, "cpg iteration_initialize");
+  const opened = ask(connection, opening, "cpg iteration_initialize").catch(
+    withAdvice("cpg iteration_initialize", {
+      CS_ERR_NO_RESOURCES: `This client is at its limit of ${MAX_ITERATIONS} open iterations over groups. Finish an iteration before you begin another.`,
+    }),
+  );
   const close = ({ handle }: { handle: bigint }) =>
     connection.request(encodeRequest(REQUEST_ID.iterationFinalize, iterationRequest, { handle }));
   const iteration = await abortableOpening(

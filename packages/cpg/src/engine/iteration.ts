@@ -1,12 +1,11 @@
+import { MAX_ITERATIONS } from "../protocol/requests.ts";
+
 /** One line of an iteration; node id and pid are 0 when only names are listed. */
 export interface IterationEntry {
   readonly name: Uint8Array;
   readonly nodeId: number;
   readonly pid: number;
 }
-
-/** The maximum number of open iterations per connection. */
-const MAX_ITERATIONS = 64;
 
 interface OpenIteration {
   /** The random upper half of the handle. */

@@ -53,3 +53,6 @@ export function encodePartialMcastRequest(
   request.set(data, partialMcastRequest.size);
   return request;
 }
+
+/** The maximum number of open iterations per connection. C has no limit. */
+export const MAX_ITERATIONS = 64;

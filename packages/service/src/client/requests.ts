@@ -1,7 +1,7 @@
 import type { Struct } from "@corosync/codec";
 import type { ClientConnection } from "@corosync/ipc";
 import { CsError } from "@corosync/ipc";
-import { CS_OK } from "@corosync/ipc/internal";
+import { CS_OK, type CsErrorName } from "@corosync/ipc/internal";
 import { abortable } from "@corosync/support";
 import { requestHeader, responseError, writeRequestHeader } from "../message-header.ts";
 
@@ -18,6 +18,21 @@ export function encodeRequest<T>(id: number, layout: Struct<T>, value: T): Uint8
   const bytes = layout.encode(value);
   writeRequestHeader(bytes, id);
   return bytes;
+}
+
+/** Advice for the message of an error that the daemon reports only by its code, such as the limit that was reached. */
+export type ErrorAdvice = Readonly<Partial<Record<CsErrorName, string>>>;
+
+/**
+ * Returns a handler for `catch` that throws the error again, with the advice for its code.
+ * @param operation the name of the operation in error messages, such as `"cmap set"`
+ */
+export function withAdvice(operation: string, adviceByCode: ErrorAdvice): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof CsError)) throw error;
+    const advice = adviceByCode[error.code];
+    throw advice === undefined ? error : new CsError(error.code, operation, { advice });
+  };
 }
 
 /**
