@@ -1,5 +1,8 @@
 import { Command, CommanderError, InvalidArgumentError } from "@commander-js/extra-typings";
-import { failureJson } from "./tool-failure.ts";
+import { errorLine, failureJson } from "./tool-failure.ts";
+
+/** The only line break that the parser itself puts into a message. */
+const BEFORE_SUGGESTION = /\n(?=\(Did you mean [-\w, ]+\?\)$)/;
 
 interface Output {
   stdout(text: string): void;
@@ -17,7 +20,8 @@ export function toolCommand(name: string, output: Output): Command {
     .configureOutput({
       writeOut: (text) => output.stdout(text),
       writeErr: (text) => output.stderr(text),
-      outputError: (text, write) => write(`${name}: ${text}`),
+      outputError: (text, write) =>
+        write(`${name}: ${text.trimEnd().split(BEFORE_SUGGESTION).map(errorLine).join("")}`),
     });
 }
 

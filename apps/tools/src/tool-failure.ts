@@ -9,6 +9,11 @@ export function jsonLine(value: unknown): string {
   return `${escapeControls(JSON.stringify(value))}\n`;
 }
 
+/** Returns a message as one line for stderr, even if a file name, a key or an operand in it has a line break. */
+export function errorLine(message: string): string {
+  return `${escapeControls(message)}\n`;
+}
+
 /** Returns the line that all tools print on stdout with `--json` for a failure. */
 export function failureJson(error: CsErrorName, reason: string | null): string {
   return jsonLine({ ok: false, error, ...(reason !== null && { reason }) });

@@ -16,6 +16,24 @@ function failure(program: string, ...args: string[]): [number | null, string] {
   return [status, JSON.parse(stdout).error];
 }
 
+const FORGED = "a\nforged\tline";
+
+it.each([
+  ["blackbox", `--${FORGED}`],
+  ["cfgtool", "-k", FORGED],
+  ["cluster", "init", `--${FORGED}`],
+  ["cmapctl", "-m", FORGED],
+  ["cpgtool", `--${FORGED}`],
+  ["doctor", "--since", FORGED],
+  ["keygen", "-s", FORGED],
+  ["quorumtool", "-n", FORGED],
+  ["sam", `--${FORGED}`],
+])("an argument cannot forge a line in an error of corosync-%s", (tool, ...args) => {
+  const command = [join(BIN, `corosync-${tool}.cjs`), ...args];
+  const { stderr } = spawnSync(process.execPath, command, { encoding: "utf8", timeout: 20_000 });
+  expect(stderr).toContain("a\\nforged\\tline");
+});
+
 describe("the schema of what the tools print with --json", () => {
   it("accepts every example in the documentation", () => {
     const document = readFileSync(

@@ -7,7 +7,7 @@ import { getopt, type OptionSyntax, strerrorWithNumber } from "@corosync/support
 import { DEFAULT_PATHS, MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
 import { processName, readBoundedSync } from "@corosync/support/system";
 import { isCProgram } from "../c-program.ts";
-import { ToolFailure } from "../tool-failure.ts";
+import { errorLine, ToolFailure } from "../tool-failure.ts";
 
 const PROGRAM = "corosync-blackbox";
 /** Largest file that is read, in bytes; a dump has 8 MiB. */
@@ -54,7 +54,7 @@ export async function runBlackbox(args: readonly string[], io: BlackboxIo): Prom
   const json = options.some(({ option }) => option === "json");
   for (const { option, argument, error } of options) {
     if (error !== null) {
-      io.stderr(`${error}\n${USAGE}`);
+      io.stderr(errorLine(error) + USAGE);
       if (json) io.stdout(new ToolFailure(error, "CS_ERR_INVALID_PARAM").json);
       return 1;
     }
@@ -83,7 +83,9 @@ async function requestFlightData(pidFile: string, link: string, io: BlackboxIo):
     else io.signal(pid, "SIGUSR2");
   } catch (error) {
     io.stderr(
-      `Cannot request flight data from the daemon whose pid file is ${pidFile}: ${strerrorWithNumber(error)}\n`,
+      errorLine(
+        `Cannot request flight data from the daemon whose pid file is ${pidFile}: ${strerrorWithNumber(error)}`,
+      ),
     );
     return;
   }
@@ -93,7 +95,7 @@ async function requestFlightData(pidFile: string, link: string, io: BlackboxIo):
     if (now !== before && now !== "") return;
     await delay(POLL_INTERVAL_MS);
   }
-  io.stderr(`Timed out waiting for the daemon whose pid file is ${pidFile} to write ${link}\n`);
+  io.stderr(errorLine(`Timed out waiting for the daemon whose pid file is ${pidFile} to write ${link}`));
 }
 
 /** @throws when the pid file is unreadable or names no running daemon */
@@ -119,7 +121,7 @@ function print(path: string, json: boolean, io: BlackboxIo): boolean {
     return true;
   } catch (error) {
     const reason = error instanceof FlightDataError ? error.message : strerrorWithNumber(error);
-    io.stderr(`Can't read flight data from ${path}: ${reason}\n`);
+    io.stderr(errorLine(`Can't read flight data from ${path}: ${reason}`));
     if (json) io.stdout(new ToolFailure(reason, "CS_ERR_FAILED_OPERATION", 1, reason).json);
     return false;
   }

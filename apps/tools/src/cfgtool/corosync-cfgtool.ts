@@ -1,7 +1,7 @@
 import { type Cluster, CsError } from "@corosync/client";
 import { type FoundOption, getopt, type OptionSyntax } from "@corosync/support";
 import { attempt, cannotConnect } from "../daemon-call.ts";
-import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
+import { errorLine, SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
 import { awaitRing } from "./ring-timeout.ts";
 import { readNodes, statusJson, statusLines } from "./status.ts";
 
@@ -83,7 +83,8 @@ export async function runCfgtool(args: readonly string[], io: CfgtoolIo): Promis
     return await perform(readOptions(options, json), io);
   } catch (error) {
     if (!(error instanceof ToolFailure)) throw error;
-    io.stderr(`${error.message}\n`);
+    io.stderr(errorLine(error.message));
+    if (error.reason !== null) io.stderr(errorLine(error.reason));
     if (json) io.stdout(error.json);
     return error.exitCode;
   }
@@ -181,7 +182,7 @@ async function reload(cluster: Cluster, { json }: CfgtoolOptions, io: CfgtoolIo)
     if (!(error instanceof ToolFailure) || error.code !== "CS_ERR_INVALID_PARAM") throw error;
     const reason = await textOf(cluster, RELOAD_ERROR_KEY);
     if (reason === null) throw error;
-    throw new ToolFailure(`${error.message}\n${reason}`, error.code, error.exitCode, reason);
+    throw new ToolFailure(error.message, error.code, error.exitCode, reason);
   }
   const text = await textOf(cluster, RELOAD_ERROR_KEY);
   const restartKeys = (await textOf(cluster, RESTART_KEYS_KEY))?.split(" ") ?? [];
@@ -189,10 +190,12 @@ async function reload(cluster: Cluster, { json }: CfgtoolOptions, io: CfgtoolIo)
   if (json) printJson({ ok: text === null, unapplied: text, restartKeys, ...(warning && { warning }) }, io);
   else {
     io.stdout("Done\n");
-    if (warning !== null) io.stderr(`Warning: ${warning}\n`);
+    if (warning !== null) io.stderr(errorLine(`Warning: ${warning}`));
     if (restartKeys.length > 0)
       io.stderr(
-        `Warning: changes to these keys take effect only when the daemon is restarted: ${restartKeys.join(", ")}\n`,
+        errorLine(
+          `Warning: changes to these keys take effect only when the daemon is restarted: ${restartKeys.join(", ")}`,
+        ),
       );
     if (text !== null) {
       io.stdout(`Not applied: ${text}\n`);

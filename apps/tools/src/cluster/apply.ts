@@ -1,5 +1,5 @@
 import { ROLLOUT_FILE_BYTES_MAX } from "@corosync/cfg/internal";
-import { strerror, UTF16_HINT } from "@corosync/support";
+import { escapeControls, strerror, UTF16_HINT } from "@corosync/support";
 import { readBounded } from "@corosync/support/system";
 import { type ChangeContext, type ChangeFlags, runChange } from "./change-command.ts";
 import { ChangeError } from "./change-error.ts";
@@ -15,7 +15,7 @@ export async function apply(path: string, flags: ChangeFlags, context: ChangeCon
 
 async function readText(path: string): Promise<string> {
   const bytes = await readBounded(path, ROLLOUT_FILE_BYTES_MAX).catch((cause: unknown) => {
-    throw new ChangeError("invalid", `Cannot read ${path}: ${strerror(cause)}.`, { cause });
+    throw new ChangeError("invalid", `Cannot read ${escapeControls(path)}: ${strerror(cause)}.`, { cause });
   });
   if (bytes.includes(0)) throw new ChangeError("invalid", `${path} contains a NUL byte. ${UTF16_HINT}.`);
   const text = bytes.toString();

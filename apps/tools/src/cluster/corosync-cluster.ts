@@ -1,5 +1,6 @@
 import { CommanderError } from "@commander-js/extra-typings";
 import { CsError } from "@corosync/client";
+import { escapeControls } from "@corosync/support";
 import { toolCommand, usageExitCode } from "../tool-command.ts";
 import { failureJson, ToolFailure } from "../tool-failure.ts";
 import type { ToolStreams } from "../tool-streams.ts";
@@ -52,6 +53,7 @@ export async function runCluster(args: readonly string[], streams: ToolStreams):
 function asFailure(error: unknown): ToolFailure {
   if (error instanceof ToolFailure) return error;
   if (error instanceof CsError) return new ToolFailure(error.message, error.code);
-  if (error instanceof Error && "syscall" in error) return new ToolFailure(error.message, "CS_ERR_LIBRARY");
+  if (error instanceof Error && "syscall" in error)
+    return new ToolFailure(escapeControls(error.message), "CS_ERR_LIBRARY");
   throw error;
 }

@@ -1,4 +1,5 @@
 import type { Command } from "@commander-js/extra-typings";
+import { escapeControls } from "@corosync/support";
 import { ToolFailure } from "../tool-failure.ts";
 import type { ToolStreams } from "../tool-streams.ts";
 
@@ -10,5 +11,5 @@ export type Subcommand = (command: JsonCommand, streams: ToolStreams) => void;
 
 /** Returns the failure for an invalid command line, whose exit code is 2. */
 export function usageFailure(message: string): ToolFailure {
-  return new ToolFailure(message, "CS_ERR_INVALID_PARAM", 2);
+  return new ToolFailure(escapeControls(message), "CS_ERR_INVALID_PARAM", 2);
 }

@@ -4,7 +4,7 @@ import { getopt, strerror, UTF16_HINT } from "@corosync/support";
 import { MAX_CONFIG_FILE_BYTES } from "@corosync/support/defaults";
 import { InputTooLargeError } from "@corosync/support/system";
 import { attempt, cannotConnect } from "../daemon-call.ts";
-import { jsonLine, SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
+import { errorLine, jsonLine, SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
 import { type Action, type CmapctlCommand, readCommand, SYNTAX, USAGE } from "./options.ts";
 import { settingsIn } from "./settings-file.ts";
 import { readNumber, typeNamed, ValueError } from "./value-input.ts";
@@ -41,7 +41,7 @@ export async function runCmapctl(args: readonly string[], io: CmapctlIo): Promis
     return 0;
   } catch (error) {
     if (!(error instanceof ToolFailure)) throw error;
-    if (error.message !== "") io.stderr(`${error.message}\n`);
+    if (error.message !== "") io.stderr(errorLine(error.message));
     if (line.options.some(({ option }) => option === "json")) io.stdout(Buffer.from(error.json));
     return error.exitCode;
   }
@@ -167,7 +167,7 @@ class Cmapctl {
       await this.#delete(key);
     } catch (error) {
       if (!(error instanceof ToolFailure)) throw error;
-      this.io.stderr(`${error.message}\n`);
+      this.io.stderr(errorLine(error.message));
       if (this.command.json) this.io.stdout(Buffer.from(jsonLine({ key, error: error.code })));
       this.#deleteError ??= error.code;
     }
@@ -185,12 +185,12 @@ class Cmapctl {
       const failure = invalid(`Cannot read ${path}: ${strerror(error)}`);
       if (this.command.json || error instanceof InputTooLargeError) throw failure;
       // The C program exits with 0 despite the error.
-      this.io.stderr(`${failure.message}\n`);
+      this.io.stderr(errorLine(failure.message));
       return;
     }
     if (content.includes(0)) throw invalid(`${path} contains a NUL byte. ${UTF16_HINT}.`);
     for (const { key, type, value, warning } of settingsIn(content)) {
-      if (warning !== null) this.io.stderr(`${path}: ${warning}.\n`);
+      if (warning !== null) this.io.stderr(errorLine(`${path}: ${warning}.`));
       if (key.startsWith("^^")) await this.#deletePrefix(key.slice(2));
       else if (key.startsWith("^")) await this.#tryDelete(key.slice(1));
       else if (type === undefined || value === undefined)
@@ -218,7 +218,7 @@ class Cmapctl {
   #trackingEnded({ code }: CsError): void {
     const failure = new ToolFailure(`Tracking of the keys has ended: ${code}`, code);
     if (this.command.json) throw failure;
-    this.io.stderr(`${failure.message}\n`);
+    this.io.stderr(errorLine(failure.message));
   }
 
   #changed({ type, key, value, previous }: Change): void {

@@ -2,7 +2,7 @@ import { isUtf8 } from "node:buffer";
 import { type Cluster, CsError, type GroupEntry } from "@corosync/client";
 import { type FoundOption, getopt } from "@corosync/support";
 import { attempt, cannotConnect } from "../daemon-call.ts";
-import { jsonLine, ToolFailure } from "../tool-failure.ts";
+import { errorLine, jsonLine, ToolFailure } from "../tool-failure.ts";
 
 const PROGRAM = "corosync-cpgtool";
 const SYNTAX = {
@@ -60,7 +60,7 @@ export async function runCpgtool(args: readonly string[], io: CpgtoolIo): Promis
     return 0;
   } catch (error) {
     if (!(error instanceof ToolFailure)) throw error;
-    io.stderr(`${error.message}\n`);
+    io.stderr(errorLine(error.message));
     if (json) io.stdout(Buffer.from(error.json));
     return error.exitCode;
   } finally {

@@ -3,7 +3,7 @@ import { generateAuthkey } from "@corosync/crypto";
 import { DEFAULT_AUTHKEY_BYTES, MAX_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { type FoundOption, getopt, type OptionSyntax, strerror } from "@corosync/support";
 import { DEFAULT_PATHS } from "@corosync/support/defaults";
-import { failureJson, ToolFailure } from "../tool-failure.ts";
+import { errorLine, failureJson, ToolFailure } from "../tool-failure.ts";
 import { printable } from "../tool-streams.ts";
 
 const PROGRAM = "corosync-keygen";
@@ -68,7 +68,7 @@ export function runKeygen(args: readonly string[], io: KeygenIo): number {
     return 0;
   } catch (error) {
     if (!(error instanceof ToolFailure)) throw error;
-    if (error.message !== "") io.stderr(`${PROGRAM}: ${error.message}\n`);
+    if (error.message !== "") io.stderr(errorLine(`${PROGRAM}: ${error.message}`));
     if (json) io.stdout(failureJson(error.code, error.reason ?? error.message));
     return error.exitCode;
   }
@@ -81,7 +81,7 @@ function readOptions(found: readonly FoundOption[], io: KeygenIo): KeygenOptions
   let sizeBytes = DEFAULT_AUTHKEY_BYTES;
   for (const { option, argument, error } of found) {
     if (error !== null) {
-      io.stderr(`${error}\n`);
+      io.stderr(errorLine(error));
       throw new ToolFailure("", "CS_ERR_INVALID_PARAM", 1, error);
     }
     if (option === "h") return null;

@@ -8,7 +8,7 @@ import {
 import { presentQuorum } from "@corosync/client/internal";
 import type { RecordedNodelist } from "@corosync/virtual-synchrony";
 import { attempt } from "../daemon-call.ts";
-import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
+import { errorLine, SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
 import { extraInformationFailure } from "./extra-information.ts";
 import { historyJson, historyText } from "./history.ts";
 import { type NodeNaming, nodeNames } from "./node-names.ts";
@@ -60,7 +60,7 @@ export interface QuorumtoolIo {
 export async function runQuorumtool(args: readonly string[], io: QuorumtoolIo): Promise<number> {
   const options = readQuorumtoolOptions(args, io.version);
   if ("failure" in options) {
-    if (options.failure !== null) io.stderr(`${options.failure.message}\n`);
+    if (options.failure !== null) io.stderr(errorLine(options.failure.message));
     io.stdout(options.stdout);
     return options.failure?.exitCode ?? 0;
   }
@@ -68,7 +68,7 @@ export async function runQuorumtool(args: readonly string[], io: QuorumtoolIo): 
     return await perform(options, io);
   } catch (error) {
     if (!(error instanceof ToolFailure)) throw error;
-    io.stderr(`${error.message}\n`);
+    io.stderr(errorLine(error.message));
     if (options.json) io.stdout(error.json);
     return error.exitCode;
   }
@@ -280,7 +280,7 @@ class Tool {
       ),
       nodeNames(this.cluster.names, view, this.options),
     ]);
-    for (const { warning } of names) if (warning !== null) this.io.stderr(`${warning}\n`);
+    for (const { warning } of names) if (warning !== null) this.io.stderr(errorLine(warning));
     const extras = await Promise.all(votes.map((one) => this.#extraInformation(one)));
     const nodes = view.map(
       (nodeId, at): ReportedNode => ({
@@ -303,7 +303,7 @@ class Tool {
       return await this.cluster.votequorum.information(nodeId);
     } catch (error) {
       if (!(error instanceof CsError)) throw error;
-      this.io.stderr(`Cannot read the votes of node ${nodeId}\n`);
+      this.io.stderr(errorLine(`Cannot read the votes of node ${nodeId}`));
       return null;
     }
   }

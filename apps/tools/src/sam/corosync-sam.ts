@@ -4,6 +4,7 @@ import { type SuperviseOptions, type SupervisionEvent, type Supervisor, supervis
 import { eventText, type SamCluster, signalName } from "@corosync/sam/internal";
 import { strerror } from "@corosync/support";
 import { integer, repeated, toolCommand, usageExitCode } from "../tool-command.ts";
+import { errorLine } from "../tool-failure.ts";
 import { printable } from "../tool-streams.ts";
 import { CheckError, type ProgramHealth, readChecks } from "./checks.ts";
 
@@ -54,7 +55,7 @@ export async function runSam(args: readonly string[], io: SamToolIo): Promise<nu
     invocation = readInvocation(args, io);
   } catch (error) {
     if (!(error instanceof CheckError)) return usageExitCode(error, EXIT_OWN_FAILURE, null);
-    io.stderr(`${PROGRAM}: ${error.message}\n`);
+    io.stderr(errorLine(`${PROGRAM}: ${error.message}`));
     return EXIT_OWN_FAILURE;
   }
   const { command, options, quiet, json } = invocation;
@@ -66,17 +67,17 @@ export async function runSam(args: readonly string[], io: SamToolIo): Promise<nu
       forwardSignals: io.forwardSignals,
       ...(io.cluster && { cluster: io.cluster }),
       onEvent: (event) => {
-        if (!quiet) io.stderr(`${text(event)}\n`);
+        if (!quiet) io.stderr(errorLine(text(event)));
       },
     });
     io.supervising?.(supervisor);
     const { exitCode, spawnError } = await supervisor.outcome;
     if (spawnError === null) return exitCode;
-    if (quiet) io.stderr(`${PROGRAM}: ${command}: ${strerror(spawnError)}\n`);
+    if (quiet) io.stderr(errorLine(`${PROGRAM}: ${command}: ${strerror(spawnError)}`));
     return "code" in spawnError && spawnError.code === "ENOENT" ? EXIT_NOT_FOUND : EXIT_NOT_EXECUTABLE;
   } catch (error) {
     if (!(error instanceof CsError)) throw error;
-    io.stderr(`${PROGRAM}: cannot connect to the daemon: ${error.message}\n`);
+    io.stderr(errorLine(`${PROGRAM}: cannot connect to the daemon: ${error.message}`));
     return EXIT_OWN_FAILURE;
   }
 }
