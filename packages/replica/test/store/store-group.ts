@@ -21,9 +21,6 @@ interface Joined {
   readonly receiver: Record<"message" | "membership" | "configuration", (...event: unknown[]) => void>;
 }
 
-// A group closes every port that has sent a message, which would include the port of a file thread.
-setUsesThreadPool(true);
-
 /** Whole stores with their clients and files, in this thread and on the test's clock. Their group delivers at once. */
 export class StoreGroup {
   readonly clock = new TestClock();
@@ -38,6 +35,9 @@ export class StoreGroup {
   readonly #posts = vi.spyOn(MessagePort.prototype, "postMessage").mock;
 
   constructor() {
+    // A group closes every port that has sent a message, which would include the port of a file thread.
+    setUsesThreadPool(true);
+    onTestFinished(() => setUsesThreadPool(false));
     vi.spyOn(process, "emitWarning").mockImplementation((text) => void this.warnings.push(`${text}`));
     onTestFinished(async () => {
       for (const port of new Set(this.#posts.contexts as MessagePort[])) port.close();

@@ -8,6 +8,10 @@
  *
  * A thread costs about 9 MB, and takes 30 ms to start. One thread is kept. Others are started while calls overlap, so
  * that a slow file does not delay the rest, and end when they are idle.
+ *
+ * Any thread may read or write a file, but only the thread that has opened the file closes it. Node remembers the
+ * descriptors that a worker has opened and not closed itself, and closes those numbers when the worker ends, even if they
+ * belong to other files by then. The option `trackUnmanagedFds` cannot turn that off below another worker.
  */
 import * as fs from "node:fs";
 // These imports keep working in tests that replace the global timers.
@@ -16,7 +20,7 @@ import type { Worker } from "node:worker_threads";
 
 /** In Deno, a descriptor is valid only in the thread that has opened it, so the calls use Deno's own pool. */
 const THREADS_MAX = "deno" in process.versions ? 0 : 8;
-/** An additional thread ends when it has had no call for this long, or at most twice as long. */
+/** An additional thread ends when it has no open file, and has had no call for this long, or at most twice as long. */
 const IDLE_MS = 5_000;
 
 /** The functions of `node:fs` that have both a callback form and a synchronous form, and whose results can be cloned. */
@@ -57,6 +61,10 @@ parentPort.postMessage([]);`;
 interface Thread {
   readonly worker: Worker;
   call: Call | null;
+  /** The descriptors that the thread has opened, and has not been asked to close. */
+  readonly opened: Set<number>;
+  /** The descriptors that the thread must close after its present call. */
+  readonly closing: number[];
   /** Whether the thread has had a call since the last search for idle threads. */
   wasUsed: boolean;
 }
@@ -100,9 +108,26 @@ export function hasFileThreadCalls(): boolean {
  */
 export function fileCall<Result = void>(name: CallName, ...args: unknown[]): Promise<Result> {
   return new Promise((resolve, reject) => {
-    waiting.push({ name, args, resolve, reject });
-    dispatch();
+    const call = { name, args, resolve, reject };
+    const opener =
+      name === "close" && threads.values().find(({ opened }) => opened.delete(args[0] as number));
+    if (opener) closeOn(opener, call);
+    else {
+      waiting.push(call);
+      dispatch();
+    }
   });
+}
+
+/** If the thread is busy with another file, the caller does not wait for that file. */
+function closeOn(thread: Thread, call: Call): void {
+  if (thread.call === null) {
+    idle.splice(idle.indexOf(thread), 1);
+    runOn(thread, call);
+  } else {
+    thread.closing.push(call.args[0] as number);
+    call.resolve(undefined);
+  }
 }
 
 function dispatch(): void {
@@ -141,7 +166,7 @@ function startThread(): void {
       eval: true,
       execArgv: [],
       env: {},
-      // One thread may open a file, and another one may write or close it.
+      // If a thread fails, the files that it has opened are still in use.
       trackUnmanagedFds: false,
       // By default each thread reserves 512 MiB for code, which counts towards `ulimit -d`.
       resourceLimits: { maxYoungGenerationSizeMb: 1, codeRangeSizeMb: 16 },
@@ -150,7 +175,7 @@ function startThread(): void {
     stopGrowing();
     return;
   }
-  const thread: Thread = { worker, call: null, wasUsed: true };
+  const thread: Thread = { worker, call: null, opened: new Set(), closing: [], wasUsed: true };
   threads.add(thread);
   starting = thread;
   worker.on("message", (reply: Reply) => takeReply(thread, reply));
@@ -161,9 +186,13 @@ function startThread(): void {
 function takeReply(thread: Thread, [result, error]: Reply): void {
   const { call } = thread;
   if (starting === thread) starting = null;
-  thread.call = null;
-  thread.worker.unref();
-  idle.push(thread);
+  if (call?.name === "open" && error === undefined) thread.opened.add(result as number);
+  const descriptor = thread.closing.pop();
+  if (descriptor === undefined) {
+    thread.call = null;
+    thread.worker.unref();
+    idle.push(thread);
+  } else runOn(thread, { name: "close", args: [descriptor], resolve: ignore, reject: ignore });
   if (error === undefined) call?.resolve(result);
   else call?.reject(Object.assign(new Error(error.message), error));
   dispatch();
@@ -186,7 +215,7 @@ function stopGrowing(): void {
 }
 
 function endIdleThreads(): void {
-  for (const thread of idle.filter(({ wasUsed }) => !wasUsed)) {
+  for (const thread of idle.filter(({ wasUsed, opened }) => !wasUsed && opened.size === 0)) {
     if (threads.size === 1) break;
     forget(thread);
     void thread.worker.terminate();
@@ -196,6 +225,8 @@ function endIdleThreads(): void {
   clearInterval(idleTimer!);
   idleTimer = null;
 }
+
+function ignore(): void {}
 
 function forget(thread: Thread): void {
   threads.delete(thread);
