@@ -27,3 +27,10 @@ it("still resolves names if no child process can be started", async () => {
   vi.stubEnv("TOO_LONG", "x".repeat(4 * 1024 * 1024));
   expect(await lookUpName("localhost")).toEqual(await local());
 });
+
+it("does not start a single executable application again", async () => {
+  using _ = vi.spyOn(process.getBuiltinModule("node:sea"), "isSea").mockReturnValue(true);
+  using spawn = vi.spyOn(process.getBuiltinModule("node:child_process"), "spawn");
+  expect(await lookUpName("localhost")).toEqual(await local());
+  expect(spawn).not.toHaveBeenCalled();
+});

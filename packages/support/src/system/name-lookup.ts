@@ -45,7 +45,8 @@ class LookupProcess {
   constructor() {
     // Most importers of this package look up no names, and need not load these modules.
     const child = process.getBuiltinModule("node:child_process").spawn(process.execPath, ["-e", PROGRAM], {
-      env: childEnvironment(),
+      // This variable makes an executable that Bun has compiled act as Bun itself.
+      env: { ...childEnvironment(), BUN_BE_BUN: "1" },
       stdio: ["pipe", "pipe", "ignore"],
     });
     this.#child = child;
@@ -96,11 +97,16 @@ let current: LookupProcess | null = null;
  * Node's pool.
  */
 export async function lookUpName(name: string): Promise<readonly string[]> {
-  const answer = usesThreadPool() ? null : await lookUpInChild(name).catch(() => null);
+  const answer = usesThreadPool() || isOwnExecutable() ? null : await lookUpInChild(name).catch(() => null);
   if (answer !== null) return answer;
   const { lookup } = process.getBuiltinModule("node:dns/promises");
   const answers = await Promise.try(() => lookup(name, { all: true, verbatim: true })).catch(() => []);
   return answers.map(({ address }) => address);
+}
+
+/** Whether `process.execPath` is the application itself, so that a child process would start that application again. */
+function isOwnExecutable(): boolean {
+  return "electron" in process.versions || process.getBuiltinModule("node:sea")?.isSea() === true;
 }
 
 function lookUpInChild(name: string): Promise<readonly string[] | null> {
