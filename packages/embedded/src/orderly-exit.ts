@@ -21,7 +21,8 @@ export function newThreadState(): ThreadState | null {
 
 /** Makes the program's exit wait until the node's thread has ended itself. */
 export function endBeforeExit(worker: Worker, state: ThreadState): void {
-  if (running.size === 0) process.on("exit", endThreads);
+  // Node skips the remaining listeners after one that throws, or that calls `process.exit`.
+  if (running.size === 0) process.prependListener("exit", endThreads);
   running.set(worker, state);
   worker.once("exit", () => {
     running.delete(worker);

@@ -153,8 +153,9 @@ async function flood() {
   for (let i = 0; i < 100; i++) socket.send(Buffer.alloc(60_020, 0xfe));
 }
 
-/** The program exits without closing its node. */
+/** The program exits without closing its node, and its own listener cuts the exit short. */
 async function exits() {
+  process.on("exit", () => process.exit());
   await openCluster(options);
   console.log(JSON.stringify(await packetPath()));
   await flood();
