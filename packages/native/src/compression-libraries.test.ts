@@ -1,6 +1,6 @@
-import koffi from "koffi";
 import { expect, it, vi } from "vitest";
 import { compressionCodec } from "./compression-libraries.ts";
+import { koffi } from "./loaded-koffi.ts";
 
 it.each([
   ["bzip2", "libbz2.so.1"],

@@ -148,7 +148,8 @@ describe.runIf(open !== null)("a datagram socket", () => {
   it("returns send errors, and throws errors from opening", async () => {
     const port = await freePort("127.8.3.1");
     const { socket } = member("127.8.3.1", port);
-    const error = { code: "EADDRINUSE", address: "127.8.3.1", port };
+    const message = `bind EADDRINUSE 127.8.3.1:${port}`;
+    const error = { code: "EADDRINUSE", address: "127.8.3.1", port, message };
     expect(() => member("127.8.3.1", port)).toThrow(expect.objectContaining(error));
     expect(() => member("192.0.2.77", port)).toThrow(expect.objectContaining({ code: "EADDRNOTAVAIL" }));
     expect(() => member("localhost", port)).toThrow("localhost is not a numeric address");

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from "node:async_hooks";
 import type koffi from "koffi";
 import { afterAll, expect, it, vi } from "vitest";
 
@@ -34,4 +35,13 @@ it("resumes polling a socket after libuv stops on an error", () => {
     { readable: true, writable: true },
     { readable: true, writable: true },
   ]);
+});
+
+it("calls back in the asynchronous context in which the socket was opened", () => {
+  const library = { func: () => () => 0 } as unknown as ReturnType<typeof koffi.load>;
+  const storage = new AsyncLocalStorage<string>();
+  const ready = vi.fn(() => storage.getStore());
+  storage.run("opener", () => datagramCalls(library).watch(7, ready));
+  poll.call(0);
+  expect(ready).toHaveReturnedWith("opener");
 });

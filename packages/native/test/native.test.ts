@@ -43,6 +43,17 @@ describe("loadNative", () => {
   });
 });
 
+it("loadNative returns null with another major version of koffi", () => {
+  const hook = `(url, context, next) => url.endsWith("/node_modules/koffi/index.cjs")
+    ? { format: "commonjs", source: 'exports.version = "2.16.4"', shortCircuit: true }
+    : next(url, context)`;
+  const register = `import { registerHooks } from "node:module"; registerHooks({ load: ${hook} });`;
+  const options = `NODE_OPTIONS=--import data:text/javascript,${encodeURIComponent(register)}`;
+  expect(run("console.log(native)", ["env", options])).toBe(
+    "failed: koffi 2.16.4 is installed, but version 3 is needed\nnull\n",
+  );
+});
+
 it.each(["platform", "arch"])("loadNative returns null on an unsupported %s", (field) => {
   const pretend = `Object.defineProperty(process, "${field}", { value: "other" });`;
   const again = `console.log(await loadNative((reason) => console.log(reason)));`;

@@ -1,3 +1,4 @@
+import { AsyncResource } from "node:async_hooks";
 import { koffi } from "../loaded-koffi.ts";
 import { systemError } from "../system-error.ts";
 import type { DatagramCalls } from "./linux-datagram-socket.ts";
@@ -123,7 +124,8 @@ export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramC
 function watch(descriptor: number, ready: (hasError: boolean) => void): ReturnType<DatagramCalls["watch"]> {
   let writable = false;
   // libuv calls this outside Node's callback scope: promises would wait for the next callback, and errors be lost.
-  const callback = (status: unknown): void => {
+  // As with Node's own sockets, it runs in the asynchronous context in which the socket was opened.
+  const callback = AsyncResource.bind((status: unknown): void => {
     // libuv has stopped polling because of a socket error. Reading the error queue clears the error.
     const hasError = typeof status === "number" && status < 0;
     if (hasError) start();
@@ -135,7 +137,7 @@ function watch(descriptor: number, ready: (hasError: boolean) => void): ReturnTy
       });
     }
     setImmediate(runPromises);
-  };
+  });
   const handle = koffi.node.poll(descriptor, { readable: true }, callback);
   const start = (): void => handle.start({ readable: true, writable }, callback);
   return {

@@ -294,7 +294,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
   }
 }
 
-/** @throws the system's error, with `address` and `port` set as in the errors of Node's own sockets */
+/** @throws the system's error, with the message, `address` and `port` of the errors of Node's own sockets */
 function opened(
   calls: DatagramCalls,
   { address, port, bufferBytes, dontFragment = false }: DatagramSocketOptions,
@@ -304,6 +304,7 @@ function opened(
   try {
     return calls.open(new Uint8Array(own.buffer), ownBytes, bufferBytes, dontFragment);
   } catch (error) {
-    throw Object.assign(error as Error, { address, port });
+    const { syscall, code } = error as NodeJS.ErrnoException;
+    throw Object.assign(error as Error, { message: `${syscall} ${code} ${address}:${port}`, address, port });
   }
 }
