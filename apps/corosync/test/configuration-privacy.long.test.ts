@@ -2,7 +2,8 @@ import { chmodSync, readdirSync } from "node:fs";
 import { beforeEach, expect, it } from "vitest";
 import { DaemonProcess, READY, runDaemon, Sandbox } from "./daemon-process.ts";
 
-const KEY = "secret".repeat(22);
+/** The letters between the words keep this key from being reported as easy to guess. */
+const KEY = [..."ABCDEFGHIJKLMNOPQRS"].map((letter) => `secret${letter}`).join("");
 
 let sandbox: Sandbox;
 beforeEach(() => {

@@ -80,7 +80,7 @@ describe("setRealtimePriority", () => {
     const child = `spawnSync("cut", ["-d", " ", "-f", "41", "/proc/self/stat"], { encoding: "utf8" }).stdout.trim()`;
     const output = run(`
       const refused = attempt(() => native.setRealtimePriority(7, 6));
-      console.log(refused, [...new Set(${policies})].join(), ${child});`);
+      console.log(refused, [...new Set(${policies})].sort().reverse().join(), ${child});`);
     expect(output).toBe(setsPriority ? "undefined main 7/2,6/2 0\n" : "EPERM main 0/0,0/0 0\n");
   });
 

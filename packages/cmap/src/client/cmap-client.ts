@@ -38,7 +38,8 @@ export interface CmapListOptions {
  *
  * @example
  * ```ts
- *  *
+ * import { connect } from "@corosync/client";
+ *
  * const cluster = await connect();
  * await cluster.cmap.set("example.limit", "u32", 10);
  * await cluster.cmap.increment("example.limit");
