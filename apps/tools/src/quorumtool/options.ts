@@ -134,7 +134,7 @@ function apply(options: Writable, option: string, argument: string, version: str
   return null;
 }
 
-/** As in C, the letters of several `-W` add up, and other letters beside `q` or `x` are ignored. */
+/** As in C, the letters of several `-W` add up, and letters other than `q` or `x` are ignored. */
 function applyWatch(options: Writable, argument: string): QuorumtoolEnd | null {
   options.command = "watch";
   options.watchesQuorum ||= argument.includes("q");

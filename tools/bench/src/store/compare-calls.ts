@@ -35,7 +35,7 @@ async function start(lab: Lab, source: string, through: Interface): Promise<LabP
 /**
  * Measures the selected rows, and returns the cells of a table that begins with the lowest ratio. All clusters run
  * throughout, and one at a time gets calls. In each round the caller is on another host, because its place in the ring
- * matters, as does whether it is beside etcd's leader.
+ * matters, as does whether etcd's leader is on that host.
  * @param sources checkouts, or "etcd", by the title of their column
  */
 export async function compareCalls(
