@@ -14,7 +14,7 @@ const RESULTS_KEPT_MS = 30_000;
 
 /**
  * Lets clients survey the cluster, and answers the surveys of other nodes. The results are published in the stats map, as
- * docs/administrators/doctor.md describes.
+ * docs/contributors/doctor.md describes.
  * @returns a function that stops it
  */
 export function serveSurveys(

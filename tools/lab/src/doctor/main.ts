@@ -10,7 +10,7 @@ import { PAST_FAULTS } from "./past-faults.ts";
 import { detectable, runFaults } from "./run-faults.ts";
 import { runPastFault } from "./run-past-faults.ts";
 
-const PAGE = resolve(import.meta.dirname, "../../../../docs/administrators/doctor.md");
+const PAGE = resolve(import.meta.dirname, "../../../../docs/contributors/doctor.md");
 
 const values = new Command("npm test -- doctor")
   .addOption(new Option("--kind <kind>", "test only our daemon, or only C's").choices(["ts", "c"] as const))
