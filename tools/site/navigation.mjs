@@ -16,6 +16,7 @@ const SECTIONS = [
     text: "Administrators",
     entries: [
       "docs/administrators/first-cluster.md",
+      "docs/administrators/links.md",
       "docs/administrators/migration.md",
       "docs/administrators/daemon.md",
       "docs/administrators/monitoring.md",
