@@ -22,6 +22,8 @@ const SECTIONS = [
       "docs/administrators/monitoring.md",
       "docs/administrators/doctor.md",
       "docs/administrators/failures.md",
+      "docs/administrators/fencing.md",
+      "docs/administrators/quorum-device.md",
       /^docs\/administrators\//,
       "examples/daemon-container/README.md",
       "SECURITY.md",

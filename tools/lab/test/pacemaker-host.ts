@@ -7,7 +7,7 @@ import { type Host, inRoot, type LabProcess, type ProcessExit } from "../src/ind
 
 const NO_FENCING = 'name="stonith-enabled" value="false"';
 const WATCHDOG_SECONDS = 5;
-/** What docs/administrators/failures.md advises for three nodes and that watchdog. */
+/** What docs/administrators/fencing.md advises for three nodes and that watchdog. */
 const WATCHDOG_FENCING = 'name="stonith-watchdog-timeout" value="22"';
 
 /** A configuration with one dummy resource, and a startup wait of 2 s instead of 20 s. */

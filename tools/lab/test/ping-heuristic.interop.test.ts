@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { promisify } from "node:util";
 import { describe, expect, it } from "vitest";
 
-const guide = readFileSync(new URL("../../../docs/administrators/failures.md", import.meta.url), "utf8");
+const guide = readFileSync(new URL("../../../docs/administrators/quorum-device.md", import.meta.url), "utf8");
 const command = /exec_ping: (.*) \S+$/m.exec(guide)![1]!;
 
 /** Runs the guide's command in a new network namespace that loses every `period`th answer, and returns its exit status. */
