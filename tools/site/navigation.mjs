@@ -43,6 +43,8 @@ const SECTIONS = [
     entries: [
       "docs/programmers/local-cluster.md",
       "docs/programmers/writing-a-service.md",
+      "docs/programmers/service-reference.md",
+      "docs/programmers/service-operations.md",
       /^docs\/programmers\//,
       { text: "Examples", entries: [/^examples\//] },
       {

@@ -43,7 +43,11 @@ brandError(TooLargeError, "TooLargeError");
 
 /**
  * Thrown by a service's client when the command or query itself threw an error. `message`, `code` and `data` are copied
- * from the original error, and `cause` holds the original stack trace.
+ * from the original error, and `cause` holds the original stack trace. The trace names the service's source files and
+ * lines if its module has a source map, as a project from `create-service` does.
+ *
+ * `instanceof` works for this class and the other errors of calls even if a linked or bundled service has its own copy
+ * of the classes.
  */
 export class ServiceError extends Error {
   override readonly name = "ServiceError";

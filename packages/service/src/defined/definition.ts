@@ -46,6 +46,7 @@ export interface Timers<Name extends string = string> {
   /**
    * Schedules `command` to run once after `delayMs` milliseconds, as if the current caller had called it with
    * `argument`. Replaces any timer that has the same `key`. The command may be one of `commands` or of `timerCommands`.
+   * The command gets that caller even if the caller has left, and no schema validates its argument.
    * If a later release lacks the command, the timer waits until all nodes have it, and the service reports a problem.
    *
    * @throws RangeError for an invalid delay, or for a command that not all nodes have; TypeError for an invalid key or
@@ -313,7 +314,10 @@ export interface Synchronized {
  * that node. Stop any work that the service has assigned to this program or node until a `synchronized` event arrives.
  *
  * A membership change causes this event only if the node loses quorum, has to wait, or has to fetch the state from
- * other nodes.
+ * other nodes. The event is also sent if the node cannot form a new ring, if the service's process fails or falls
+ * behind, and before the node stops cleanly. A program that subscribes or reconnects while the service is not serving
+ * gets the event immediately. A node that dies sends no event: the subscriber then gets `disconnected` if the client
+ * has the option `reconnect`, and otherwise the subscription ends with an error.
  */
 export interface Unavailable {
   readonly type: "unavailable";
