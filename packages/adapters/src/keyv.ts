@@ -143,6 +143,11 @@ export class KeyvStore extends EventEmitter implements Store {
  * Opens a storage adapter for Keyv whose entries are replicated to all instances of the cluster. Resolves without
  * waiting for the other instances; each request waits for a majority instead. When the cluster's store is full, the
  * least recently written entries are evicted, unless the option `evict` is false.
+ *
+ * Keyv 5 and 6 name their keys differently, and do not see each other's entries. Keyv also writes the expiry time into
+ * each value, and checks it with the reader's wall clock. So, as with any store, an instance whose clock is ahead
+ * deletes entries early.
+ *
  * @throws TypeError if an option is invalid
  * @example
  * ```ts

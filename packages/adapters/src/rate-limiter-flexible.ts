@@ -188,6 +188,11 @@ function counterOf(map: ReplicatedMap<number>, key: string): Counter | null {
  * Resolves without waiting for the other instances; each request waits for a majority instead. A counter is kept until
  * its time is up. A request that cannot be counted, because the store is full or `maxCounters` is reached, fails with a
  * `StoreFullError`.
+ *
+ * A key is a string or a number. A key of more than 64 characters, including its prefix, is stored as a hash. Points
+ * may also be a string of digits; other points are a TypeError, even with an insurance limiter. Instances that add keys
+ * at the same moment can exceed `maxCounters`, at worst reaching about twice that number.
+ *
  * @throws TypeError, or an Error from rate-limiter-flexible, if an option is invalid
  * @example
  * ```ts

@@ -1,6 +1,7 @@
 /*
  * Election, commit, recovery, change of voters and reads of the replica protocol, for the model checker Spin.
- * README.md says what is left out and why that is sound. check.mjs sets the bounds and the faults.
+ * docs/contributors/replica-model.md says what is left out and why that is sound. check.mjs sets the bounds and the
+ * faults.
  *
  * Views run one after the other, and within a term the members take their steps one after the other.
  */

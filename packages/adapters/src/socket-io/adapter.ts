@@ -285,6 +285,20 @@ function detailsOf({ id, handshake, rooms, data }: SocketDetails): SocketDetails
  * Creates a Socket.IO adapter that connects one server to the other Socket.IO servers in the cluster, so that
  * broadcasts and rooms work across instances. The adapter needs no majority, and this function does not wait for other
  * instances.
+ *
+ * When the cluster excludes a server, acknowledgements that are already pending from that server's clients wait until
+ * your `timeout` expires.
+ *
+ * Connection state recovery needs Socket.IO 4.6. It stores `socket.data` as JSON, with support for binary values. As
+ * with other adapters, the client must have received an event, and its server must have noticed the disconnection;
+ * clients of a killed server start a new session. `socket.recovered` is also false if another server does not answer
+ * within `waitMs`, or if the new server has missed events (because of a late start, a partition or overload). Volatile
+ * events, events with an acknowledgement and those of `io.local` are not kept.
+ *
+ * A server cannot tell a partition from a crash. After losing contact with half or more of the instances at once, it
+ * cannot recover earlier sessions. The majority continues to recover clients, but its clients miss what the other side
+ * sends during the partition.
+ *
  * @returns the adapter class to pass to `io.adapter`. Call this function once for each server.
  * @throws TypeError if an option is invalid; CsError if the servers' process group cannot be joined
  * @example
