@@ -1,5 +1,6 @@
 import { CsError } from "@corosync/client";
 import { UntrustedServerError } from "@corosync/ipc/internal";
+import { escapeControls } from "@corosync/support";
 import { ToolFailure } from "./tool-failure.ts";
 
 /**
@@ -28,4 +29,13 @@ export function cannotConnect({ code }: CsError): string {
       ? "Run this command as root, or as a user to whom a uidgid section of the configuration grants access."
       : "Check that corosync is running on this host.";
   return `Cannot connect to the daemon: ${code}. ${remedy}`;
+}
+
+/** Errors of the daemon and of the operating system end the command with their message. Any other is a bug. */
+export function asFailure(error: unknown): ToolFailure {
+  if (error instanceof ToolFailure) return error;
+  if (error instanceof CsError) return new ToolFailure(error.message, error.code);
+  if (error instanceof Error && "syscall" in error)
+    return new ToolFailure(escapeControls(error.message), "CS_ERR_LIBRARY");
+  throw error;
 }

@@ -45,6 +45,12 @@ export function integer(min: number, max: number): (text: string) => number {
   };
 }
 
+/** The parser of an option's number of seconds, which may have a fraction. */
+export function seconds(text: string): number {
+  if (/^\d{1,8}(\.\d+)?$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("The value must be a number of seconds.");
+}
+
 /** The parser of an option that may be repeated. */
 export function repeated(text: string, earlier: readonly string[] = []): readonly string[] {
   return [...earlier, text];

@@ -13,7 +13,7 @@ export class PairedDaemon {
   readonly socketDirectory = mkdtempSync(join(tmpdir(), "corosync-pair-"));
   #process: LabProcess | null = null;
 
-  constructor(nodeId: number, network: string) {
+  constructor(nodeId: number, network: string, sections: string) {
     const folder = this.socketDirectory;
     mkdirSync(join(folder, "state"));
     // A daemon finds itself by the machine's name.
@@ -27,7 +27,7 @@ export class PairedDaemon {
 nodelist {\n${nodes.join("\n")}\n}
 quorum {\nprovider: corosync_votequorum\n}
 system {\nstate_dir: ${folder}/state\nipc_socket_dir: ${folder}\nsched_rr: no\n}
-logging {\nto_syslog: no\nto_stderr: yes\ntimestamp: off\n}\n`,
+logging {\nto_syslog: no\nto_stderr: yes\ntimestamp: off\n}\n${sections}`,
     );
   }
 
@@ -64,8 +64,11 @@ logging {\nto_syslog: no\nto_stderr: yes\ntimestamp: off\n}\n`,
   }
 }
 
-/** Two daemons of one cluster on loopback: with both there is quorum, with one there is none. */
-export function daemonPair(): readonly [PairedDaemon, PairedDaemon] {
+/**
+ * Two daemons of one cluster on loopback: with both there is quorum, with one there is none.
+ * @param sections further sections of corosync.conf
+ */
+export function daemonPair(sections = ""): readonly [PairedDaemon, PairedDaemon] {
   const network = `127.${randomInt(1, 255)}.${randomInt(0, 256)}`;
-  return [new PairedDaemon(1, network), new PairedDaemon(2, network)];
+  return [new PairedDaemon(1, network, sections), new PairedDaemon(2, network, sections)];
 }

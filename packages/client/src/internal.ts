@@ -9,6 +9,7 @@ export {
   completeStatus,
   nameOrAddress,
   presentQuorum,
+  readDefinedServices,
   readMaps,
   readNodelist,
   readNodeStatus,

@@ -21,6 +21,8 @@ import { reportsOf } from "./process/reports.ts";
 import { installWrappers } from "./transaction/determinism.ts";
 
 disableDebugSignal();
+// In a bundle this file has the name of the tool corosync-service, so `ps` and `pkill -f` would confuse the two.
+process.title = `corosync-runner ${process.argv[2]}`;
 
 /**
  * Echoes the node's probes, and kills this process when the node has gone. It runs in a thread of its own, because the

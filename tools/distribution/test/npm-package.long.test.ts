@@ -58,6 +58,7 @@ describe("the npm tarball, installed offline into a bare prefix", () => {
         "corosync-keygen",
         "corosync-quorumtool",
         "corosync-sam",
+        "corosync-service",
       ]),
     );
     for (const program of programs)

@@ -1,6 +1,5 @@
 import { CommanderError } from "@commander-js/extra-typings";
-import { CsError } from "@corosync/client";
-import { escapeControls } from "@corosync/support";
+import { asFailure } from "../daemon-call.ts";
 import { toolCommand, usageExitCode } from "../tool-command.ts";
 import { failureJson, ToolFailure } from "../tool-failure.ts";
 import type { ToolStreams } from "../tool-streams.ts";
@@ -47,13 +46,4 @@ export async function runCluster(args: readonly string[], streams: ToolStreams):
   } finally {
     streams.waitFor(null);
   }
-}
-
-/** Errors of the daemon and of the operating system end the command with their message. Any other is a bug. */
-function asFailure(error: unknown): ToolFailure {
-  if (error instanceof ToolFailure) return error;
-  if (error instanceof CsError) return new ToolFailure(error.message, error.code);
-  if (error instanceof Error && "syscall" in error)
-    return new ToolFailure(escapeControls(error.message), "CS_ERR_LIBRARY");
-  throw error;
 }

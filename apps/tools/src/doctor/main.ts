@@ -1,7 +1,6 @@
-import { InvalidArgumentError } from "@commander-js/extra-typings";
 import { systemSearchPath } from "@corosync/host-network";
 import { disableDebugSignal } from "@corosync/support/system";
-import { toolCommand, usageExitCode } from "../tool-command.ts";
+import { seconds, toolCommand, usageExitCode } from "../tool-command.ts";
 import { showsColour, toolStreams } from "../tool-streams.ts";
 import { diagnose, needsSecondPass } from "./diagnose.ts";
 import { gatherEvidence } from "./gather-evidence.ts";
@@ -19,11 +18,6 @@ run()
     // A test message that waits for a stalled ring would keep the process alive.
     process.stdout.write("", () => process.exit(exitCode));
   });
-
-function seconds(text: string): number {
-  if (/^\d{1,8}(\.\d+)?$/.test(text)) return Number(text);
-  throw new InvalidArgumentError("The value must be a number of seconds.");
-}
 
 async function run(): Promise<number> {
   const values = toolCommand("corosync-doctor", streams)

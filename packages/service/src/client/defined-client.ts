@@ -103,7 +103,7 @@ const queues = new WeakMap<ServiceConnector, CallQueue>();
 
 /** `setTimer` and `timeOfDayMs` default to the real clock. */
 export function createDefinedClient(
-  definition: ServiceDefinition,
+  definition: Pick<ServiceDefinition, "name" | "commands" | "queries" | "requireQuorum">,
   connector: ServiceConnector,
   setTimer?: SetTimer,
   timeOfDayMs?: () => number,

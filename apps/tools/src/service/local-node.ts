@@ -1,0 +1,148 @@
+/** Connects to the daemon or the embedded node on this host, and finds a service there. */
+import { type Cluster, connect, type ServiceStatus } from "@corosync/client";
+import { readDefinedServices } from "@corosync/client/internal";
+import { defaultSocketDirectory } from "@corosync/ipc/internal";
+import { abortable } from "@corosync/support";
+import { connectWithRetries } from "../cmapctl/connect-with-retries.ts";
+import { attempt, cannotConnect } from "../daemon-call.ts";
+import { ToolFailure } from "../tool-failure.ts";
+import { type Context, note } from "./subcommand.ts";
+
+/** How often a wait looks at the service's status. Shorter waits are not reported. */
+const POLL_MS = 1000;
+const CLOSE_MS = 1000;
+/** The longest delay of a timer. */
+const DELAY_MS_MAX = 2 ** 31 - 1;
+
+export interface LocalNode {
+  readonly cluster: Cluster;
+  /** Aborts when `--timeout` has passed since the tool began to connect. */
+  readonly signal: AbortSignal;
+}
+
+export interface LocalService extends LocalNode {
+  /** The service's status when the tool connected. */
+  readonly status: ServiceStatus;
+}
+
+interface NodeOptions {
+  /** Whether to connect again after the node has stopped. The node must run at first in either case. */
+  readonly reconnect?: boolean;
+}
+
+/**
+ * Calls `use` with a connection to the node, and closes the connection afterwards.
+ * @throws ToolFailure if the node cannot be reached, or if `use` rejects with the signal's reason
+ */
+export async function withNode<Result>(
+  context: Context,
+  use: (node: LocalNode) => Promise<Result>,
+  { reconnect = false }: NodeOptions = {},
+): Promise<Result> {
+  const { timeout, socketDir: socketDirectory = defaultSocketDirectory() } = context.options;
+  const timeoutMs = Math.min(Math.ceil(timeout * 1000), DELAY_MS_MAX);
+  const signal = timeoutMs === 0 ? new AbortController().signal : AbortSignal.timeout(timeoutMs);
+  const options = {
+    reconnect,
+    waitUntilReady: !reconnect,
+    signal,
+    ...(socketDirectory && { socketDirectory }),
+  };
+  let cluster: Cluster | undefined;
+  try {
+    context.streams.waitFor("the node");
+    cluster = await attempt(
+      () =>
+        abortable(
+          connectWithRetries(() => connect(options)),
+          signal,
+        ),
+      (error) =>
+        socketDirectory
+          ? `Cannot connect to a node in ${socketDirectory}: ${error.code}. Check that the node is running with this socket directory, and that this user may enter the directory.`
+          : `${cannotConnect(error)} For an embedded node, name its socketDirectory with --socket-dir or COROSYNC_SOCKET_DIR.`,
+    );
+    return await use({ cluster, signal });
+  } catch (error) {
+    if (!signal.aborted || error !== signal.reason) throw error;
+    throw new ToolFailure(`The node has not answered within ${timeout} s.`, "CS_ERR_TIMEOUT");
+  } finally {
+    context.streams.waitFor(null);
+    // A node that hangs does not confirm the close.
+    if (cluster) await abortable(cluster.close(), AbortSignal.timeout(CLOSE_MS)).catch(() => undefined);
+  }
+}
+
+/**
+ * Like `withNode`, for one service of the node.
+ * @throws ToolFailure that lists the node's services, if none has this name
+ */
+export function withService<Result>(
+  context: Context,
+  name: string,
+  use: (service: LocalService) => Promise<Result>,
+  options?: NodeOptions,
+): Promise<Result> {
+  const findAndUse = async (node: LocalNode) => {
+    const services = await readServices(node);
+    const status = services.find((service) => service.name === name);
+    context.streams.waitFor(null);
+    if (status !== undefined) return await use({ ...node, status });
+    const others =
+      services.length === 0
+        ? "It runs no service that was made with defineService."
+        : `Its services are: ${services.map((service) => service.name).join(", ")}.`;
+    throw new ToolFailure(`This node has no service "${name}". ${others}`, "CS_ERR_NOT_EXIST");
+  };
+  return withNode(context, findAndUse, options);
+}
+
+/** Returns the node's services, ordered by name. @throws CsError */
+export async function readServices({ cluster, signal }: LocalNode): Promise<ServiceStatus[]> {
+  const services = await readDefinedServices(cluster.cmap, signal);
+  return services.toSorted((a, b) => a.name.localeCompare(b.name));
+}
+
+/** Returns sentences such as "Service jobs is waiting. The node has no quorum.", or null if the service is serving. */
+export function unavailability({ name, state, reason }: ServiceStatus): string | null {
+  return state === "serving" ? null : `Service ${name} is ${state}. ${reason ?? ""}`.trimEnd();
+}
+
+/**
+ * Waits for the service's answer to a request. If that takes more than a second, says on standard error why the
+ * service is not serving, and says so again whenever the reason changes.
+ */
+export async function explainWait<Result>(
+  context: Context,
+  service: LocalService,
+  answer: Promise<Result>,
+): Promise<Result> {
+  const { name } = service.status;
+  let timer: NodeJS.Timeout | null = null;
+  let lastText: string | null = null;
+  const poll = async () => {
+    const signal = AbortSignal.timeout(POLL_MS);
+    const text = await readServices({ ...service, signal }).then(
+      (services) => {
+        const status = services.find((one) => one.name === name);
+        return status === undefined ? `The node has not loaded service ${name}.` : unavailability(status);
+      },
+      () => "The node is not answering.",
+    );
+    if (timer === null) return;
+    timer.refresh();
+    if (text === null || text === lastText) return;
+    lastText = text;
+    note(context, text);
+    context.streams.waitFor(`service ${name}`);
+  };
+  timer = setTimeout(poll, POLL_MS);
+  context.streams.waitFor(`service ${name}`);
+  try {
+    return await answer;
+  } finally {
+    clearTimeout(timer);
+    timer = null;
+    context.streams.waitFor(null);
+  }
+}
