@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { openTestCluster, type TestCluster } from "@corosync/embedded/testing";
 import { waitFor } from "@corosync/lab-process";
-import Keyv5 from "keyv";
+import Keyv6 from "keyv";
 import * as vitest from "vitest";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { KeyvStore } from "../src/keyv.ts";
@@ -24,7 +24,7 @@ await promisify(execFile)(
 const loadTool = createRequire(join(folder, "package.json"));
 const suite = loadTool("@keyv/test-suite");
 /** The methods that are used here have the same types in both versions. */
-const Keyv6: typeof Keyv5 = loadTool("keyv6").Keyv;
+const Keyv5: typeof Keyv6 = loadTool("keyv").Keyv;
 
 let cluster: TestCluster;
 beforeAll(async () => {
@@ -42,9 +42,9 @@ describe("@keyv/test-suite, which is for Keyv 5", () => {
   suite.keyvIteratorTests(vitest, Keyv5, nextStore);
 });
 
-async function entriesOf(keyv: Keyv5): Promise<unknown[]> {
+async function entriesOf(keyv: Keyv6): Promise<unknown[]> {
   const entries = [];
-  for await (const entry of keyv.iterator!(undefined)) entries.push(entry);
+  for await (const entry of keyv.iterator()) entries.push(entry);
   return entries;
 }
 
@@ -117,7 +117,7 @@ describe.each([
     await using faulty = await openTestCluster(3);
     const stores = await Promise.all(faulty.nodes.map((node) => keyvStore(node)));
     await Promise.all(stores.map((store) => store.ready()));
-    const [one, two, three] = stores.map((store) => new Keyv(store)) as Three<Keyv5>;
+    const [one, two, three] = stores.map((store) => new Keyv(store)) as Three<Keyv6>;
     const impatient = new Keyv({
       store: await keyvStore(faulty.nodes[2]!, { waitMs: 50 }),
       throwOnErrors: true,
