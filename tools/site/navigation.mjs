@@ -66,6 +66,7 @@ const SECTIONS = [
       "packages/README.md",
       /^docs\/contributors\//,
       "docs/dependencies.md",
+      "tools/third-party-behaviour/README.md",
     ],
   },
   {

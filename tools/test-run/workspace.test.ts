@@ -61,6 +61,12 @@ it("every test belongs to a tsconfig.json in a folder above it, where an editor 
   expect(tests.filter((test) => !included.includes(test))).toEqual([]);
 });
 
+it("the type check has every test of types", () => {
+  const args = ["grep", "--files-with-matches", "-E", "expectTypeOf[<(]|^ *// @ts-expect-error", "*.test.ts"];
+  const tests = execFileSync("git", args, { cwd: root, encoding: "utf8" }).trim().split("\n");
+  expect(readJson("tsconfig.check.json").files).toEqual(expect.arrayContaining(tests));
+});
+
 describe("turbo boundaries, with the rules of this repository", () => {
   /** Checks a workspace in which a package of one layer depends on a package of another. */
   function check(userLayer: number, usedLayer: number): { status: number | null; output: string } {
