@@ -15,6 +15,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { createExporter, type ExporterOptions } from "../src/exporter/corosync-exporter.ts";
 import type { PageMessage } from "../src/exporter/page-state.ts";
 import { pageFiles } from "../src/page-files.ts";
+import { serviceStatus } from "./node-status.ts";
 import { cfgEngine, SingleNode } from "./single-node.ts";
 
 const PAGE_MAX_BYTES = 150 * 1024;
@@ -29,10 +30,10 @@ function startNode(): Promise<SingleNode> {
   map.setString("nodelist.node.0.name", "<b>alpha</b>");
   map.setNumber("nodelist.local_node_pos", "u32", 0);
   map.setString("runtime.members.1.status", "joined");
-  map.setString("runtime.defined_services.jobs.state", "serving");
   const quorum = createQuorumEngine({ providers: { corosync_votequorum: () => createVotequorumEngine() } });
   const cmap = createCmapEngine({ statistics: new StatisticsMap() });
-  return SingleNode.start({ map, services: [cfgEngine(), cmap, createCpgEngine(), quorum] });
+  const withStatus = Object.assign(createCpgEngine(), { status: serviceStatus });
+  return SingleNode.start({ map, services: [cfgEngine(), cmap, withStatus, quorum] });
 }
 
 let node: SingleNode | null;

@@ -1,3 +1,4 @@
+import type { DetailedServiceStatus } from "@corosync/client";
 import type { NodeStatus } from "@corosync/client/internal";
 import { statusFromMaps } from "@corosync/cmap/internal";
 
@@ -55,4 +56,16 @@ export function link(nodeId: number, more: Partial<Link> = {}): Link {
 /** The status of node 1, which runs our daemon and is quorate. */
 export function status(more: Partial<NodeStatus>): NodeStatus {
   return { ...statusFromMaps(1, new Map(), 0), isC: false, quorate: true, ...more };
+}
+
+/** The status of a service "jobs" that is serving on node 1 alone, and has had no calls. */
+export function serviceStatus(more: Partial<DetailedServiceStatus> = {}): DetailedServiceStatus {
+  return {
+    ...{ name: "jobs", id: 20, state: "serving", reason: null, waitingFor: [], requireQuorum: true },
+    ...{ version: 1, declaredVersion: 1, members: [{ nodeId: 1, stored: 1 }], applied: 1 },
+    ...{ bytes: 0, limitBytes: 256 * 2 ** 20, journalBytes: 0, pendingTimers: 0 },
+    ...{ operations: [], unknownCalls: 0, errors: 0, problem: null, problems: [] },
+    journalSyncs: { count: 0, sumMs: 0, buckets: [] },
+    ...more,
+  };
 }

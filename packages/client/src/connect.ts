@@ -1,9 +1,15 @@
 import { CfgClient } from "@corosync/cfg";
+import { readServiceStatus } from "@corosync/cmap/internal";
 import { connectStream, serviceAddress } from "@corosync/ipc";
 import { defaultSocketDirectory, START_THE_DAEMON } from "@corosync/ipc/internal";
 import { Quorum } from "@corosync/quorum";
 import type { MembershipRecord } from "@corosync/quorum/internal";
-import { abortable, type ListenOptions, type ServiceClient } from "@corosync/service";
+import {
+  abortable,
+  type DetailedServiceStatus,
+  type ListenOptions,
+  type ServiceClient,
+} from "@corosync/service";
 import type { EventOf, EventType } from "@corosync/service/internal";
 import {
   BOOLEAN,
@@ -109,6 +115,15 @@ export interface Cluster extends AsyncDisposable {
    * @throws CsError if the request fails, or the signal's reason if `signal` aborts
    */
   membershipHistory(signal?: AbortSignal): Promise<readonly MembershipRecord[] | null>;
+  /**
+   * Returns the status and the statistics of each service on this node that was created with `defineService`, sorted by
+   * name. The call needs none of the services' code, and does not wait for the ring or for a service.
+   *
+   * Returns null if the daemon does not report such a status, as is the case with C Corosync.
+   *
+   * @throws CsError if the request fails, or the signal's reason if `signal` aborts
+   */
+  serviceStatus(signal?: AbortSignal): Promise<DetailedServiceStatus[] | null>;
   /**
    * Checks the health of this program's node, for a liveness or readiness probe. Resolves within `timeoutMs`.
    *
@@ -244,13 +259,15 @@ function createCluster(
   optional: OptionalServices,
   connectOptions: Cluster["connectOptions"],
 ): Cluster {
-  const cmap = new Cmap(connections.of("cmap"));
+  const cmapConnector = connections.of("cmap");
+  const cmap = new Cmap(cmapConnector);
+  const serviceStatus = (signal?: AbortSignal) => readServiceStatus(cmapConnector, signal);
   const quorum = new Quorum(connections.of("quorum"));
   const votequorum = new Votequorum(connections.of("votequorum"));
   const cpg = new Cpg(connections.of("cpg"));
   let state: ClusterState = "open";
   const monitor = new HealthMonitor(
-    { cpg, cmap, quorum, optional },
+    { cpg, cmap, quorum, optional, serviceStatus },
     { reconnects: connections.reconnect !== null, state: () => state },
   );
   const hooks = new Set<() => Promise<void>>();
@@ -274,6 +291,7 @@ function createCluster(
     pload: new Pload(cmap),
     membership: (membership = {}) => Membership.open({ quorum, votequorum }, membership),
     membershipHistory: (signal) => readMembershipHistory(cmap.statistics, signal),
+    serviceStatus,
     health: (health) => monitor.check(health),
     addReadinessCheck: (check) => monitor.add(check),
     get connected() {

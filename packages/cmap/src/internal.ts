@@ -28,15 +28,10 @@ export {
   type RunEnd,
   runningText,
 } from "./status/node-status.ts";
-export {
-  SERVICE_STATES,
-  SERVICE_STATUS_PREFIX,
-  type ServiceStatus,
-} from "./status/service-status.ts";
+export { readServiceStatus } from "./status/service-status.ts";
 export {
   BLOCKED_CRYPTO_KEYS,
   nodesFromMap,
   STATUS_KEYS,
-  servicesFromMap,
   statusFromMaps,
 } from "./status/status-from-maps.ts";

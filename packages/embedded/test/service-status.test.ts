@@ -1,4 +1,5 @@
 import { waitFor } from "@corosync/lab-process";
+import { defineService } from "@corosync/service";
 import { Registry } from "prom-client";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { connectNode } from "../src/embedded-cluster.ts";
@@ -7,27 +8,47 @@ import { memoryRing } from "./memory-ring.ts";
 
 const patiently = { timeoutMs: 20_000 };
 
-/** Starts a node. `publish` sets keys as the engine of a service "jobs" does. */
+const jobs = defineService({
+  name: "jobs",
+  id: 20,
+  requireQuorum: true,
+  initial: () => ({ count: 0 }),
+  commands: { add: (state) => ++state.count },
+  queries: { count: (state) => state.count },
+});
+
+/** Starts a node with the service "jobs". `publish` overrides fields of the service's status. */
 async function start() {
   const { options } = memoryRing(1);
   const warnings: string[] = [];
-  const { map, open, leave } = await startNode(
-    { ...options, nodeId: 1 },
+  const { node, map, open, leave } = await startNode(
+    { ...options, nodeId: 1, services: [jobs] },
     { warn: (text) => warnings.push(text) },
   );
   const cluster = await connectNode({ open }, { end: leave, stateDirectory: options.ringIdDirectory });
   onTestFinished(() => cluster.close());
-  await waitFor(() => cluster.quorum.isQuorate());
-  const publish = (fields: Record<string, string | number>) => {
-    for (const [field, value] of Object.entries(fields)) {
-      const key = `runtime.defined_services.jobs.${field}`;
-      if (typeof value === "string") map.setString(key, value);
-      else map.setNumber(key, "u32", value);
-    }
-  };
-  publish({ state: "serving", version: 2, declared_version: 3, bytes: 400, errors: 5 });
-  return { cluster, publish, warnings };
+  await waitFor(async () => expect(await cluster.serviceStatus()).toMatchObject([{ state: "serving" }]));
+  const status = node.executive.serviceStatus()[0]!;
+  const publish = (fields: object) =>
+    vi
+      .spyOn(node.executive, "serviceStatus")
+      .mockReturnValue([{ ...status, version: 2, declaredVersion: 3, bytes: 400, errors: 5, ...fields }]);
+  return { cluster, map, publish, warnings };
 }
+
+it("reports the status of a service to a client, with the calls that the client has made", async () => {
+  const { cluster } = await start();
+  await cluster.service(jobs).add();
+  expect(await cluster.serviceStatus()).toMatchObject([
+    {
+      ...{ name: "jobs", id: 20, state: "serving", applied: 2, members: [{ nodeId: 1, stored: 2 }] },
+      operations: [
+        { name: "add", kind: "command", calls: 1, errors: 0, latency: { count: 1 } },
+        { name: "count", kind: "query", calls: 0 },
+      ],
+    },
+  ]);
+});
 
 it.each(["serving", "synchronizing"])(
   "is ready while a service is %s, even with a problem",
@@ -66,11 +87,11 @@ it("is ready with a warning while a service is inactive", async () => {
 });
 
 it("is not ready if the services cannot be read", async () => {
-  const { cluster } = await start();
-  vi.spyOn(cluster.cmap, "find").mockRejectedValue(new Error("refused"));
+  const { cluster, publish } = await start();
+  publish({ version: "malformed" });
   expect(await cluster.health(patiently)).toMatchObject({
     ready: false,
-    reasons: ["the status of the services could not be read: refused"],
+    reasons: [expect.stringMatching(/^the status of the services could not be read: .*CS_ERR_MESSAGE_ERROR/)],
   });
 });
 
@@ -95,11 +116,15 @@ it("has metrics for each service", async () => {
 });
 
 it("warns once of each problem of a service, and of its stop", async () => {
-  const { publish, warnings } = await start();
+  const { map, warnings } = await start();
+  const publish = (fields: Record<string, string>) => {
+    for (const [field, value] of Object.entries(fields))
+      map.setString(`runtime.defined_services.jobs.${field}`, value);
+  };
   publish({ problem: "First.", reason: "Start node 2.", state: "waiting" });
   publish({ problem: "First." });
   publish({ problem: "Second.", reason: "It hung.", state: "stopped" });
-  publish({ state: "stopped", bytes: 0 });
+  publish({ state: "stopped" });
   expect(warnings).toEqual([
     'The service "jobs" on node 1 has a problem: First.',
     'The service "jobs" on node 1 has a problem: Second.',

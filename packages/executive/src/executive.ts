@@ -3,13 +3,14 @@ import { Icmap } from "@corosync/icmap";
 import type { ConnectionHandler, PeerCredentials, TransportServer } from "@corosync/ipc";
 import { ACCEPTED, Errno } from "@corosync/ipc/internal";
 import {
+  type DetailedServiceStatus,
   QuorumState,
   type ServiceEngine,
   type ServiceHost,
   type ServiceStorage,
   type SyncCallbacks,
 } from "@corosync/service";
-import { memoryStorage } from "@corosync/service/internal";
+import { memoryStorage, statusOfEngines } from "@corosync/service/internal";
 import {
   abortable,
   checkOptions,
@@ -127,6 +128,8 @@ export interface Executive {
    * connect to.
    */
   serve(listen: Listen): Promise<void>;
+  /** Returns the status of each service whose engine has the method `status`, sorted by name. */
+  serviceStatus(): DetailedServiceStatus[];
   /** Calls `listener` after each completed synchronization. Returns a function that removes the listener. */
   onSynchronized(listener: (ring: ConfigurationChange) => void): () => void;
   /**
@@ -264,6 +267,10 @@ class RunningExecutive implements Executive {
     }
   }
 
+  serviceStatus(): DetailedServiceStatus[] {
+    return statusOfEngines(this.#engines);
+  }
+
   onSynchronized(listener: (ring: ConfigurationChange) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -342,6 +349,7 @@ class RunningExecutive implements Executive {
       storage: storage(engine.name),
       timeOfDayMs,
       load: (below) => this.#start(below),
+      serviceStatus: () => this.serviceStatus(),
       map: this.map,
       quorum: this.quorum,
       nowMs,

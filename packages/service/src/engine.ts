@@ -6,6 +6,7 @@ import type { LogLevel } from "@corosync/support";
 import type { ConfigurationChange, Proposal, RingId } from "@corosync/virtual-synchrony";
 import type { QuorumState } from "./quorum-state.ts";
 import type { ServiceStorage } from "./service-storage.ts";
+import type { DetailedServiceStatus } from "./status.ts";
 
 /** Handles one type of client request in a service engine. The bytes of the request are valid only during the call. */
 export interface RequestHandler {
@@ -136,6 +137,11 @@ export interface ServiceEngine {
   datagram?(nodeId: number, bytes: Uint8Array): void;
   /** Called when all services have finished their synchronization, and normal multicasts are delivered again. */
   synchronized?(): void;
+  /**
+   * Returns the service's status on this node, for health checks, metrics and tools. The method may be called at any
+   * time after `start`, and must return quickly. The engines of `defineService` have this method.
+   */
+  status?(): DetailedServiceStatus;
 }
 
 /** Gives a service access to the ring, timers, the configuration map and the log. */
@@ -181,6 +187,8 @@ export interface ServiceHost {
    * @throws any error from the other service's `start`
    */
   load(engine: ServiceEngine): void;
+  /** Returns the status of each service on this node whose engine has the method `status`, sorted by name. */
+  serviceStatus(): DetailedServiceStatus[];
   /** This node's configuration map, which holds the configuration and the keys that services add. */
   readonly map: Icmap;
   /** Whether this node is quorate, and whether it has a quorum provider. */
@@ -205,4 +213,9 @@ export interface ServiceHost {
    * cause.
    */
   logRarely(level: LogLevel, subject: string, text: string): void;
+}
+
+/** Implements `ServiceHost.serviceStatus` for a host that runs these engines. */
+export function statusOfEngines(engines: readonly ServiceEngine[]): DetailedServiceStatus[] {
+  return engines.flatMap((engine) => engine.status?.() ?? []).sort((a, b) => (a.name < b.name ? -1 : 1));
 }

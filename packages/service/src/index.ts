@@ -64,3 +64,11 @@ export { multicastAll, Outbox, type OutgoingMessage } from "./outbox.ts";
 export { QuorumState } from "./quorum-state.ts";
 export type { ServiceClient, ServicePackage, ServiceSettings } from "./service-package.ts";
 export type { OtherFile, ServiceStorage } from "./service-storage.ts";
+export type {
+  DetailedServiceStatus,
+  DurationHistogram,
+  OperationStatus,
+  ServiceMemberStatus,
+  ServiceProblem,
+  ServiceStatus,
+} from "./status.ts";

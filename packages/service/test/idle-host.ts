@@ -10,6 +10,8 @@ export const OUTLINE: ServiceOutline = {
   hasCallerLeft: false,
   version: 3,
   operations: [],
+  commands: [],
+  queries: [],
   validated: [],
 };
 

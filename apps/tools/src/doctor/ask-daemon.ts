@@ -67,7 +67,10 @@ export async function askDaemon(process: DaemonProcess | null, sinceMs: number):
     ]);
     const keys = await read();
     const own = surveyed.find((one) => one.nodeId === nodeId);
-    const last = own?.last ?? statusFromMaps(nodeId, keys, Date.now());
+    const last = own?.last ?? {
+      ...statusFromMaps(nodeId, keys, Date.now()),
+      services: (await cluster.serviceStatus(signal)) ?? [],
+    };
     const votesSignal = AbortSignal.timeout(VOTES_TIMEOUT_MS);
     const status = await completeStatus(last, cluster, votesSignal).catch((error: unknown) => {
       if (votesSignal.aborted || error instanceof CsError) return last;

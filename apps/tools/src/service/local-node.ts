@@ -1,6 +1,5 @@
 /** Connects to the daemon or the embedded node on this host, and finds a service there. */
 import { type Cluster, connect, type ServiceStatus } from "@corosync/client";
-import { readDefinedServices } from "@corosync/client/internal";
 import { defaultSocketDirectory } from "@corosync/ipc/internal";
 import { abortable } from "@corosync/support";
 import { connectWithRetries } from "../cmapctl/connect-with-retries.ts";
@@ -99,7 +98,7 @@ export function withService<Result>(
 
 /** Returns the node's services, ordered by name. @throws CsError */
 export async function readServices({ cluster, signal }: LocalNode): Promise<ServiceStatus[]> {
-  const services = await readDefinedServices(cluster.cmap, signal);
+  const services = (await cluster.serviceStatus(signal)) ?? [];
   return services.toSorted((a, b) => a.name.localeCompare(b.name));
 }
 

@@ -1,5 +1,5 @@
-import type { ServiceStatus } from "@corosync/cmap/internal";
-import { abortable, whenAborted } from "@corosync/service";
+import { abortable, type ServiceStatus, whenAborted } from "@corosync/service";
+import { summaryOf } from "@corosync/service/internal";
 import { checkOptions, NOT_NEGATIVE } from "@corosync/support";
 import {
   type CheckedServices,
@@ -8,7 +8,6 @@ import {
   quarantineNotice,
   ringReason,
 } from "./node-checks.ts";
-import { readDefinedServices } from "./read-status.ts";
 
 /** The result of `health`. */
 export interface Health {
@@ -157,10 +156,13 @@ interface DefinedServices {
   readonly error: string | null;
 }
 
-function definedServices({ cmap, optional }: CheckedServices, signal: AbortSignal): Promise<DefinedServices> {
-  const reading = optional.ask("cmap", readDefinedServices(cmap, signal), signal);
+function definedServices(
+  { serviceStatus, optional }: CheckedServices,
+  signal: AbortSignal,
+): Promise<DefinedServices> {
+  const reading = optional.ask("cmap", serviceStatus(signal), signal);
   return abortable(reading, signal).then(
-    (services) => ({ services: services ?? [], error: null }),
+    (services) => ({ services: services?.map(summaryOf) ?? [], error: null }),
     (error) => ({ services: [], error: messageOf(error) }),
   );
 }

@@ -1,4 +1,6 @@
-import { type NodeStatus, SERVICE_STATES, type ServiceStatus } from "@corosync/cmap/internal";
+import type { NodeStatus } from "@corosync/cmap/internal";
+import type { ServiceStatus } from "@corosync/service";
+import { SERVICE_STATES } from "@corosync/service/internal";
 import { keptOutNodes, quarantinedUntil } from "@corosync/virtual-synchrony/internal";
 import { nameOrAddress } from "./read-status.ts";
 

@@ -6,7 +6,7 @@ import type { OptionalServices } from "./optional-services.ts";
 import { readNodes, readQuarantines, type StatusServices } from "./read-status.ts";
 
 /** The services of a `Cluster` that a health check uses. */
-export type CheckedServices = Pick<StatusServices, "cmap" | "quorum"> & {
+export type CheckedServices = Pick<StatusServices, "cmap" | "quorum" | "serviceStatus"> & {
   readonly cpg: Cpg;
   readonly optional: OptionalServices;
 };

@@ -5,15 +5,19 @@ import {
   nodesFromMap,
   parseQuarantines,
   QUARANTINES_KEY,
-  SERVICE_STATUS_PREFIX,
-  type ServiceStatus,
   STATUS_KEYS,
-  servicesFromMap,
   statusFromMaps,
 } from "@corosync/cmap/internal";
 import type { Quorum } from "@corosync/quorum";
 import type { QuorumChange, QuorumEvent } from "@corosync/quorum/internal";
-import { abortable, CsError, type Subscription, type SubscriptionEvent } from "@corosync/service";
+import {
+  abortable,
+  CsError,
+  type DetailedServiceStatus,
+  type ServiceStatus,
+  type Subscription,
+  type SubscriptionEvent,
+} from "@corosync/service";
 import type { QuarantineReport } from "@corosync/virtual-synchrony";
 import type { Votequorum } from "@corosync/votequorum";
 import type { Cmap } from "../cmap.ts";
@@ -24,6 +28,7 @@ export interface StatusServices {
   readonly cfg: CfgClient;
   readonly quorum: Quorum;
   readonly votequorum: Votequorum;
+  serviceStatus(signal?: AbortSignal): Promise<DetailedServiceStatus[] | null>;
 }
 
 /** Values of the configuration map and of the stats map, by key. */
@@ -39,10 +44,14 @@ export async function readNodeStatus(
   cluster: StatusServices,
   signal: AbortSignal,
   knownQuorum?: QuorumChange,
-): Promise<NodeStatus> {
+): Promise<NodeStatus<DetailedServiceStatus>> {
   const nodeId = await cluster.cfg.localNodeId(signal);
-  const values = await readMaps(cluster.cmap, [...STATUS_KEYS.nodePrefixes, SERVICE_STATUS_PREFIX], signal);
-  return completeStatus(statusFromMaps(nodeId, values, Date.now()), cluster, signal, knownQuorum);
+  const [values, services] = await Promise.all([
+    readMaps(cluster.cmap, STATUS_KEYS.nodePrefixes, signal),
+    cluster.serviceStatus(signal),
+  ]);
+  const status = { ...statusFromMaps(nodeId, values, Date.now()), services: services ?? [] };
+  return completeStatus(status, cluster, signal, knownQuorum);
 }
 
 /** Reads the keys of `STATUS_KEYS` that are known by name, and those that have the prefixes. @throws CsError */
@@ -84,22 +93,16 @@ export async function readQuarantines(
   return parseQuarantines(found?.type === "str" ? found.value : undefined).quarantines ?? [];
 }
 
-/** Reads the `services` of a status. @throws CsError */
-export async function readDefinedServices(cmap: Cmap, signal: AbortSignal): Promise<ServiceStatus[]> {
-  const keys = await listKeys(cmap, [SERVICE_STATUS_PREFIX], signal);
-  return servicesFromMap(await readValues(cmap, keys, signal));
-}
-
 /**
  * Adds what the maps do not have: quorum, votes and the addresses in use. C answers none of it while it synchronizes.
  * @throws CsError when the connection is lost; the signal's reason when it aborts
  */
-export async function completeStatus(
-  status: NodeStatus,
+export async function completeStatus<Service extends ServiceStatus>(
+  status: NodeStatus<Service>,
   { cfg, quorum, votequorum }: StatusServices,
   signal: AbortSignal,
   knownQuorum?: QuorumChange,
-): Promise<NodeStatus> {
+): Promise<NodeStatus<Service>> {
   const hasVotes = status.settings["quorum.provider"] === "corosync_votequorum";
   const asked = status.nodes.map(async (node) => {
     const knowsAddresses = node.addresses.some((one) => one.used !== null);

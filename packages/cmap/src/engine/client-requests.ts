@@ -1,7 +1,13 @@
 import type { ByteSpan, Struct } from "@corosync/codec";
 import { tryDecode } from "@corosync/codec/internal";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
-import { type CsErrorName, type RequestHandler, responseHeader } from "@corosync/service";
+import {
+  type CsErrorName,
+  type RequestHandler,
+  requestHeader,
+  responseHeader,
+  type ServiceHost,
+} from "@corosync/service";
 import { answer, answerWith, reserveResponse } from "@corosync/service/internal";
 import { MAP_NUMBER, RESPONSE_ID, typeNumber, valueType } from "../protocol/message-ids.ts";
 import {
@@ -15,6 +21,7 @@ import {
   trackAddRequest,
 } from "../protocol/requests.ts";
 import { getResponse, handleResponse, iterNextResponse, trackDeleteResponse } from "../protocol/responses.ts";
+import { answerServiceStatus } from "../status/service-status.ts";
 import type { ClientMap } from "./client-map.ts";
 import type { MapConnection } from "./map-connection.ts";
 
@@ -42,7 +49,7 @@ export class ClientRequests {
   }
 
   /** Handlers by request id. */
-  handlers(): readonly RequestHandler[] {
+  handlers(host: Pick<ServiceHost, "serviceStatus">): readonly RequestHandler[] {
     const bare = responseHeader.size;
     const { set, delete: remove, get, adjust, iterInit, iterNext, iterFinalize } = RESPONSE_ID;
     return [
@@ -69,6 +76,9 @@ export class ClientRequests {
       ...this.#trackHandlers(),
       this.#handler(RESPONSE_ID.setCurrentMap, bare, setCurrentMapRequest, (connection, { map }) =>
         answer(connection.server, RESPONSE_ID.setCurrentMap, this.#setCurrentMap(connection, map)),
+      ),
+      this.#handler(RESPONSE_ID.serviceStatus, bare, requestHeader, ({ server }) =>
+        answerServiceStatus(server, host.serviceStatus()),
       ),
     ];
   }

@@ -18,10 +18,12 @@ export const REQUEST_ID = {
   trackAdd: 7,
   trackDelete: 8,
   setCurrentMap: 9,
+  /** C Corosync lacks this request. */
+  serviceStatus: 10,
 } as const;
 
-/** The ids of responses. All but the last equal the id of their request. */
-export const RESPONSE_ID = { ...REQUEST_ID, setCurrentMap: 10 } as const;
+/** The ids of responses. All but the last two equal the id of their request. */
+export const RESPONSE_ID = { ...REQUEST_ID, setCurrentMap: 10, serviceStatus: 11 } as const;
 
 /** Events that clients get without asking. */
 export const EVENT_ID = { notify: 9 } as const;

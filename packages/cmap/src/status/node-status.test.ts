@@ -21,10 +21,6 @@ const MAPS = {
   "runtime.members.1.status": "joined",
   "runtime.members.2.status": "left",
   "runtime.members.2.config_version": "7",
-  "runtime.defined_services.jobs.state": "serving",
-  "runtime.defined_services.jobs.version": 1,
-  "runtime.defined_services.jobs.declared_version": 2,
-  "runtime.defined_services.jobs.bytes": 300,
   "stats.knet.node1.link0.connected": 1,
   "stats.knet.node2.link0.connected": 1,
   "stats.knet.node2.link1.connected": 1,
@@ -61,29 +57,25 @@ it.each([
   expect(statusOf(keys).links.map(({ isInUse }) => isInUse)).toEqual(used);
 });
 
-it("has the defined services", () => {
-  expect(statusOf().services).toEqual([
-    {
-      name: "jobs",
-      state: "serving",
-      version: 1,
-      declaredVersion: 2,
-      bytes: 300,
-      errors: 0,
-      reason: null,
-      problem: null,
-    },
-  ]);
-  expect(statusOf({ "runtime.defined_services.jobs.errors": 4 }).services).toMatchObject([{ errors: 4 }]);
-});
+const JOBS = {
+  name: "jobs",
+  state: "serving",
+  version: 1,
+  declaredVersion: 2,
+  bytes: 300,
+  reason: null,
+  problem: null,
+};
+const parsedService = (service: object) =>
+  parseNodeStatus(JSON.stringify({ ...statusOf(), services: [service] }))?.services[0];
 
 it("parses the status of an older build, whose services have no count of errors", () => {
-  const json = JSON.stringify(statusOf(), (key, value) => (key === "errors" ? undefined : value));
-  expect(parseNodeStatus(json)).toEqual(statusOf());
+  expect(parsedService(JOBS)).toEqual({ ...JOBS, errors: 0 });
+  expect(parsedService({ ...JOBS, errors: 4 })?.errors).toBe(4);
 });
 
 it("counts a service in an unknown state as waiting", () => {
-  expect(statusOf({ "runtime.defined_services.jobs.state": "new" }).services[0]?.state).toBe("waiting");
+  expect(parsedService({ ...JOBS, state: "new" })?.state).toBe("waiting");
 });
 
 it("survives JSON, except for control characters", () => {

@@ -1,8 +1,8 @@
-import { escapeControls } from "@corosync/support";
+import type { ServiceStatus } from "@corosync/service";
 import type { RecordedHost, RecordedNodelist } from "@corosync/virtual-synchrony";
 import { describeExit, maybeSameHost, type PreviousExit } from "@corosync/virtual-synchrony/internal";
 import * as v from "valibot";
-import { SERVICE_STATES, type ServiceStatus } from "./service-status.ts";
+import { number, serviceSchema, text } from "./service-status.ts";
 
 /** The statistics of a status, by their keys in the stats map without `stats.`. */
 export const STATISTICS = [
@@ -29,12 +29,6 @@ export const STATISTICS = [
   "unclean_restart_age",
 ] as const;
 
-/** A status may come from another machine, and is printed on a terminal. */
-const text = v.pipe(
-  v.string(),
-  v.transform((one) => escapeControls(one)),
-);
-const number = v.pipe(v.number(), v.finite());
 const flag = v.boolean();
 
 const votes = v.object({
@@ -105,18 +99,6 @@ export const QUARANTINES_KEY = "stats.quarantines";
 /** The schema of a `QuarantineReport`. */
 const QUARANTINE_REPORT = v.object({ kind: text, harm: text, nodeIds: v.array(number), ms: number });
 
-const service: v.GenericSchema<unknown, ServiceStatus> = v.object({
-  name: text,
-  state: v.picklist(SERVICE_STATES),
-  version: number,
-  declaredVersion: number,
-  bytes: number,
-  // The status of an older build lacks this field.
-  errors: v.optional(number, 0),
-  reason: v.nullable(text),
-  problem: v.nullable(text),
-});
-
 const schema = v.object({
   nodeId: number,
   /** Whether the node runs C Corosync. */
@@ -145,12 +127,12 @@ const schema = v.object({
   stall: v.nullable(v.object({ path: text, ms: number })),
   /** The mistakes in its options that a node inside a program has noticed. */
   problems: v.array(text),
-  /** The services that were made with `defineService`. */
-  services: v.array(service),
   /** The quarantines in which it takes part, on either side. Absent if there has never been one. */
   quarantines: v.optional(v.array(QUARANTINE_REPORT)),
 
   // The maps do not have the rest. It is null or empty, unless our daemon has made the status itself.
+  /** The services that were made with `defineService`. */
+  services: v.array(serviceSchema),
   /** The effective values of all settings that should be the same on all nodes, by key. */
   effectiveSettings: v.optional(v.record(text, text)),
   uptimeMs: v.nullable(number),
@@ -199,7 +181,10 @@ const schema = v.object({
  * findings are all computed from this report. Points in time are given as ages in milliseconds, so that the nodes'
  * clocks need not agree.
  */
-export type NodeStatus = v.InferOutput<typeof schema>;
+export type NodeStatus<Service extends ServiceStatus = ServiceStatus> = Omit<
+  v.InferOutput<typeof schema>,
+  "services"
+> & { services: Service[] };
 
 /** Parses a status in JSON. Returns null for anything else, such as that of another version. */
 export function parseNodeStatus(json: string): NodeStatus | null {

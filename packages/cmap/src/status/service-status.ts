@@ -1,47 +1,101 @@
-/** The engine of a service that was made with `defineService` publishes its status under this prefix and its name. */
-export const SERVICE_STATUS_PREFIX = "runtime.defined_services.";
+/** The request for the status of a node's defined services. Its response is a header, followed by a list in JSON. */
+import type { ServerConnection } from "@corosync/ipc";
+import {
+  ask,
+  CsError,
+  type DetailedServiceStatus,
+  responseHeader,
+  type ServiceConnector,
+  type ServiceProblem,
+} from "@corosync/service";
+import { answer, encodeBareRequest, reserveResponse, SERVICE_STATES } from "@corosync/service/internal";
+import { escapeControls } from "@corosync/support";
+import * as v from "valibot";
+import { REQUEST_ID, RESPONSE_ID } from "../protocol/message-ids.ts";
 
-export const SERVICE_STATES = [
-  "serving",
-  "synchronizing",
-  "joining",
-  "waiting",
-  "inactive",
-  "stopped",
-] as const;
+/** The size of the largest message that a client accepts by default. */
+const RESPONSE_BYTES_MAX = 1024 * 1024;
 
-/** The status, on one node, of a service that was created with `defineService`. */
-export interface ServiceStatus {
-  /** The name of the service, as given to `defineService`. */
-  readonly name: string;
-  /**
-   * The state of the service on this node:
-   *
-   * - `serving`: the service is answering calls.
-   * - `synchronizing`: the membership has just changed. This state is brief.
-   * - `joining`: this node is loading the service's state from its files, or is receiving the state from another node.
-   * - `waiting`: the service needs quorum, a node that has the newest state, or an administrator.
-   * - `inactive`: too few nodes run the service, for example while a rollout is adding or removing it.
-   * - `stopped`: this node cannot take part in the service, for example because its disk is full, and keeps trying.
-   */
-  readonly state: "serving" | "synchronizing" | "joining" | "waiting" | "inactive" | "stopped";
-  /** The version of the service that the cluster is running, or 0 until this node has the service's state. */
-  readonly version: number;
-  /** The version that the service's code on this node declares. */
-  readonly declaredVersion: number;
-  /** The size in bytes of the service's serialized state, when it was last measured. */
-  readonly bytes: number;
-  /**
-   * The number of errors in the service's code since this node started: bugs such as a `TypeError`, and all exceptions of
-   * timers and callbacks. A command that refuses a call on purpose is not counted.
-   */
-  readonly errors: number;
-  /** Why the service is not serving, and what to do about it. Null while the service is serving. */
-  readonly reason: string | null;
-  /**
-   * A description of a problem, or null if there is none. A problem is a bug in the service's code, a state above the
-   * size limit, a damaged file, a recent loss of the state, or a recent restart of the service's process. The service
-   * may be serving despite the problem.
-   */
-  readonly problem: string | null;
+/** A status may come from another machine, and is printed on a terminal. */
+export const text = v.pipe(
+  v.string(),
+  v.transform((one) => escapeControls(one)),
+);
+export const number = v.pipe(v.number(), v.finite());
+
+/** The schema of a `ServiceStatus`. */
+export const serviceSchema = v.object({
+  name: text,
+  // A state that only a newer node knows must not count as ready.
+  state: v.fallback(v.picklist(SERVICE_STATES), "waiting"),
+  version: number,
+  declaredVersion: number,
+  bytes: number,
+  // The status of an older build lacks this field.
+  errors: v.optional(number, 0),
+  reason: v.nullable(text),
+  problem: v.nullable(text),
+});
+
+const histogram = v.object({
+  count: number,
+  sumMs: number,
+  buckets: v.array(v.object({ upToMs: number, count: number })),
+});
+const problemKind = v.custom<ServiceProblem["kind"]>((kind) => typeof kind === "string");
+
+const detailedSchema = v.object({
+  ...serviceSchema.entries,
+  ...v.entriesFromList(["id", "limitBytes", "journalBytes", "pendingTimers", "unknownCalls"], number),
+  requireQuorum: v.boolean(),
+  waitingFor: v.array(number),
+  members: v.array(v.object({ nodeId: number, stored: v.nullable(number) })),
+  applied: v.nullable(number),
+  journalSyncs: histogram,
+  operations: v.array(
+    v.object({
+      name: text,
+      kind: v.picklist(["command", "query"]),
+      calls: number,
+      errors: number,
+      latency: histogram,
+    }),
+  ),
+  problems: v.array(v.object({ kind: problemKind, text })),
+});
+const listSchema = v.pipe(v.string(), v.parseJson(), v.array(detailedSchema));
+
+export function answerServiceStatus(
+  connection: ServerConnection,
+  services: readonly DetailedServiceStatus[],
+): void {
+  const id = RESPONSE_ID.serviceStatus;
+  const json = new TextEncoder().encode(JSON.stringify(services));
+  const size = responseHeader.size + json.length;
+  if (size > RESPONSE_BYTES_MAX) answer(connection, id, "CS_ERR_TOO_BIG");
+  else reserveResponse(connection, id, null, size).write(responseHeader.size, json);
+}
+
+/**
+ * Returns the status of the node's defined services, or null if the node does not know the request.
+ * @param connector the connector of the cmap service
+ * @throws CsError if the request fails; the signal's reason when it aborts
+ */
+export async function readServiceStatus(
+  connector: ServiceConnector,
+  signal?: AbortSignal,
+): Promise<DetailedServiceStatus[] | null> {
+  const operation = "cmap service_status";
+  const connection = await connector.shared(signal);
+  let response: Uint8Array;
+  try {
+    response = await ask(connection, encodeBareRequest(REQUEST_ID.serviceStatus), operation, signal);
+  } catch (error) {
+    // This is how every daemon refuses a request id that it does not have (spec ipc 8.1).
+    if (error instanceof CsError && error.code === "CS_ERR_INVALID_PARAM") return null;
+    throw error;
+  }
+  const list = v.safeParse(listSchema, new TextDecoder().decode(response.subarray(responseHeader.size)));
+  if (!list.success) throw new CsError("CS_ERR_MESSAGE_ERROR", operation);
+  return list.output;
 }

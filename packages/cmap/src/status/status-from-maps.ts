@@ -1,7 +1,6 @@
 import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
 import { LINK_DEFAULTS, QUORUM_DEFAULTS, TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { type NodeStatus, parseQuarantines, QUARANTINES_KEY, STATISTICS } from "./node-status.ts";
-import { SERVICE_STATES, SERVICE_STATUS_PREFIX, type ServiceStatus } from "./service-status.ts";
 
 /** The values of a daemon's two maps, by key. */
 export type MapValues = ReadonlyMap<string, string | number>;
@@ -16,7 +15,7 @@ export const BLOCKED_CRYPTO_KEYS = {
 export const STATUS_KEYS = {
   /** Enough for `nodes`. */
   nodePrefixes: [NODE_PREFIX, "runtime.members."],
-  /** With these, the keys of the services and `ofLink`, enough for the metrics. Listing the stats map costs a daemon much more. */
+  /** With these and `ofLink`, enough for the metrics. Listing the stats map costs a daemon much more. */
   single: [
     "totem.cluster_name",
     "totem.transport",
@@ -40,7 +39,6 @@ export const STATUS_KEYS = {
     "runtime.config.totem.",
     "runtime.state_dir.",
     "runtime.problems.",
-    SERVICE_STATUS_PREFIX,
     "stats.schedmiss.",
     "stats.ipcs.service",
   ],
@@ -63,7 +61,7 @@ const SETTINGS_KEYS: readonly (readonly [RegExp, ...string[]])[] = [
  * Makes a status from the maps of a daemon, C's or ours. This is the only code that interprets their keys.
  * @param now the time of day on the daemon's machine, in ms since 1970
  */
-export function statusFromMaps(nodeId: number, values: MapValues, now: number): NodeStatus {
+export function statusFromMaps(nodeId: number, values: MapValues, now: number): NodeStatus<never> {
   const number = (key: string) => Number(values.get(key)) || 0;
   const text = (key: string) => values.get(key)?.toString();
   const shared = [...values].filter(([key, value]) =>
@@ -111,10 +109,9 @@ export function statusFromMaps(nodeId: number, values: MapValues, now: number): 
       .filter(({ agoMs }) => agoMs >= 0),
     stall: stalledPath ? { path: stalledPath, ms: stalledMs } : null,
     problems: matching(values, /^runtime\.problems\..*/).map(([key]) => text(key)!),
-    services: servicesFromMap(values),
     ...parseQuarantines(text(QUARANTINES_KEY)),
     ...{ quorate: null, ringId: null, uptimeMs: null, cpuWaitMs: 0, rings: null, file: null },
-    ...{ refusals: [], excluded: {}, interfaces: [], exits: [] },
+    ...{ services: [], refusals: [], excluded: {}, interfaces: [], exits: [] },
   };
 }
 
@@ -150,25 +147,6 @@ export function nodesFromMap(values: MapValues): NodeStatus["nodes"] {
       addresses: matching(section ?? new Map(), /^ring(\d)_addr$/).map(([key, link]) => {
         return { link: Number(link), configured: section!.get(key)!, used: null, port: null };
       }),
-    };
-  });
-}
-
-/** Returns the `services` of a status. */
-export function servicesFromMap(values: MapValues): ServiceStatus[] {
-  return matching(values, /^(runtime\.defined_services\.([^.]+)\.)state$/).map(([key, prefix, name]) => {
-    const number = (field: string) => Number(values.get(prefix + field)) || 0;
-    const text = (field: string) => values.get(prefix + field)?.toString() ?? null;
-    return {
-      name: name!,
-      // A state that only a newer daemon knows must not count as ready.
-      state: SERVICE_STATES.find((state) => state === values.get(key)) ?? "waiting",
-      version: number("version"),
-      declaredVersion: number("declared_version"),
-      bytes: number("bytes"),
-      errors: number("errors"),
-      reason: text("reason"),
-      problem: text("problem"),
     };
   });
 }

@@ -2,8 +2,10 @@ import { type NodeStatus, STATUS_KEYS, type StatisticsMap, statusFromMaps } from
 import type { Configuration } from "@corosync/config";
 import type { Icmap } from "@corosync/icmap";
 import { plainValue } from "@corosync/icmap/internal";
+import { summaryOf } from "@corosync/service/internal";
 import type { TotemDriver } from "@corosync/totem/internal";
 import type { MembershipReason } from "@corosync/virtual-synchrony";
+import type { Executive } from "../executive.ts";
 import { isKnet } from "./knet-control.ts";
 import { parseTime } from "./parse-time.ts";
 
@@ -11,6 +13,7 @@ import { parseTime } from "./parse-time.ts";
 export interface StatusSources {
   readonly map: Icmap;
   readonly ring: TotemDriver;
+  readonly executive: Pick<Executive, "serviceStatus">;
   readonly file: Configuration | null;
   readonly history: { readonly latestRings: readonly FormedRing[] };
 }
@@ -28,7 +31,7 @@ export interface FormedRing {
  */
 export function ownStatus(
   nodeId: number,
-  { map, ring, file, history }: StatusSources,
+  { map, ring, executive, file, history }: StatusSources,
   statistics: StatisticsMap,
   { nowMs, time }: { readonly nowMs: number; readonly time: string },
 ): NodeStatus {
@@ -54,6 +57,7 @@ export function ownStatus(
   const refusals = [...ring.refusals, ...(knet?.refusals ?? [])];
   return {
     ...status,
+    services: executive.serviceStatus().map(summaryOf),
     rings: history.latestRings.map((one) => ringChange(one, agoMs(one.formedMs))),
     excluded: Object.fromEntries([...totem.excluded, ...unproven]),
     refusals: refusals.map(({ peer, reason, atMs }) => ({ from: peer, reason, agoMs: agoMs(atMs) })),

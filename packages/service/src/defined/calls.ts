@@ -3,6 +3,7 @@ import type { ServerConnection } from "@corosync/ipc";
 import { invariantViolated } from "@corosync/support";
 import { responseHeader } from "../message-header.ts";
 import { writeResponseHeader } from "../responses.ts";
+import type { OperationCounter } from "./call-statistics.ts";
 import { encodeText, operationOf, REPLY_CODES, REQUEST, type Reply, type Request } from "./protocol.ts";
 import type { Availability } from "./service-status.ts";
 
@@ -64,6 +65,9 @@ export interface Call {
   isValidating: boolean;
   /** True for a command with an idempotency key, if the service has `requireQuorum`. */
   readonly isRepeatable: boolean;
+  /** Counts the call when it gets its reply. Null if the request is not counted. */
+  readonly counter: OperationCounter | null;
+  readonly startedMs: number;
   reply: Reply | null;
   next: Call | null;
 }
@@ -145,8 +149,25 @@ export class Calls {
       this.answer(call, { kind: call.isRepeatable ? "repeatable" : "outcomeUnknown", text });
   }
 
-  add(client: Client, id: number, bytes: number, isRepeatable = false): Call {
-    const call: Call = { client, id, bytes, isValidating: false, isRepeatable, reply: null, next: null };
+  add(
+    client: Client,
+    id: number,
+    bytes: number,
+    isRepeatable = false,
+    counter: OperationCounter | null = null,
+  ): Call {
+    const startedMs = counter?.nowMs() ?? 0;
+    const call: Call = {
+      client,
+      id,
+      bytes,
+      isValidating: false,
+      isRepeatable,
+      counter,
+      startedMs,
+      reply: null,
+      next: null,
+    };
     if (client.last === null) client.first = call;
     else client.last.next = call;
     client.last = call;
@@ -187,6 +208,7 @@ export class Calls {
     const { client } = call;
     const wasFull = this.isFull;
     call.reply = reply;
+    call.counter?.count(reply, call.startedMs);
     if (reply.kind === "deferred" || reply.kind === "repeatable") client.isDeferred = true;
     while (client.first?.reply) {
       respond(client.connection, client.first.id, client.first.reply);

@@ -2,6 +2,7 @@ import { NODE_PREFIX } from "@corosync/icmap/internal";
 import type { ServerConnection } from "@corosync/ipc";
 import { invariantViolated } from "@corosync/support";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost, SyncCallbacks } from "../engine.ts";
+import type { DetailedServiceStatus } from "../status.ts";
 import type { ServiceOutline } from "./definition.ts";
 import { MESSAGE } from "./messages.ts";
 import { FORCE_PREFIX } from "./newest-copy.ts";
@@ -88,6 +89,10 @@ export class DefinedEngine implements ServiceEngine {
     for (const stop of this.#stopWatching) stop();
     this.#member.stop();
     this.runner.stop();
+  }
+
+  status(): DetailedServiceStatus {
+    return this.#member.status();
   }
 
   configurationChanged(): void {

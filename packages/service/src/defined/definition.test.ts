@@ -14,6 +14,8 @@ it("an outline has the defaults of a definition", () => {
     waitsAfterLoss: false,
     hasCallerLeft: false,
     operations: ["add"],
+    commands: ["add"],
+    queries: [],
   });
 });
 
@@ -33,6 +35,8 @@ it("an outline has the options of a definition, and the names of all its operati
     waitsAfterLoss: true,
     hasCallerLeft: true,
     operations: ["add", "sweep", "count"],
+    commands: ["add"],
+    queries: ["count"],
   });
 });
 

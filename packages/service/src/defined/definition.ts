@@ -352,6 +352,9 @@ export interface ServiceOutline {
    * `membersChanged`.
    */
   readonly operations: readonly string[];
+  /** The names of the commands that clients can call. */
+  readonly commands: readonly string[];
+  readonly queries: readonly string[];
   /** The names of the commands and queries that have a schema. */
   readonly validated: readonly string[];
 }
@@ -369,6 +372,8 @@ export function outlineOf(definition: ServiceDefinition): ServiceOutline {
     waitsAfterLoss,
     hasCallerLeft: definition.callerLeft !== undefined,
     operations,
+    commands: Object.keys(commands),
+    queries: Object.keys(queries ?? {}),
     validated: Object.keys(definition.schemas ?? {}),
   };
 }

@@ -109,6 +109,7 @@ export class EntryRunner {
     if (this.#stranded.length > 0 && !this.#hasStrandedTimers()) effects.missingCommands = [];
     const nextTimer = firstTimer(snapshot.timers);
     if (nextTimer !== undefined) effects.nextTimerMs = nextTimer.atMs;
+    if (snapshot.timers.byKey.size > 0) effects.pendingTimers = snapshot.timers.byKey.size;
     return effects;
   }
 

@@ -9,6 +9,7 @@
  */
 import type { ServiceHost } from "../engine.ts";
 import { type DiskOperation, DiskQueue } from "./disk-queue.ts";
+import { Histogram } from "./histogram.ts";
 import { FORMAT_LINE, JournalEnd, JournalParser } from "./journal-format.ts";
 import type { Head } from "./messages.ts";
 import type { Batch } from "./snapshot.ts";
@@ -46,6 +47,8 @@ export type JournalReader = (done: (portion: Portion | Error) => void) => void;
 export class ReadError extends Error {}
 
 export class Journal {
+  /** How long the batches took to reach the disk. */
+  readonly syncs = new Histogram();
   readonly #queue: DiskQueue;
   /** The end of the file after the operations that have finished. */
   #end = new JournalEnd();
@@ -67,6 +70,11 @@ export class Journal {
 
   get isBlocked(): boolean {
     return this.#queue.isBlocked;
+  }
+
+  /** The size of the file after the operations that have finished. */
+  get bytes(): number {
+    return this.exists ? this.#end.bytes : 0;
   }
 
   /** The size of the batches as a multiple of the size at which a snapshot is due. */
@@ -187,7 +195,10 @@ export class Journal {
     this.#queue.add((done) => {
       if (this.#open === batch) this.#closeBatch();
       const end = this.#end.clone();
-      this.host.storage.journal.append(this.#end.bytes, end.encode(batch.json), (error) => {
+      const bytes = end.encode(batch.json);
+      const startedMs = this.host.nowMs();
+      this.host.storage.journal.append(this.#end.bytes, bytes, (error) => {
+        this.syncs.add(this.host.nowMs() - startedMs);
         if (error === null && !this.#queue.isClosed) {
           this.#end = end;
           this.#queue.addBytes(-batch.bytes);

@@ -71,8 +71,10 @@ export interface Choice {
 }
 
 /** The decision to wait. The reason is a message for the administrator. */
-interface Wait {
+export interface Wait {
   readonly reason: string;
+  /** The ids of the absent nodes that may have a newer state, if the round is waiting for such nodes. */
+  readonly absent?: readonly number[];
 }
 
 export function chooseNewest(announced: RoundFacts): Choice | Wait {
@@ -109,9 +111,11 @@ export function chooseNewest(announced: RoundFacts): Choice | Wait {
     if (toUpgrade.length > 0)
       return {
         reason: `Service ${outline.name} is waiting for ${nodes}, which may have a newer state. The service has another format on ${describeNodes(toUpgrade)}. Continue the upgrade, and stop each node cleanly.`,
+        absent,
       };
     return {
       reason: `Service ${outline.name} is waiting for ${nodes}, which may have a newer state. Start or reconnect ${nodes}, or follow the advice in the log there. If that is impossible, make sure that the service is not running there, and accept the loss of that state with: ${forceCommand(facts)}`,
+      absent,
     };
   }
   if (!isMajority(voters, idsOf(members)))

@@ -10,7 +10,13 @@ export type Phase =
   /** The old ring has ended, and the next ring has not finished its synchronization. */
   | { readonly name: "betweenRings" }
   | { readonly name: "announcing"; readonly round: Round; readonly heard: Map<number, Announced> }
-  | { readonly name: "waiting"; readonly round: Round; readonly reason: string; readonly isInactive: boolean }
+  | {
+      readonly name: "waiting";
+      readonly round: Round;
+      readonly reason: string;
+      readonly isInactive: boolean;
+      readonly absent: readonly number[];
+    }
   | { readonly name: "exchanging"; readonly round: Round; readonly exchange: StateExchange }
   /** The node has the round's state. It may still be sending that state to another member. */
   | {

@@ -1,11 +1,14 @@
 import type { LogLevel } from "@corosync/support";
 import { escapeControls } from "@corosync/support";
 import type { ServiceHost } from "../engine.ts";
+import { SERVICE_STATUS_PREFIX, type ServiceProblem, type ServiceStatus as Summary } from "../status.ts";
+import { CallStatistics } from "./call-statistics.ts";
 import type { ServiceOutline } from "./definition.ts";
 
-/** The value of the status key `version` until the first round has agreed on a version. */
+/** The value of `version` until the first round has agreed on a version. */
 const NO_VERSION_YET = 0;
 const TEXT_CHARACTERS_MAX = 800;
+const U32_MAX = 0xffff_ffff;
 
 /** Whether the service accepts calls on this node. If it does not, `reason` explains why in one or more sentences. */
 export type Availability =
@@ -21,7 +24,7 @@ export type Availability =
  */
 type Text = string | readonly string[];
 
-type ProblemKind = "conflict" | "difference" | "serialization" | "size" | "timers" | "upgrade" | IncidentKind;
+type ProblemKind = ServiceProblem["kind"];
 
 const HOUR_MS = 3_600_000;
 /**
@@ -40,24 +43,41 @@ const INCIDENT_MS = {
 type IncidentKind = keyof typeof INCIDENT_MS;
 
 /**
- * Writes a service's log lines, and publishes its status in the node's configuration map. Health checks, metrics and
- * `corosync-doctor` read the status from there.
+ * Writes a service's log lines, and keeps the facts that its components report for its status (detailed-status.ts). The
+ * keys in the node's configuration map are derived from `summary`.
  */
 export class ServiceStatus {
-  readonly #prefix: string;
+  readonly calls: CallStatistics;
+  pendingTimers = 0;
+  readonly #numbers = { version: NO_VERSION_YET, bytes: 0, errors: 0 };
+  #availability: Availability = { state: "joining", reason: "" };
   readonly #problems = new Map<ProblemKind, string>();
   readonly #cancelExpiry = new Map<IncidentKind, () => void>();
-  #mistakes = 0;
 
   constructor(
     readonly outline: ServiceOutline,
     readonly host: ServiceHost,
   ) {
-    this.#prefix = `runtime.defined_services.${outline.name}.`;
-    this.setNumber("declared_version", outline.version);
-    this.setNumber("version", NO_VERSION_YET);
-    this.setNumber("bytes", 0);
-    this.setNumber("errors", 0);
+    this.calls = new CallStatistics(outline, () => host.nowMs());
+    this.#publish();
+  }
+
+  get summary(): Summary {
+    const availability = this.#availability;
+    return {
+      name: this.outline.name,
+      state: availability.state,
+      declaredVersion: this.outline.version,
+      ...this.#numbers,
+      reason: availability.state === "serving" ? null : printable(availability.reason) || null,
+      // The newest problem comes first, because the text may be truncated.
+      problem: printable([...this.#problems.values()].reverse().join(" ")) || null,
+    };
+  }
+
+  /** The current problems, the newest first. */
+  get problems(): ServiceProblem[] {
+    return [...this.#problems].reverse().map(([kind, text]) => ({ kind, text: printable(text) }));
   }
 
   log(level: LogLevel, text: Text): void {
@@ -72,7 +92,7 @@ export class ServiceStatus {
   /** Logs and counts a bug in the service's code, or an exception of which no caller is told. */
   reportMistake(text: string): void {
     this.logRarely(text);
-    this.setNumber("errors", ++this.#mistakes >>> 0);
+    this.setNumber("errors", this.#numbers.errors + 1);
   }
 
   /** Lists a timer or callback that has thrown as a problem, unless such a problem is already listed. */
@@ -95,13 +115,14 @@ export class ServiceStatus {
     return line.startsWith(`${subject} `) ? line : `${subject}: ${line}`;
   }
 
-  setNumber(key: "declared_version" | "version" | "bytes" | "errors", value: number): void {
-    this.host.map.setNumber(this.#prefix + key, "u32", value);
+  setNumber(name: "version" | "bytes" | "errors", value: number): void {
+    this.#numbers[name] = value;
+    this.#publish();
   }
 
   setAvailability(availability: Availability): void {
-    this.#setText("reason", availability.state === "serving" ? null : availability.reason);
-    this.#setText("state", availability.state);
+    this.#availability = availability;
+    this.#publish();
   }
 
   /** Logs that a file has been renamed instead of overwritten. */
@@ -123,9 +144,7 @@ export class ServiceStatus {
       this.#problems.set(kind, joined);
       this.log("error", text);
     }
-    // Put the newest problem first, because the text may be truncated.
-    const problems = [...this.#problems.values()].reverse();
-    this.#setText("problem", problems.length > 0 ? problems.join(" ") : null);
+    this.#publish();
   }
 
   /**
@@ -140,18 +159,21 @@ export class ServiceStatus {
     this.setProblem(kind, text);
   }
 
-  /**
-   * Sets a status key, or deletes the key if `text` is null or empty. The text is truncated and its control characters
-   * are escaped, because it may quote an error message that the configuration map would reject.
-   */
-  #setText(key: string, text: string | null): void {
-    if (!text) {
-      this.host.map.delete(this.#prefix + key);
-      return;
+  /** Writes the keys. `reason` precedes `state`, so that a program that tracks `state` finds the matching reason. */
+  #publish(): void {
+    const { name, state, version, declaredVersion, bytes, errors, reason, problem } = this.summary;
+    const { map } = this.host;
+    const fields = { declared_version: declaredVersion, version, bytes, errors, problem, reason, state };
+    for (const [field, value] of Object.entries(fields)) {
+      const key = `${SERVICE_STATUS_PREFIX}${name}.${field}`;
+      if (value === null) map.delete(key);
+      else if (typeof value === "string") map.setString(key, value);
+      else map.setNumber(key, "u32", Math.min(value, U32_MAX));
     }
-    const printable = escapeControls(text.slice(0, TEXT_CHARACTERS_MAX))
-      .slice(0, TEXT_CHARACTERS_MAX)
-      .toWellFormed();
-    this.host.map.setString(this.#prefix + key, printable);
   }
+}
+
+/** Truncates a text and escapes its control characters, because it may quote an error message of the service's code. */
+function printable(text: string): string {
+  return escapeControls(text.slice(0, TEXT_CHARACTERS_MAX)).slice(0, TEXT_CHARACTERS_MAX).toWellFormed();
 }

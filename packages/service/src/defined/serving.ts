@@ -127,9 +127,9 @@ export class Serving {
    * @param bytes the size of the request
    */
   accept(client: Client, id: number, request: Request, bytes: number): boolean {
-    const { calls, outline } = this.round;
+    const { calls, outline, status } = this.round;
     const isRepeatable = id === REQUEST.command && outline.requireQuorum && request.options.key !== undefined;
-    const register = () => calls.add(client, id, bytes, isRepeatable);
+    const register = () => calls.add(client, id, bytes, isRepeatable, status.calls.counterOf(request.text));
     if (calls.repeatsSuspect(request)) calls.answer(register(), NOT_REPEATED);
     else if (this.#validations.mustWait(client, request)) this.#validations.add(register(), request);
     else return this.#startCall(client, id, request, register);
@@ -179,6 +179,12 @@ export class Serving {
     if (missing === 2) this.#confirmations.confirm(arrived);
     if (call.client.awaited === null) run();
     else call.client.awaited.queries.push(run);
+  }
+
+  /** Returns the position up to which a member has stored the round's entries, or undefined if that is unknown. */
+  storedBy(nodeId: number): number | undefined {
+    const { outline, self } = this.round;
+    return outline.requireQuorum || nodeId === self.nodeId ? this.#commit.stored.get(nodeId) : undefined;
   }
 
   clientLeft({ connection }: Client): void {
@@ -325,6 +331,7 @@ export class Serving {
       if (command !== undefined) this.#updater.noteLastCommand(command.sender, command.number);
       if (entry.type === "tick") this.#ticker.tickApplied();
       if (effects.nextTimerMs !== undefined) this.#ticker.tickAt(effects.nextTimerMs);
+      this.round.status.pendingTimers = effects.pendingTimers ?? 0;
       if (effects.missingCommands !== undefined)
         this.round.status.setMissingCommands(effects.missingCommands);
       if (effects.callers !== undefined) this.#reportClosedClients(effects.callers);

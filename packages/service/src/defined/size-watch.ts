@@ -1,13 +1,12 @@
 import type { Round } from "./round.ts";
 
 /** The supported size of a serialized state. A larger state is reported, but is still stored and transferred. */
-const STATE_BYTES_MAX = 256 * 1024 * 1024;
+export const STATE_BYTES_MAX = 256 * 1024 * 1024;
 const TOO_LARGE = `The state is larger than its limit of ${STATE_BYTES_MAX / 2 ** 20} MiB. No data is lost, but snapshots and restarts are slow, and a command that exceeds max_heap_mb is undone. Remove data from the state.`;
 const STEP_PAUSE_MS = 40;
 /** The pause before a walk is `PAUSE_PER_STEP_MS` for each step of the previous walk, within these limits. */
 const WALK_PAUSE_MS = { min: 1000, max: 10_000 };
 const PAUSE_PER_STEP_MS = 200;
-const U32_MAX = 0xffff_ffff;
 
 /** Measures the state while entries change it, publishes the size, and reports a state that has outgrown its limit. */
 export class SizeWatch {
@@ -45,7 +44,7 @@ export class SizeWatch {
         this.#cancelTimer = host.setTimer(STEP_PAUSE_MS, () => this.#step(count + 1));
         return;
       }
-      if ("bytes" in step) status.setNumber("bytes", Math.min(step.bytes, U32_MAX));
+      if ("bytes" in step) status.setNumber("bytes", step.bytes);
       this.#pauseMs = Math.min(Math.max(count * PAUSE_PER_STEP_MS, WALK_PAUSE_MS.min), WALK_PAUSE_MS.max);
       this.#state = "idle";
       if (this.#isChanged) this.stateChanged();

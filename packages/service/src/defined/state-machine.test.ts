@@ -160,14 +160,14 @@ describe("timers", () => {
       return [timers.cancel("d"), timers.cancel("x")];
     });
     expect(effects).toMatchObject({ nextTimerMs: 1, reply: { text: serialize([true, false]) } });
-    expect(machine.tick(5)).toEqual({ nextTimerMs: 6, hasRunCallback: true });
+    expect(machine.tick(5)).toEqual({ nextTimerMs: 6, pendingTimers: 1, hasRunCallback: true });
     expect(machine.lines).toEqual(["f", "e", "b", "c", "g"]);
   });
 
   it("run at most a thousand in one entry", () => {
     const machine = new Machine();
     machine.do((_, { timers }) => Array.from({ length: 1001 }, (_, key) => timers.set(`${key}`, 1, "add")));
-    expect(machine.tick(1)).toEqual({ nextTimerMs: 1, hasRunCallback: true });
+    expect(machine.tick(1)).toEqual({ nextTimerMs: 1, pendingTimers: 1, hasRunCallback: true });
     expect(machine.lines).toHaveLength(1000);
   });
 

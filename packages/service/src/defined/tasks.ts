@@ -52,6 +52,8 @@ export interface Effects {
   failedCallback?: string;
   /** The agreed time at which the state's earliest timer is due. */
   nextTimerMs?: number;
+  /** The number of timers in the state after an entry. */
+  pendingTimers?: number;
   /** Set if a timer or `callerLeft` has run, and so may have changed the state. */
   hasRunCallback?: true;
   /**

@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import { Icmap } from "@corosync/icmap";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
-import type { ServiceEngine, ServiceHost } from "../engine.ts";
+import { type ServiceEngine, type ServiceHost, statusOfEngines } from "../engine.ts";
 import { messageId, writeRequestHeader } from "../message-header.ts";
 import { QuorumState } from "../quorum-state.ts";
 import { memoryStorage } from "../service-storage.ts";
@@ -192,6 +192,7 @@ export class TestNode implements OrderedNode<RingMessage> {
       storage: this.storage(engine.name),
       timeOfDayMs: () => this.startedAtMs + this.nowMs,
       load: (other) => void this.start(other),
+      serviceStatus: () => statusOfEngines(this.engines),
       map: this.map,
       quorum: this.quorum,
       nowMs: () => this.nowMs,

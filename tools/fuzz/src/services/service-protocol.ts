@@ -64,6 +64,11 @@ function cmapProtocol(): ServiceProtocol {
       fixed(id.trackAdd, handleResponse),
       fixed(id.trackDelete, cmap.protocol.trackDeleteResponse),
       bare(id.setCurrentMap),
+      {
+        id: id.serviceStatus,
+        maxBytes: 1024 * 1024,
+        read: (message) => JSON.parse(new TextDecoder().decode(message.subarray(responseHeader.size))),
+      },
     ],
     messages: [cmap.protocol.decodeMapMessage],
     readEvent: eventReader({ [EVENT_ID.notify]: cmap.protocol.decodeNotification }),
