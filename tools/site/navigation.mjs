@@ -19,6 +19,7 @@ const SECTIONS = [
       "docs/administrators/links.md",
       "docs/administrators/migration.md",
       "docs/administrators/daemon.md",
+      "docs/administrators/configuration.md",
       "docs/administrators/monitoring.md",
       "docs/administrators/doctor.md",
       "docs/administrators/failures.md",

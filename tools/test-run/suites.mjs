@@ -173,7 +173,7 @@ export function listSuites(root, firstSeed = "1") {
     },
     ...nightly.map((suite) => ({ ...suite, nightly: true })),
     { name: "interop", about: "the variants that the seed chooses", command: interop, needsLab: true },
-    // C occasionally breaks virtual synchrony by itself: see docs/administrators/compatibility.md.
+    // C occasionally breaks virtual synchrony by itself (spec totem 19).
     inLab("stress", "interop's random faults, with your options", "stress", "--no-synchrony-with-c", ...seed),
     ...ciJobs(),
   ];

@@ -45,7 +45,10 @@ it("under systemd and without real-time scheduling, the daemon starts, logs, and
     ),
   );
 
-  const guide = readFileSync(new URL("../../../docs/administrators/daemon.md", import.meta.url), "utf8");
+  const guide = readFileSync(
+    new URL("../../../docs/administrators/configuration.md", import.meta.url),
+    "utf8",
+  );
   const recipe = /### Rotating the key regularly.*?```sh\n(.*?)```/s.exec(guide)![1]!;
   const key = () => machine.run(["sha256sum", "/etc/corosync/authkey"]);
   const firstKey = key();

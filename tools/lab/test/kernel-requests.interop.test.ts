@@ -5,14 +5,14 @@ import { daemonCommand } from "../src/daemon-node.ts";
 import { createLab, type DaemonKind, type Host } from "../src/index.ts";
 
 const CALLS = "connect,setsockopt,/^sched_set,setpriority,ioprio_set,/^mlock,/^setrlimit,prlimit64";
-const APPENDIX = readFileSync(
-  new URL("../../../docs/administrators/compatibility-appendix.md", import.meta.url),
+const SPECIFICATION = readFileSync(
+  new URL("../../../docs/protocol/config-and-tools.md", import.meta.url),
   "utf8",
 );
 
-/** Returns the text of the appendix's columns "only C" and "only here", from the rows that concern this network. */
+/** Returns the text of the specification's columns "only C" and "only here", from the rows that concern this network. */
 function documentedDifferences(transport: string, family: string): Record<DaemonKind, string> {
-  const section = /^## Requests to the kernel$.*?^#/ms.exec(APPENDIX)?.[0] ?? "";
+  const section = /^### 10\.10 Requests to the kernel$.*?^#/ms.exec(SPECIFICATION)?.[0] ?? "";
   const scopes = ["all", transport, `${transport} over ${family}`];
   const columns = { c: "", ts: "" };
   for (const row of section.split("\n")) {

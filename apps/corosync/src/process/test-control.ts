@@ -21,6 +21,9 @@ export interface Blocked {
  * the daemon over IPC to drop all packets from and to some nodes, or on some links. This partitions the network without
  * root privileges. The daemon stops when the parent goes away.
  *
+ * The daemon sends `{ ready: true }` when it serves clients. Each `{ block, links }` from the parent replaces the
+ * previous one. `apps/local-cluster` works this way.
+ *
  * @returns null if the control channel is not enabled
  */
 export function openTestControl(parentGone: () => void): TestControl | null {

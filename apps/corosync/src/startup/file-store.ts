@@ -38,7 +38,7 @@ import { startFaults } from "../config-check/start-faults.ts";
 import { KeyFile } from "./key-file.ts";
 import { checkReplaceable, STAGED, targetOf, unless, writeStaged } from "./staged-file.ts";
 
-/** The endings of the files beside corosync.conf. docs/administrators/daemon.md describes them. */
+/** The endings of the files in the directory of corosync.conf (spec config 18). */
 const REPLACES = ".replaces";
 const PREVIOUS = ".previous";
 const SAVED = ".saved.";

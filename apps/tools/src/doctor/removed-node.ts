@@ -7,7 +7,7 @@ import { isAboutLocalNode } from "./file-causes.ts";
 
 /**
  * Whether a corosync.conf that does not list this host is so because corosync-cluster removed the node. Its daemon has
- * then committed this very file, and the file before it listed the host. See docs/administrators/daemon.md.
+ * then committed this very file, and the file before it listed the host. See spec config 18.
  */
 export async function wasRemoved(path: string, startDirectory: string): Promise<boolean> {
   try {

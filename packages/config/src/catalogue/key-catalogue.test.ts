@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { catalogueKey, filePath, KEY_CATALOGUE, sectionKeys } from "./key-catalogue.ts";
+import { CATALOGUE_SECTIONS, catalogueKey, filePath, KEY_CATALOGUE, sectionKeys } from "./key-catalogue.ts";
 
 const manual = readFileSync(
   new URL("../../../../apps/corosync/man/corosync.conf.5.md", import.meta.url),
@@ -29,6 +29,12 @@ describe("the catalogue of keys", () => {
     const isDocumentedBySection = /^(resources|quorum\.device)\./.test(path);
     const name = isDocumentedBySection ? names[0] : names.at(-1);
     expect(manual).toMatch(new RegExp(`\\b${name}\\b`));
+  });
+
+  it("has no section that the manual page's list of sections lacks", () => {
+    const list = /^The sections at the top are (.*?)\./m.exec(manual)![1]!;
+    const sections = [...CATALOGUE_SECTIONS].filter((path) => !path.includes("."));
+    expect(list.match(/(?<=`)\w+(?=`)/g)).toEqual(expect.arrayContaining([...sections, "service"]));
   });
 
   it.each<[key: string, path: string]>([

@@ -7,7 +7,7 @@ import { brokenSynchrony } from "./synchrony.ts";
  * Compares what the clients of a run saw.
  * @returns their disagreements, at most one for each pair of clients, and any faults in message content
  * @param synchronyWithC whether to require virtual synchrony of clients on C daemons too, rather than just the same
- *   order. C occasionally breaks it on its own (docs/administrators/compatibility.md)
+ *   order. C occasionally breaks it on its own (spec totem 19)
  */
 export function disagreements(records: readonly ClientRecord[], synchronyWithC = true): string[] {
   const found = records.flatMap((record) => brokenContent(record, records));
@@ -27,7 +27,7 @@ export function disagreements(records: readonly ClientRecord[], synchronyWithC =
 /**
  * Checks that a client saw each sender's messages intact, without duplicates, and without gaps within a ring. Its own
  * messages may never have gaps. A C sender may leave gaps when a ring ends, because it sometimes frees messages before
- * all nodes have them (docs/administrators/compatibility.md).
+ * all nodes have them (spec totem Q11).
  */
 function brokenContent({ history }: ClientRecord, records: readonly ClientRecord[]): string[] {
   const found: string[] = [];

@@ -262,7 +262,7 @@ class StressRun {
 
 /**
  * Whether the group has all clients. C may also keep processes of a killed daemon
- * (docs/administrators/compatibility.md).
+ * (spec services 11).
  */
 function isComplete(members: readonly string[], clients: readonly string[], kind: DaemonKind): boolean {
   const complete = clients.every((address) => members.includes(address));

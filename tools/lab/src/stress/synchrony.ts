@@ -22,7 +22,7 @@ export function brokenSynchrony(
     if (next === undefined && !(one.survived && other.survived)) continue;
     const path = ringsBetween(one, epoch, next);
     if (path.join() !== ringsBetween(other, otherEpoch, otherNext).join()) continue;
-    // C reports the changes of an aborted synchronization late, or never (docs/administrators/compatibility.md).
+    // C reports the changes of an aborted synchronization late, or never (spec services 11.1).
     const changes = [one, other].every(
       (each) => each.kind === "ts" || !abortedSynchronization(each, path.at(-1)!),
     );
@@ -115,7 +115,7 @@ function viewOf(
   const heardEarlier = new Set(earlier.flatMap((epoch) => epoch.events.map(senderOf)));
   const knownNodes = nodesInGroup(history.epochs, ring);
   const lastOfDeparted = senders.findLastIndex((sender) => sender !== undefined && departed(sender));
-  // docs/administrators/compatibility.md describes these losses.
+  // The quirks of C describe these losses (spec totem 17).
   const mayLack = (line: string, index: number): boolean => {
     const sender = senderOf(line);
     if (sender === undefined || known.has(line)) return false;
