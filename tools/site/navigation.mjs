@@ -15,6 +15,7 @@ const SECTIONS = [
   {
     text: "Administrators",
     entries: [
+      "docs/administrators/installing.md",
       "docs/administrators/first-cluster.md",
       "docs/administrators/links.md",
       "docs/administrators/migration.md",
