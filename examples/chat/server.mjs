@@ -66,14 +66,13 @@ setInterval(async () => {
   if (!live && !stopping.signal.aborted) throw new Error(reasons.join("; "));
 }, 10_000);
 
-const [accounts, messages, jobs, store, adapter, loginLimit, messageLimit] = await Promise.all([
+const [accounts, messages, jobs, store, adapter, loginLimit] = await Promise.all([
   replicatedMap(cluster, "accounts"),
   replicatedMap(cluster, "messages"),
   replicatedMap(cluster, "jobs"),
   sessionStore(cluster),
   socketIoAdapter(cluster),
   rateLimiter(cluster, { keyPrefix: "logins", points: 10, duration: 60 }),
-  rateLimiter(cluster, { keyPrefix: "messages", points: 5, duration: 10 }),
 ]).catch((error) => {
   // A signal has ended the wait for a majority, and its handler is about to exit.
   if (stopping.signal.aborted) return new Promise(() => undefined);
@@ -133,20 +132,56 @@ io.use((socket, next) =>
   store.get(socket.request.session.id, (error, current) => {
     // If the store is unavailable, the browser connects again instead of showing the login form.
     if (error) socket.conn.close();
-    else next(current?.name ? undefined : new Error("not logged in"));
+    else {
+      // A page that reconnects says whose it is, because someone else may have logged in from another tab.
+      const { name = current?.name } = socket.handshake.auth;
+      next(name && name === current?.name ? undefined : new Error("not logged in"));
+    }
   }),
 );
 
-/** The sender chooses the id, so a message that is sent again after a failure is stored once. */
-const post = (id, name, text) =>
-  messages.compareAndSet(id, undefined, { id, name, text, time: Date.now() }, WAIT);
+/** Besides the messages, their map has the keys "newest" and "recent:NAME", which `append` changes together with them. */
+const isMessage = (key) => /^(user|job):/.test(key);
+const allMessages = () => [...messages.entries()].filter(([key]) => isMessage(key)).map(([, value]) => value);
+
+/**
+ * Stores a message, or returns false if its sender has stored `limit` messages in the last 10 s. The sender chooses the
+ * id, and one update both stores and counts the message. So a message that is sent again after a failure is stored once
+ * and counted once, which a separate rate limiter could not ensure.
+ */
+async function append(id, name, text, limit, signal) {
+  for (;;) {
+    await messages.sync({ signal });
+    const newest = messages.get("newest");
+    const now = messages.replicated.timeMs;
+    const recent = (messages.get(`recent:${name}`) ?? []).filter((sent) => sent > now - 10_000);
+    if (messages.has(id)) return true;
+    if (recent.length >= limit) return false;
+    // Times increase in the stored order, even if the instances' clocks differ. Unlike revisions, they survive a restore.
+    const previous = newest ?? 0;
+    const time = Math.max(Date.now(), previous + 1);
+    const message = { id, name, text, time, previous };
+    const set = { [id]: message, newest: time, [`recent:${name}`]: [...recent, now] };
+    // The update is refused if another message has been stored since "newest" was read.
+    if (await messages.update({ expect: { newest }, set }, { signal })) return true;
+  }
+}
+
+/** Appends one message at a time. Otherwise the updates of a burst would keep invalidating each other. */
+let posting = Promise.resolve();
+function post(id, name, text, limit = Infinity) {
+  const signal = AbortSignal.timeout(5000); // includes the time in the queue
+  const result = posting.then(() => append(id, name, text, limit, signal));
+  posting = result.catch(() => undefined);
+  return result;
+}
 
 /** An instance that is cut off for a moment would miss a broadcast, but it catches up on the changes of the map. */
 async function showMessages() {
   for (;;) {
     try {
       for await (const change of messages.changes())
-        if (change.type === "set") io.local.emit("message", change.value);
+        if (change.type === "set" && isMessage(change.key)) io.local.emit("message", change.value);
     } catch (error) {
       if (!(error instanceof ChangesLostError)) throw error;
       // This instance was away for too long. Its clients connect again, and ask for the history.
@@ -173,15 +208,14 @@ io.on("connection", (socket) => {
     });
   answer("history", async () => {
     await messages.sync(WAIT);
-    const all = Array.from(messages.entries(), ([, message]) => message);
-    return { name, instance: SELF, messages: all.sort((a, b) => a.time - b.time).slice(-100) };
+    const all = allMessages().sort((a, b) => a.time - b.time);
+    return { name, instance: SELF, messages: all.slice(-100) };
   });
   answer("online", async () => [...new Set((await io.fetchSockets()).map(({ data }) => data.name))].sort());
   answer("send", async (message) => {
     if (!isText(message?.id, 40) || !isText(message.text, 1000)) return "The message is empty or too long.";
-    if (!(await allows(messageLimit, name))) return "Too many messages. Wait a few seconds.";
-    await post(`user:${name}:${message.id}`, name, message.text);
-    return "";
+    const isStored = await post(`user:${name}:${message.id}`, name, message.text, 5);
+    return isStored ? "" : "Too many messages. Wait a few seconds.";
   });
 });
 serving = true;
@@ -192,10 +226,10 @@ console.log(`${SELF} serves on port ${server.address().port}`);
 const schedule = new Cron(NIGHTLY);
 
 async function nightlyJob(due) {
-  const old = [...messages.entries()].filter(([, { time }]) => time < due.getTime() - 30 * DAY_MS);
+  const old = allMessages().filter(({ time }) => time < due.getTime() - 30 * DAY_MS);
   // One update can change only a limited number of keys.
   for (let start = 0; start < old.length; start += 1000)
-    await messages.update({ delete: old.slice(start, start + 1000).map(([id]) => id) }, WAIT);
+    await messages.update({ delete: old.slice(start, start + 1000).map(({ id }) => id) }, WAIT);
   await post(`job:${due.toISOString()}`, "nightly job", `${SELF} deleted ${old.length} old messages.`);
 }
 
