@@ -1,6 +1,8 @@
 import { useEffect, useRef } from "preact/hooks";
 import UPlot from "uplot";
-import type { Sample } from "../src/exporter/page-state.ts";
+import type { PageNode, Sample } from "../src/exporter/page-state.ts";
+import { numberText } from "./number-text.ts";
+import { timeText } from "./time-text.ts";
 
 interface Line {
   readonly title: string;
@@ -22,8 +24,15 @@ const MESSAGES: readonly Line[] = [
 const TOKENS: readonly Line[] = [{ title: "received", value: ({ tokensPerSecond }) => tokensPerSecond }];
 const CHART_HEIGHT = 150;
 
+interface Props {
+  readonly samples: readonly Sample[];
+  readonly nodes: readonly PageNode[];
+}
+
 /** Live charts of the ring's activity. */
-export function Activity({ samples }: { readonly samples: readonly Sample[] }) {
+export function Activity({ samples, nodes }: Props) {
+  const own = nodes.find(({ isLocal }) => isLocal);
+  const foreign = samples.filter(({ nodeId }) => nodeId !== null && nodeId !== own?.nodeId).at(-1);
   const links = Math.max(0, ...samples.map(({ latencyMs }) => latencyMs.length));
   const latencies = Array.from(
     { length: links },
@@ -36,6 +45,12 @@ export function Activity({ samples }: { readonly samples: readonly Sample[] }) {
   return (
     <section class="activity" aria-labelledby="activity">
       <h2 id="activity">Activity</h2>
+      {foreign !== undefined && (
+        <p class="quiet">
+          Measured on <bdi>{own?.name}</bdi> since {timeText(foreign.timeMs)}, and on another node before
+          that.
+        </p>
+      )}
       <div class="charts">
         <Chart title="Multicast packets" unit="per second" lines={MESSAGES} samples={samples} />
         <Chart
@@ -140,10 +155,4 @@ function chartOptions(element: HTMLElement, lines: readonly Line[]): UPlot.Optio
       })),
     ],
   };
-}
-
-function numberText(value: number | null): string {
-  if (value === null) return "–";
-  if (value >= 10_000) return `${(value / 1000).toFixed(0)}k`;
-  return value.toFixed(value >= 10 || Number.isInteger(value) ? 0 : 1);
 }

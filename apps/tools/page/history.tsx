@@ -1,5 +1,5 @@
 import type { LeftKind, Reason } from "@corosync/virtual-synchrony";
-import { describeCause, describeLeft } from "@corosync/virtual-synchrony/internal";
+import { describeCause, describeLeft, describeObservation } from "@corosync/virtual-synchrony/internal";
 import type { NodesChange, PageNode, PageRing } from "../src/exporter/page-state.ts";
 import { repeatsDepartures } from "./ring-cause.ts";
 import { timeText } from "./time-text.ts";
@@ -11,6 +11,7 @@ interface Props {
 
 /** The rings that the node has been in, newest first, with the reason each one formed. */
 export function History({ rings, nodes }: Props) {
+  const own = nodes.find(({ isLocal }) => isLocal);
   const nameIn =
     ({ former }: PageRing) =>
     (id: number) =>
@@ -28,10 +29,13 @@ export function History({ rings, nodes }: Props) {
   return (
     <section class="history" aria-labelledby="history">
       <h2 id="history">Membership</h2>
+      <p class="quiet">
+        The history of <bdi>{own?.name}</bdi> (node {own?.nodeId}).
+      </p>
       {rings.length === 0 && <p class="quiet">No data yet.</p>}
       <ol>
         {rings.map((ring) => (
-          <li key={`${ring.ringId} ${ring.timeMs}`}>
+          <li key={`${ring.ringId} ${ring.timeMs} ${ring.isQuorumChange}`}>
             <time dateTime={new Date(ring.timeMs).toISOString()}>{timeText(ring.timeMs)}</time>
             <div>
               {ring.changes.map((one) => change(one, nameIn(ring)))}
@@ -44,6 +48,11 @@ export function History({ rings, nodes }: Props) {
                 <p class="quiet">because {describeCause(ring.cause, nameIn(ring))}</p>
               )}
               <p class="quiet">{ringText(ring)}</p>
+              {ring.observations?.map((seen) => (
+                <p key={JSON.stringify(seen)} class="quiet">
+                  at {timeText(seen.timeMs)}, {describeObservation(seen, nameIn(ring))}
+                </p>
+              ))}
             </div>
           </li>
         ))}

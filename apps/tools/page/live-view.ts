@@ -1,4 +1,4 @@
-import type { PageMessage } from "../src/exporter/page-state.ts";
+import { type PageMessage, SAMPLES_MAX } from "../src/exporter/page-state.ts";
 
 /** The page's current view of the cluster. */
 export interface LiveView extends Required<PageMessage> {
@@ -8,8 +8,6 @@ export interface LiveView extends Required<PageMessage> {
   readonly overdue: boolean;
 }
 
-/** Charts go back this many samples. */
-const SAMPLES_MAX = 600;
 /** A view counts as old after this time without a message. The exporter sends one every second or two. */
 const SILENCE_MS = 5000;
 
@@ -28,7 +26,7 @@ export const EMPTY_VIEW: LiveView = {
 /** Returns the view with a message applied. */
 export function withUpdate(view: LiveView, message: PageMessage): LiveView {
   const last = view.samples.at(-1)?.timeMs ?? 0;
-  // A new connection repeats samples that the previous one already delivered.
+  // The charts need rising times, even if the exporter's clock was set back.
   const added = (message.samples ?? []).filter(({ timeMs }) => timeMs > last);
   const samples = added.length === 0 ? view.samples : [...view.samples, ...added].slice(-SAMPLES_MAX);
   return { ...view, ...message, samples, live: true, overdue: false };
@@ -39,17 +37,24 @@ export function isCurrent({ live, overdue, error }: LiveView): boolean {
   return live && !overdue && error === null;
 }
 
-/** Subscribes to the exporter and returns a function that unsubscribes. The browser reconnects by itself. */
+/** Subscribes to the exporter and returns a function that unsubscribes. The browser repeats its request by itself. */
 export function followExporter(setView: (change: (view: LiveView) => LiveView) => void): () => void {
-  const lost = () => setView((view) => ({ ...view, live: false }));
   let silence = 0;
+  let isAnswered = false;
   const source = new EventSource("live");
   source.onmessage = ({ data }) => {
     clearTimeout(silence);
     silence = setTimeout(() => setView((view) => ({ ...view, overdue: true })), SILENCE_MS);
     setView((view) => withUpdate(view, JSON.parse(data)));
   };
-  source.onerror = lost;
+  source.onopen = () => {
+    isAnswered = true;
+  };
+  // The end of each response is also reported as an error.
+  source.onerror = () => {
+    if (!isAnswered) setView((view) => ({ ...view, live: false }));
+    isAnswered = false;
+  };
   return () => {
     clearTimeout(silence);
     source.close();

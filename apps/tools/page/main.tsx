@@ -1,6 +1,7 @@
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { Activity } from "./activity.tsx";
+import { Forecast } from "./forecast.tsx";
 import { Groups } from "./groups.tsx";
 import { History } from "./history.tsx";
 import { EMPTY_VIEW, followExporter, isCurrent, type LiveView } from "./live-view.ts";
@@ -29,13 +30,20 @@ function Page() {
       <Header view={view} />
       {cluster !== null && (
         <main class={isFresh ? "" : "stale"}>
-          <section class="ring" aria-labelledby="ring">
-            <h2 id="ring">Ring</h2>
-            <RingPicture cluster={cluster} fates={fates} turns={isFresh} onTurn={turn} />
-            <Votes cluster={cluster} fates={fates} />
-          </section>
-          <Nodes cluster={cluster} fates={fates} onChange={setFates} />
-          <Activity samples={view.samples} />
+          <div class="overview">
+            <div class="cards">
+              <section class="ring" aria-labelledby="ring">
+                <h2 id="ring">Ring</h2>
+                <RingPicture cluster={cluster} fates={fates} turns={isFresh} onTurn={turn} />
+                <Votes quorate={cluster.quorate} votes={cluster.votes} />
+              </section>
+              <Nodes cluster={cluster} fates={fates} onChange={setFates} />
+            </div>
+            {cluster.votes !== null && (
+              <Forecast cluster={cluster} fates={fates} onReset={() => setFates(new Map())} />
+            )}
+          </div>
+          <Activity samples={view.samples} nodes={cluster.nodes} />
           <History rings={view.history} nodes={cluster.nodes} />
           <Groups groups={view.groups} nodes={cluster.nodes} />
           <Services services={cluster.services} />

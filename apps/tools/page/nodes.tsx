@@ -1,5 +1,5 @@
 import type { PageCluster, PageLink, PageNode } from "../src/exporter/page-state.ts";
-import { FATES, type Fates } from "./what-if.ts";
+import { FATES, type Fates, votesText } from "./what-if.ts";
 
 /** A link that loses this much is shown as faulty. */
 const LOSSY_PERCENT = 5;
@@ -15,14 +15,7 @@ export function Nodes({ cluster, fates, onChange }: Props) {
   const { nodes, votes } = cluster;
   return (
     <section class="nodes" aria-labelledby="nodes">
-      <div class="title">
-        <h2 id="nodes">Nodes</h2>
-        {fates.size > 0 && (
-          <button type="button" onClick={() => onChange(new Map())}>
-            Reset
-          </button>
-        )}
-      </div>
+      <h2 id="nodes">Nodes</h2>
       <ul>
         {nodes.map((node) => (
           <li key={node.nodeId} class={node.isMember ? "one" : "one away"}>
@@ -57,7 +50,7 @@ export function Nodes({ cluster, fates, onChange }: Props) {
 
 function statusText({ isLocal, isMember, votes }: PageNode): string {
   const status = isMember ? (isLocal ? "in the ring (local node)" : "in the ring") : "not in the ring";
-  return votes === null || !isMember ? status : `${status}, ${votes} ${votes === 1 ? "vote" : "votes"}`;
+  return votes === null || !isMember ? status : `${status}, ${votesText(votes)}`;
 }
 
 function Links({ links }: { readonly links: readonly PageLink[] }) {

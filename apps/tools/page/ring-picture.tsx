@@ -4,6 +4,8 @@ import type { Fates } from "./what-if.ts";
 
 /** With more nodes than these there is no room for names. */
 const NAMES_MAX = 12;
+/** These labels distinguish a chosen fate from a real failure. */
+const WHAT_IF_LABELS: Partial<Record<string, string>> = { "cut off": "if cut off", dies: "if it dies" };
 
 interface Props {
   readonly cluster: PageCluster;
@@ -39,13 +41,14 @@ export function RingPicture({ cluster: { nodes, votes }, fates, turns, onTurn }:
       </svg>
       {positionNodes(nodes).map(({ node, at, side }) => {
         const fate = node.isMember ? (fates.get(node.nodeId) ?? "stays") : "away";
+        const whatIf = WHAT_IF_LABELS[fate];
         return (
           <div key={node.nodeId} class={`node ${side} ${fate.replace(" ", "-")}`} style={at}>
             <button
               type="button"
               disabled={!node.isMember || votes === null}
               title={node.name}
-              aria-label={`${node.name}: ${fate}`}
+              aria-label={`${node.name}: ${whatIf ?? fate}`}
               onClick={() => onTurn(node.nodeId)}
             >
               {node.nodeId < 1000 ? node.nodeId : "•"}
@@ -53,7 +56,7 @@ export function RingPicture({ cluster: { nodes, votes }, fates, turns, onTurn }:
             {hasNames && (
               <div class="name" aria-hidden="true">
                 <bdi>{node.name}</bdi>
-                <LinkMarks node={node} />
+                {whatIf === undefined ? <LinkMarks node={node} /> : <em>{whatIf}</em>}
               </div>
             )}
           </div>

@@ -1,4 +1,5 @@
 import type { PageCluster } from "../src/exporter/page-state.ts";
+import { numberText } from "./number-text.ts";
 
 /** The defined services of the local node, if it has any. */
 export function Services({ services }: Pick<PageCluster, "services">) {
@@ -11,18 +12,27 @@ export function Services({ services }: Pick<PageCluster, "services">) {
           <tr>
             <th scope="col">Name</th>
             <th scope="col">State</th>
+            <th scope="col">Calls/s</th>
+            <th scope="col">Errors/s</th>
+            <th scope="col">Mean latency</th>
             <th scope="col">Version</th>
             <th scope="col">Bytes</th>
           </tr>
         </thead>
         <tbody>
-          {services.map(({ name, state, version, declaredVersion, bytes, reason, problem }) => (
+          {services.map(({ name, state, version, declaredVersion, bytes, reason, problem, ...rates }) => (
             <tr key={name}>
               <th scope="row">{name}</th>
               <td>
                 <span class={state === "waiting" || state === "stopped" ? "bad" : ""}>{state}</span>
                 {reason !== null && <small class="quiet">{reason}</small>}
                 {problem !== null && <small class="bad">{problem}</small>}
+              </td>
+              <td>{numberText(rates.callsPerSecond)}</td>
+              <td class={rates.errorsPerSecond ? "bad" : ""}>{numberText(rates.errorsPerSecond)}</td>
+              <td>
+                {numberText(rates.meanLatencyMs)}
+                {rates.meanLatencyMs !== null && "\u00a0ms"}
               </td>
               <td>
                 {version}

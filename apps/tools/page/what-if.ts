@@ -36,11 +36,15 @@ export function scenarioText(nodes: readonly PageNode[], fates: Fates): string {
   return `If ${conditions.join(" and ")}:`;
 }
 
+export function votesText(votes: number): string {
+  return `${votes} ${votes === 1 ? "vote" : "votes"}`;
+}
+
 /** Describes whether a ring would be quorate, and with how many votes. */
 export function forecastText(ring: RingForecast): string {
   const { members, quorate, withDevice, votes, needed, needsQuarantined } = ring;
   const condition = needsQuarantined ? ", once the quarantine has been lifted automatically" : "";
-  const count = `${votes} ${votes === 1 ? "vote" : "votes"}, ${needed} needed${condition}`;
+  const count = `${votesText(votes)}, ${needed} needed${condition}`;
   if (quorate.length === members.length) return `quorate: ${count}`;
   if (withDevice.length === members.length) return `quorate only if the quorum device votes for it: ${count}`;
   if (quorate.length === 0) return `not quorate: ${count}`;

@@ -9,6 +9,7 @@ import { createCmapEngine } from "@corosync/cmap";
 import { StatisticsMap } from "@corosync/cmap/internal";
 import { createCpgEngine } from "@corosync/cpg";
 import { Icmap } from "@corosync/icmap";
+import { waitFor } from "@corosync/lab-process";
 import { createQuorumEngine } from "@corosync/quorum";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -68,12 +69,16 @@ class Served implements AsyncDisposable {
   }
 }
 
-async function* updates(response: IncomingMessage): AsyncGenerator<PageMessage, void, undefined> {
-  let rest = "";
-  for await (const chunk of response.setEncoding("utf8")) {
-    const events = (rest + chunk).split("\n\n");
-    rest = events.pop()!;
-    for (const event of events) yield JSON.parse(event.slice("data: ".length));
+/** Repeats the request as a browser does. */
+async function* updates(served: Served): AsyncGenerator<PageMessage, void, undefined> {
+  for (let id = ""; ;) {
+    let event = "";
+    await waitFor(async () => {
+      event = await text(await served.get("/live", { "last-event-id": id }));
+      expect(event).toContain("data: ");
+    });
+    id = /^id: (.*)/m.exec(event)![1]!;
+    yield JSON.parse(/^data: (.*)/m.exec(event)![1]!);
   }
 }
 
@@ -94,7 +99,7 @@ describe("the page of the exporter", () => {
 
   it("receives updates about groups and about a daemon that dies and restarts", async () => {
     await using served = new Served();
-    const messages = updates(await served.get("/live"));
+    const messages = updates(served);
     const until = async (isWanted: (message: PageMessage) => unknown) => {
       for (;;) {
         const { value } = await messages.next();
@@ -117,9 +122,9 @@ describe("the page of the exporter", () => {
     });
     await node![Symbol.asyncDispose]();
     node = null;
-    expect((await until(({ error }) => error !== null)).error).toMatch(/CS_ERR/);
+    expect((await until(({ error }) => error)).error).toMatch(/CS_ERR/);
     node = await startNode();
-    expect(await until(({ error }) => error === null)).toHaveProperty("cluster");
+    expect(await until(({ error }) => error === null)).toHaveProperty("readMs");
   });
 
   it("gets a forecast from votequorum", async () => {

@@ -6,9 +6,8 @@ import { afterAll, describe, expect, it, onTestFinished } from "vitest";
 import { type Host, startStress } from "../src/index.ts";
 import { sharedCluster } from "./interop-cluster.ts";
 import { toolCommand } from "./node-tools.ts";
+import { chartStretches, shows as pageShows, TIMEOUT_MS } from "./status-page-harness.ts";
 
-/** How long a page may take to show a change in the cluster, including a token timeout. */
-const TIMEOUT_MS = 20_000;
 const GROUP = '<img src="x" onerror="document.title=1">';
 
 /** Starts Debian's Chromium inside the host. */
@@ -18,26 +17,6 @@ async function startBrowser(host: Host): Promise<Browser> {
   chmodSync(executablePath, 0o755);
   return await chromium.launch({ executablePath, chromiumSandbox: false });
 }
-
-/**
- * An expression for the browser: whether every chart has a stretch in the colour of one of its legend's entries. The
- * axes and the grid have other colours, so a chart without data has none.
- */
-const CHARTS_HAVE_LINES = `[...document.querySelectorAll(".chart")].every((chart) => {
-  const canvas = chart.querySelector("canvas");
-  if (canvas === null) return false;
-  // Chromium warns when the same canvas is read again and again.
-  const copy = new OffscreenCanvas(canvas.width, canvas.height).getContext("2d");
-  copy.drawImage(canvas, 0, 0);
-  const { data } = copy.getImageData(0, 0, canvas.width, canvas.height);
-  return [...chart.parentElement.querySelectorAll(".legend li")].some(({ className }) => {
-    const colour = getComputedStyle(chart).getPropertyValue("--" + className).match(/\\w\\w/g);
-    let pixels = 0;
-    for (let at = 0; at < data.length; at += 4)
-      if (colour.every((hex, part) => Math.abs(data[at + part] - parseInt(hex, 16)) < 4)) pixels++;
-    return pixels > 20;
-  });
-})`;
 
 describe("the page of an exporter on a C daemon", () => {
   const cluster = sharedCluster(["c", "ts", "c"], {
@@ -49,7 +28,7 @@ describe("the page of an exporter on a C daemon", () => {
   let page: Page;
   let exporter: LabProcess;
   const troubles: string[] = [];
-  const shows = (text: string | RegExp) => page.getByText(text).first().waitFor({ timeout: TIMEOUT_MS });
+  const shows = (text: string | RegExp) => pageShows(page, text);
   afterAll(() => browser?.close());
 
   it("shows nodes, votes and groups", async () => {
@@ -66,7 +45,14 @@ describe("the page of an exporter on a C daemon", () => {
     await shows("3 of 3 votes present, 2 needed.");
     await shows(GROUP);
     expect(await page.getByRole("heading", { level: 2 }).allTextContents()).toEqual([
-      ...["Ring", "Nodes", "Activity", "Membership", "Process groups"],
+      ...[
+        "Ring",
+        "Nodes",
+        "Forecast Nothing is done to the cluster.",
+        "Activity",
+        "Membership",
+        "Process groups",
+      ],
     ]);
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(360);
   });
@@ -102,7 +88,9 @@ describe("the page of an exporter on a C daemon", () => {
       ),
     );
     expect(await page.locator(".chart").count()).toBe(3);
-    await waitFor(async () => expect(await page.evaluate(CHARTS_HAVE_LINES)).toBe(true));
+    await waitFor(async () => {
+      for (const widths of await chartStretches(page)) expect(Math.max(...widths)).toBeGreaterThan(20);
+    });
   });
 
   it("has metrics of the reloads, as has an exporter on our daemon", async () => {

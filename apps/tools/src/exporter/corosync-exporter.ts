@@ -157,7 +157,10 @@ function addPage(answers: Map<string, Answer>, { connection, ring, feed }: PageP
     answers.set(path, (response) => {
       response.writeHead(200, { ...PAGE_HEADERS, "content-type": type }).end(body);
     });
-  answers.set("/live", (response) => feed.open(response));
+  answers.set("/live", async (response) => {
+    const event = await feed.eventAfter(response.req.headers["last-event-id"]?.toString());
+    response.writeHead(200, { "content-type": "text/event-stream", "cache-control": "no-store" }).end(event);
+  });
   answers.set("/what-if", async (response, query) => {
     const answer = (status: number, value: unknown) =>
       response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(value));

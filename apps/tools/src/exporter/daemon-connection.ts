@@ -15,6 +15,8 @@ export interface DaemonConnectionOptions {
 export class DaemonConnection {
   /** The reason why the last request failed, or null if it succeeded. */
   error: string | null = null;
+  /** The number of connections that have been opened. */
+  count = 0;
   readonly #options: DaemonConnectionOptions;
   #cluster: Promise<Cluster> | null = null;
 
@@ -48,6 +50,7 @@ export class DaemonConnection {
     const cluster = await this.#options.connect(signal);
     try {
       await this.#options.connected(cluster, signal);
+      this.count++;
       return cluster;
     } catch (error) {
       await cluster.close();

@@ -1,7 +1,7 @@
 import type { NodeStatus } from "@corosync/client/internal";
 import { describe, expect, it } from "vitest";
 import { link, node, status, VOTES } from "../../test/node-status.ts";
-import { pageCluster, sampleBetween } from "./page-cluster.ts";
+import { isOneState, pageCluster, sampleBetween } from "./page-cluster.ts";
 
 const SECOND = node(2, {}, ["10.0.0.2", "10.0.1.2"]);
 
@@ -73,11 +73,32 @@ describe("what a page shows of a cluster", () => {
     const links = [link(2, { latencyMs: 0.3 }), link(3, { latencyMs: 9 })];
     expect(sampleBetween(before, { timeMs: 3000, state: state({ statistics: counters, links }) })).toEqual({
       timeMs: 3000,
+      nodeId: 1,
       sentPerSecond: 100,
       receivedPerSecond: null,
       resentPerSecond: null,
       tokensPerSecond: 4,
       latencyMs: [0.3, null],
     });
+  });
+});
+
+describe("whether a status describes one moment", () => {
+  const settled = state({ settings: { "quorum.provider": "corosync_votequorum" } });
+  const quorum = { type: "quorum", quorate: true, ringId: settled.ringId!, view: [2, 1] } as const;
+  const withOwn = (votes: typeof VOTES | null) => ({ nodes: settled.nodes.with(0, node(1, { votes })) });
+  const device = { ...VOTES.device, votes: 1, registered: true, castsVote: true };
+
+  it.each([
+    [true, "all parts agree", {}, quorum],
+    [true, "a device casts the third vote", withOwn({ ...VOTES, device }), quorum],
+    [true, "there is no votequorum", { settings: {} }, { ...quorum, view: [] }],
+    [false, "the quorum has changed", {}, { ...quorum, quorate: false }],
+    [false, "a new ring has formed", {}, { ...quorum, ringId: { representative: 1, sequence: 48 } }],
+    [false, "the members have changed before the quorum", {}, { ...quorum, view: [1, 2, 3] }],
+    [false, "the votes are those of other members", withOwn(VOTES), quorum],
+    [false, "votequorum has refused to answer", withOwn(null), quorum],
+  ])("is %s if %s", (expected, _, more, event) => {
+    expect(isOneState({ ...settled, ...more }, event)).toBe(expected);
   });
 });

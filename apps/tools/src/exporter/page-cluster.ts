@@ -1,17 +1,42 @@
+import { isDeepStrictEqual } from "node:util";
+import type { DetailedServiceStatus, QuorumChange } from "@corosync/client";
 import { type NodeStatus, nameOrAddress } from "@corosync/client/internal";
 import { MAX_LINKS } from "@corosync/support/defaults";
 import { describeQuarantine, keptOutNodes } from "@corosync/virtual-synchrony/internal";
 import { ringIdText } from "../quorumtool/report.ts";
 import type { PageCluster, PageLink, PageNode, Sample } from "./page-state.ts";
 
+/**
+ * Whether a status describes one moment. Its members, votes and quorum come from separate requests, and the daemon does
+ * not change them all at once. So a status that is read during a change can be quorate with 1 of 3 votes.
+ * @param quorum the latest event of the quorum service, taken after the status was read
+ */
+export function isOneState(state: NodeStatus, quorum: QuorumChange | null): boolean {
+  if (state.settings["quorum.provider"] !== "corosync_votequorum") return true;
+  const own = ownVotes(state);
+  if (quorum === null || own === null) return false;
+  const members = state.nodes.filter(({ isMember }) => isMember);
+  const deviceVotes = own.device.castsVote ? own.device.votes : 0;
+  return (
+    quorum.quorate === state.quorate &&
+    isDeepStrictEqual(quorum.ringId, state.ringId) &&
+    isDeepStrictEqual(new Set(quorum.view), new Set(members.map(({ nodeId }) => nodeId))) &&
+    own.totalVotes === members.reduce((sum, { votes }) => sum + (votes?.votes ?? 0), deviceVotes)
+  );
+}
+
+function ownVotes({ nodes, nodeId }: NodeStatus): NodeStatus["nodes"][number]["votes"] {
+  return nodes.find((node) => node.nodeId === nodeId)?.votes ?? null;
+}
+
 /** Makes the page's view of a cluster. */
-export function pageCluster(state: NodeStatus): PageCluster {
-  const own = state.nodes.find(({ nodeId }) => nodeId === state.nodeId)?.votes ?? null;
+export function pageCluster(state: NodeStatus): Omit<PageCluster, "services"> {
+  const own = ownVotes(state);
   const { registered, name, votes, castsVote } = own?.device ?? { registered: false };
   return {
     name: state.clusterName,
     transport: state.transport,
-    quorate: state.quorate === true,
+    quorate: state.quorate,
     ringId: state.ringId === null ? "" : ringIdText(state.ringId),
     nodes: state.nodes.map((node) => ({
       nodeId: node.nodeId,
@@ -22,11 +47,11 @@ export function pageCluster(state: NodeStatus): PageCluster {
       ...quarantineOf(node.nodeId, state),
       links: node.nodeId === state.nodeId ? [] : linksTo(node, state),
     })),
-    services: state.services,
     votes: own && {
       present: own.totalVotes,
       expected: own.expectedVotes,
       needed: own.quorum,
+      waitForAll: own.waitForAll,
       device: registered ? { name: name!, votes: votes!, casts: castsVote! } : null,
     },
   };
@@ -61,17 +86,34 @@ function linksTo({ nodeId, addresses }: NodeStatus["nodes"][number], { links }: 
 /** A reading, and when it was made. */
 export interface TimedState {
   readonly timeMs: number;
-  readonly state: NodeStatus;
+  readonly state: NodeStatus<DetailedServiceStatus>;
 }
 
-/** Computes the ring's activity between two readings. A rate is null if its counter was reset. */
-export function sampleBetween(before: TimedState, after: TimedState): Sample {
-  const seconds = (after.timeMs - before.timeMs) / 1000;
-  const rate = (key: keyof NodeStatus["statistics"]) => {
-    const now = after.state.statistics[key] ?? null;
-    const then = before.state.statistics[key];
-    return now === null || then === undefined || now < then || seconds <= 0 ? null : (now - then) / seconds;
+/** Returns the rate of a counter, or null if the counter is missing or was reset. */
+export function ratePerSecond(
+  then: number | undefined,
+  now: number | undefined,
+  elapsedMs: number,
+): number | null {
+  if (then === undefined || now === undefined || now < then || elapsedMs <= 0) return null;
+  return ((now - then) * 1000) / elapsedMs;
+}
+
+/** The sample for a time in which the daemon could not be read. The charts show it as a gap. */
+export function emptySample(timeMs: number): Sample {
+  const rates = {
+    sentPerSecond: null,
+    receivedPerSecond: null,
+    resentPerSecond: null,
+    tokensPerSecond: null,
   };
+  return { timeMs, nodeId: null, ...rates, latencyMs: [] };
+}
+
+/** Computes the ring's activity between two readings. */
+export function sampleBetween(before: TimedState, after: TimedState): Sample {
+  const rate = (key: keyof NodeStatus["statistics"]) =>
+    ratePerSecond(before.state.statistics[key], after.state.statistics[key], after.timeMs - before.timeMs);
   const others = after.state.nodes.filter(
     ({ nodeId, isMember }) => isMember && nodeId !== after.state.nodeId,
   );
@@ -79,6 +121,7 @@ export function sampleBetween(before: TimedState, after: TimedState): Sample {
   const linkCount = Math.min(MAX_LINKS, Math.max(0, ...links.map(({ link }) => link + 1)));
   return {
     timeMs: after.timeMs,
+    nodeId: after.state.nodeId,
     sentPerSecond: rate("srp.mcast_tx"),
     receivedPerSecond: rate("srp.mcast_rx"),
     resentPerSecond: rate("srp.mcast_retx"),

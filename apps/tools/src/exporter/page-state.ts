@@ -1,7 +1,10 @@
-import type { CauseKind, Reason } from "@corosync/virtual-synchrony";
+import type { CauseKind, MembershipObservation, Reason } from "@corosync/virtual-synchrony";
 
 // The JSON messages for the cluster's page. Their strings come from configurations and other people's programs, so the
 // page must show them as text, never as markup.
+
+/** Charts go back this many samples. */
+export const SAMPLES_MAX = 600;
 
 /** A link from the local node to another node. */
 export interface PageLink {
@@ -34,7 +37,8 @@ export interface PageNode {
 export interface PageCluster {
   readonly name: string;
   readonly transport: string;
-  readonly quorate: boolean;
+  /** Null if the membership or the quorum was changing during the reading. `votes` may then belong to another ring. */
+  readonly quorate: boolean | null;
   /** Representative and sequence number, as `corosync-quorumtool` prints them. */
   readonly ringId: string;
   /** The nodes sorted by id, which is the order in which the token travels. */
@@ -45,7 +49,7 @@ export interface PageCluster {
   readonly services: readonly PageService[];
 }
 
-/** A defined service. The fields are those of `ServiceStatus`. */
+/** A defined service. The fields up to `problem` are those of `ServiceStatus`. */
 export interface PageService {
   readonly name: string;
   readonly state: string;
@@ -54,6 +58,11 @@ export interface PageService {
   readonly bytes: number;
   readonly reason: string | null;
   readonly problem: string | null;
+  /** The calls of this node's clients since the previous reading. Null if there is no such reading. */
+  readonly callsPerSecond: number | null;
+  readonly errorsPerSecond: number | null;
+  /** The mean latency of those calls, or null if there were none. */
+  readonly meanLatencyMs: number | null;
 }
 
 /** The vote counts from votequorum. */
@@ -61,14 +70,17 @@ export interface PageVotes {
   readonly present: number;
   readonly expected: number;
   readonly needed: number;
+  readonly waitForAll: boolean;
   /** The quorum device, or null if none is registered. */
   readonly device: { readonly name: string; readonly votes: number; readonly casts: boolean } | null;
 }
 
-/** The ring's activity since the previous sample. Values that the daemon does not measure are null. */
+/** The ring's activity since the previous sample. A value is null if it was not measured, as during an outage. */
 export interface Sample {
   /** Milliseconds since 1970. */
   readonly timeMs: number;
+  /** The node that was measured. */
+  readonly nodeId: number | null;
   readonly sentPerSecond: number | null;
   readonly receivedPerSecond: number | null;
   readonly resentPerSecond: number | null;
@@ -94,6 +106,10 @@ export interface PageRing {
   readonly changes: readonly NodesChange[];
   /** The reason why the node began to form this ring. */
   readonly cause: Reason<CauseKind> | null;
+  /** What the node observed when the ring formed or while it lasted, such as a pause of its daemon. */
+  readonly observations?: readonly (MembershipObservation & { readonly timeMs: number })[];
+  /** Present if this entry is a change of quorum within a ring that has an earlier entry. */
+  readonly isQuorumChange?: true;
   /** Whether the ring was quorate, or null if the exporter did not observe it. */
   readonly quorate: boolean | null;
   /** Present if the nodelist was another then: the names of the hosts by their ids of that time, and a remark or "". */
@@ -138,7 +154,7 @@ export interface CriticalVoters {
 /** An update for a browser. Omitted fields are unchanged, and `samples` are appended to the earlier ones. */
 export interface PageMessage {
   /** Why the daemon does not answer; null when it does. */
-  readonly error: string | null;
+  readonly error?: string | null;
   /** The last known state, even while the daemon does not answer. It is null before the first answer. */
   readonly cluster?: PageCluster | null;
   /** When `cluster` was read, in milliseconds since 1970. */
@@ -146,7 +162,7 @@ export interface PageMessage {
   /** Null if there are none, or if the quorum cannot be predicted. */
   readonly critical?: CriticalVoters | null;
   readonly samples?: readonly Sample[];
-  /** The rings, newest first. */
+  /** The rings of the local node, newest first. */
   readonly history?: readonly PageRing[];
   readonly groups?: PageGroups | null;
 }

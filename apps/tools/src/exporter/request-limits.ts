@@ -7,7 +7,7 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { overLimit } from "@corosync/support";
 
-/** Enough for the most pages that may be open, their requests, and the scrapers. */
+/** Enough for the scrapers and 40 browsers, each of which opens at most six. */
 const CONNECTIONS_MAX = 256;
 /** The unanswered requests of one connection. Prometheus and browsers have one. */
 const PENDING_REQUESTS_MAX = 16;

@@ -20,23 +20,40 @@ const quorum = (sequence: number, quorate: boolean, view = [1, 2]): QuorumEvent 
 
 const NO_KEYS = { find: async () => null, keys: async function* () {} };
 
-/** Follows a daemon that reports the given history and events, and then dies. */
-async function watched(history: readonly MembershipRecord[] | null, events: readonly QuorumEvent[]) {
-  const watch = new RingWatch(() => 5000);
+/** A daemon that reports the given history and events, and then dies. */
+function daemon(
+  history: () => readonly MembershipRecord[] | null,
+  events: readonly QuorumEvent[],
+  nodeId = 1,
+) {
   async function* reported() {
     yield* events;
   }
-  const cluster = {
-    membershipHistory: async () => history,
+  return {
+    membershipHistory: async () => history(),
+    cfg: { localNodeId: async () => nodeId },
     cmap: NO_KEYS,
     quorum: { track: async () => ({ events: reported }) },
   } as unknown as Cluster;
+}
+
+async function follow(watch: RingWatch, cluster: Cluster): Promise<RingWatch> {
   await watch.follow(cluster, AbortSignal.timeout(5000));
-  expect(watch.present).toEqual(events[0]);
   await new Promise((resolve) => setImmediate(resolve));
   expect(watch.present).toBeNull();
   return watch;
 }
+
+const watched = (history: readonly MembershipRecord[] | null, events: readonly QuorumEvent[]) =>
+  follow(
+    new RingWatch(() => 5000),
+    daemon(() => history, events),
+  );
+
+const record = (sequence: number, more: Partial<MembershipRecord> = {}): MembershipRecord => ({
+  ...{ time: new Date(sequence), ringId: ringId(sequence), members: [1, 2], reason: REASON },
+  ...more,
+});
 
 describe("the rings of a node", () => {
   it("have the names of the hosts that today's nodelist lacks", async () => {
@@ -62,7 +79,7 @@ describe("the rings of a node", () => {
       false,
       [
         { timeMs: 5000, ringId: "1.14", members: [1], ...reported, quorate: false },
-        { timeMs: 1000, ringId: "1.10", members: [1, 2], ...reported, quorate: true },
+        { timeMs: 1000, ringId: "1.10", members: [1, 2], ...reported, observations: [], quorate: true },
       ],
     ]);
   });
@@ -77,6 +94,57 @@ describe("the rings of a node", () => {
     const { rings } = await watched(history, [quorum(256, true)]);
     expect(rings).toHaveLength(100);
     expect(rings).toContainEqual(expect.objectContaining({ ringId: "1.100", quorate: true }));
+  });
+
+  it("get the reason of a ring that formed while the exporter connected, and the rings without events", async () => {
+    const paused = { ...REASON, cause: { kind: "paused", by: [], ms: 25_000, text: "" } } as const;
+    const observations = [{ kind: "paused", ms: 25_000, time: new Date(19) }] as const;
+    let history = [record(16)];
+    // A new subscription reports the latest ring without a reason.
+    const latest = { ringId: ringId(24), members: [1, 2], joined: [], left: [], reason: null };
+    const connected = Promise.withResolvers<void>();
+    async function* events() {
+      yield quorum(16, true);
+      await connected.promise;
+      yield* [{ type: "members", ...latest }, quorum(24, true)];
+    }
+    const cluster = {
+      ...daemon(() => history, []),
+      quorum: { track: async () => ({ events }) },
+    } as unknown as Cluster;
+    const watch = new RingWatch(() => 5000);
+    await watch.follow(cluster, AbortSignal.timeout(5000));
+    history = [record(16, { observations }), record(20, { reason: paused }), record(24)];
+    connected.resolve();
+    await new Promise((resolve) => setImmediate(resolve));
+    await watch.readHistory(cluster, AbortSignal.timeout(5000));
+    expect(watch.rings.map(({ ringId, cause, quorate }) => [ringId, cause?.kind, quorate])).toEqual([
+      ["1.18", "tokenLost", true],
+      ["1.14", "paused", null],
+      ["1.10", "tokenLost", true],
+    ]);
+    expect(watch.rings[2]!.observations).toEqual([{ kind: "paused", ms: 25_000, timeMs: 19 }]);
+  });
+
+  it("keep a change of quorum within a ring when the history is read again", async () => {
+    const watch = await watched([record(16)], [quorum(16, true), quorum(16, false)]);
+    await follow(
+      watch,
+      daemon(() => [record(16)], [quorum(16, false)]),
+    );
+    expect(watch.rings.map(({ timeMs, quorate }) => [timeMs, quorate])).toEqual([
+      [5000, false],
+      [16, true],
+    ]);
+  });
+
+  it("do not include those of the node that was followed before", async () => {
+    const watch = await watched([record(16)], [quorum(16, true)]);
+    await follow(
+      watch,
+      daemon(() => [record(20)], [quorum(20, true)], 2),
+    );
+    expect(watch.rings.map(({ ringId }) => ringId)).toEqual(["1.14"]);
   });
 
   it("are the observed ones with the C daemon, including changes of quorum alone", async () => {
