@@ -44,7 +44,7 @@ function cellsOf(markdown, title, later = 0) {
 /**
  * Draws the stalls and the lost hosts of C and of our nodes as a bar chart.
  *
- * @param {string} markdown the text of docs/administrators/performance-appendix.md
+ * @param {string} markdown the text of docs/administrators/performance.md
  * @returns {string} an SVG image
  */
 export function stallChart(markdown) {

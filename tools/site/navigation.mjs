@@ -33,10 +33,7 @@ const SECTIONS = [
       { text: "Manual pages", entries: [MANUAL_PAGE] },
       {
         text: "Appendices",
-        entries: [
-          "docs/administrators/compatibility-appendix.md",
-          "docs/administrators/performance-appendix.md",
-        ],
+        entries: ["docs/administrators/compatibility-appendix.md"],
       },
     ],
   },

@@ -73,11 +73,11 @@ it("finds dead files and anchors, also on pages to which nothing links", () => {
 it("the chart has the rows of lost hosts, without their sum", () => {
   const table =
     "| hosts reset, when one host | C | ours |\n|-|-|-|\n| flaps | 3.00 | 0.45 |\n| sum | 1.00 | 1.00 |\n";
-  const chart = stallChart(table + read("docs/administrators/performance-appendix.md"));
+  const chart = stallChart(table + read("docs/administrators/performance.md"));
   expect(chart.split(">flaps<")[1]?.match(/[\d.]+(?=<)/g)).toEqual(["3.00", "0.45"]);
 });
 
 it("docs/administrators/stalls.svg shows the measured table; vitest -u draws it again", async () => {
-  const chart = stallChart(read("docs/administrators/performance-appendix.md"));
+  const chart = stallChart(read("docs/administrators/performance.md"));
   await expect(chart).toMatchFileSnapshot(join(root, "docs/administrators/stalls.svg"));
 });
