@@ -10,7 +10,17 @@ export interface ClusterEvent {
 }
 
 export type EventKind =
-  "start" | "stop" | "ring" | "group" | "message" | "program" | "network" | "check" | "log" | "error";
+  | "start"
+  | "stop"
+  | "ring"
+  | "group"
+  | "message"
+  | "program"
+  | "service"
+  | "network"
+  | "check"
+  | "log"
+  | "error";
 
 const RESET = "\u001b[0m";
 const DIM = "\u001b[2m";
@@ -21,6 +31,7 @@ const KIND_COLOURS: Readonly<Record<EventKind, string>> = {
   group: "\u001b[34m",
   message: "",
   program: "\u001b[1m",
+  service: "\u001b[1m",
   network: "\u001b[35m",
   check: "\u001b[1m",
   log: DIM,

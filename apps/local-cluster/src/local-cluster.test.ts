@@ -16,6 +16,7 @@ async function startCluster(log: readonly string[] = []) {
   const cluster = new LocalCluster({
     layouts: folder.nodes,
     daemonEntryPath,
+    hasServices: true,
     join: async () => ({ say: ignore, close: ignore }),
     event: (_node, kind, text) => kind === "ring" && shown.push(text),
     delivered: ignore,

@@ -12,6 +12,11 @@ const LEAVE_DEADLINE_MS = 3_000;
 const STALL_DEADLINE_MS = 5_000;
 /** Matches log lines that are neither warnings nor errors. */
 const INFO_LINE = /^\w{3} +\d+ [\d:.]+ (?:notice|info|debug|trace) /;
+/** Matches the beginning of any line of the daemon's log. */
+const LOG_LINE =
+  /^(?:\w{3} +\d+ [\d:.]+ )?(?:emerg|alert|crit|error|warning|notice|info|debug|trace) +\[.{6}\] /;
+/** Matches the text of a warning or an error that the daemon logs about a service, such as a bug in a command. */
+const SERVICE_FAULT_TEXT = /(?<= (?:error|warning) +\[.{6}\] )Service [\w-]+[: ].*/;
 /** Matches the log's text about the beginning or the end of a quarantine, which need not come with a new ring. */
 const QUARANTINE_TEXT =
   /(?<=\] )(?:This node|Node \d+) (?:is|has) (?:no longer )?(?:quarantined|split from)\b.*/;
@@ -20,6 +25,8 @@ export interface LocalClusterOptions {
   readonly layouts: readonly NodeLayout[];
   /** Main module of the daemon. */
   readonly daemonEntryPath: string;
+  /** Whether the daemons load services, whose standard error is then shown. */
+  readonly hasServices: boolean;
   join(layout: NodeLayout, events: ChatEvents): Promise<Chat>;
   /** Reports an event to show to the user. */
   event(node: number | null, kind: EventKind, text: string): void;
@@ -162,12 +169,10 @@ export class LocalCluster {
     const node: ClusterNode = {
       number,
       layout,
-      process: new NodeProcess(
-        layout,
-        this.#options.daemonEntryPath,
-        (exit) => this.#exited(node, exit),
-        (line) => this.#logged(node, line),
-      ),
+      process: new NodeProcess(layout, this.#options.daemonEntryPath, (exit) => this.#exited(node, exit), {
+        logged: (line) => this.#logged(node, line),
+        printed: (line) => this.#options.event(number, "service", line),
+      }),
       chat: null,
       ring: null,
       group: [],
@@ -207,8 +212,14 @@ export class LocalCluster {
   }
 
   #logged(node: ClusterNode, line: string): void {
-    const text = QUARANTINE_TEXT.exec(line)?.[0];
-    if (text !== undefined) this.#event(node, "ring", text);
+    if (!LOG_LINE.test(line)) {
+      if (this.#options.hasServices) this.#options.event(node.number, "service", line);
+      return;
+    }
+    const quarantine = QUARANTINE_TEXT.exec(line)?.[0];
+    if (quarantine !== undefined) this.#event(node, "ring", quarantine);
+    const fault = SERVICE_FAULT_TEXT.exec(line)?.[0];
+    if (fault !== undefined) this.#event(node, "log", fault);
   }
 
   #exited(node: ClusterNode, exit: NodeExit): void {

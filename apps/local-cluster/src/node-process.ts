@@ -19,28 +19,31 @@ const LAST_LINES = 12;
 /** A daemon that has not stopped within this time is killed. */
 const STOP_DEADLINE_MS = 5_000;
 
+/** Receives what a daemon and the processes of its services print, which share its two streams. */
+export interface NodeOutput {
+  /** A line of standard error, which also carries the daemon's log. */
+  logged(line: string): void;
+  /** A line of standard output, to which the daemon itself writes nothing. */
+  printed(line: string): void;
+}
+
 /** The daemon of one node, as a child process that can be started again and again. */
 export class NodeProcess {
   readonly #layout: NodeLayout;
   readonly #entryPath: string;
   readonly #exited: (exit: NodeExit) => void;
-  readonly #logged: (line: string) => void;
+  readonly #output: NodeOutput;
   #child: ChildProcess | null = null;
   #expected = false;
   #overdue = false;
   /** Resolves when the daemon has ended, and its log and its exit have been reported. */
   #gone: Promise<void> | undefined;
 
-  constructor(
-    layout: NodeLayout,
-    entryPath: string,
-    exited: (exit: NodeExit) => void,
-    logged: (line: string) => void,
-  ) {
+  constructor(layout: NodeLayout, entryPath: string, exited: (exit: NodeExit) => void, output: NodeOutput) {
     this.#layout = layout;
     this.#entryPath = entryPath;
     this.#exited = exited;
-    this.#logged = logged;
+    this.#output = output;
   }
 
   get running(): boolean {
@@ -56,7 +59,7 @@ export class NodeProcess {
     if (this.#child !== null) throw new Error(`node ${this.#layout.number} is already running`);
     const args = ["-f", "-c", this.#layout.configPath, "-l", this.#layout.pidPath];
     const child = spawn(process.execPath, [this.#entryPath, ...args], {
-      stdio: ["ignore", "ignore", "pipe", "ipc"],
+      stdio: ["ignore", "pipe", "pipe", "ipc"],
       env: {
         ...process.env,
         COROSYNC_TEST_CONTROL: "1",
@@ -69,8 +72,9 @@ export class NodeProcess {
     const lastLines: string[] = [];
     const logged = forEachLine(child.stderr!, (line) => {
       if (lastLines.push(line) > LAST_LINES) lastLines.shift();
-      this.#logged(line);
+      this.#output.logged(line);
     });
+    const printed = forEachLine(child.stdout!, (line) => this.#output.printed(line));
     return new Promise((resolve, reject) => {
       child.on("message", (message) => {
         if (typeof message === "object" && "ready" in message) resolve();
@@ -79,7 +83,7 @@ export class NodeProcess {
       const closed = new Promise<[code: number | null, signal: NodeJS.Signals | null]>((resolve) =>
         child.once("close", (code, signal) => resolve([code, signal])),
       );
-      this.#gone = Promise.all([closed, logged]).then(([[code, signal]]) => {
+      this.#gone = Promise.all([closed, logged, printed]).then(([[code, signal]]) => {
         this.#child = null;
         this.#exited({ code, signal, expected: this.#expected, overdue: this.#overdue, lastLines });
         reject(

@@ -7,6 +7,7 @@ import type { LocalClusterArguments } from "./command-line.ts";
 import { demonstrate, isBurst } from "./demonstration.ts";
 import { type EventKind, eventLine } from "./event-line.ts";
 import { numbersTo } from "./line-command.ts";
+import { describeServices } from "./loaded-services.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import { OrderCheck, type Verdict } from "./order-check.ts";
 import { ProgramCopies } from "./program-copies.ts";
@@ -43,6 +44,7 @@ async function runIn(
   const cluster = new LocalCluster({
     layouts,
     daemonEntryPath,
+    hasServices: args.services.length > 0,
     join: joinChat,
     event,
     delivered: (node, from, text) => {
@@ -68,6 +70,8 @@ async function runIn(
         "start",
         `to connect your own programs, set COROSYNC_SOCKET_DIR=${shellWord(socketDirectory)}`,
       );
+    for (const text of await describeServices(layouts[0]!.socketDirectory, args.services))
+      event(null, "start", text);
     event(null, "start", `watch the cluster in a browser: ${await page.listen()}`);
     if (args.seconds === null) {
       const prompt = new Prompt(cluster);

@@ -136,6 +136,31 @@ describe("the cluster on this machine", () => {
     await waitFor(() => expect(one.log.text + two.log.text).toContain(order));
   });
 
+  it("names a service, tells how to call it, and shows its output and its bugs", async () => {
+    const run = start(
+      "--seconds",
+      "600",
+      "--nodes",
+      "1",
+      "--service",
+      `${ROOT}apps/tools/test/notes-service.mjs`,
+    );
+    const printed = /to call the service: npx (corosync-service .* call notes) OPERATION/;
+    await waitFor(() => expect(run.output).toMatch(printed));
+    expect(run.output).toMatch(
+      /every node has loaded .*notes-service\.mjs\n.* service notes, version 1; commands: add, /,
+    );
+    const command = `node_modules/.bin/${printed.exec(run.output)![1]} speak '"a\\u001b[2J"'`;
+    await using tool = new LabProcess(["sh", "-c", command], { cwd: ROOT });
+    expect((await tool.exited).code).toBe(1);
+    await waitFor(() => {
+      expect(run.output).toContain("node 1   service  out a\\x1b[2J\n");
+      expect(run.output).toContain("node 1   service  err a\\x1b[2J\n");
+      expect(run.output).toMatch(/node 1 {3}log {6}Service notes: The command speak .*not a function/);
+    });
+    expect(run.output.match(/ {3}service {2}/g)).toHaveLength(2);
+  });
+
   it("kills a hung daemon and exits", async () => {
     const run = start("--seconds", "600", "--nodes", "2");
     await waitFor(() => expect(run.output).toContain("says: hello"));

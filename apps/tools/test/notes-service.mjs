@@ -1,3 +1,4 @@
+import { writeSync } from "node:fs";
 import { defineService } from "@corosync/service";
 import * as v from "valibot";
 
@@ -18,8 +19,14 @@ export const service = defineService({
     refuse(_state, message) {
       throw Object.assign(new Error(message), { code: "FULL", data: new Set([1n]) });
     },
+    speak(state, text) {
+      console.log("out", text);
+      console.error("err", text);
+      state.notes();
+    },
     large: () => "x".repeat(2 ** 20),
     hang() {
+      writeSync(2, "hanging\n");
       for (;;);
     },
   },
