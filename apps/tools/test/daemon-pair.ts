@@ -53,6 +53,10 @@ logging {\nto_syslog: no\nto_stderr: yes\ntimestamp: off\n}\n${sections}`,
     return (await this.#process!.exited).code;
   }
 
+  signal(signal: NodeJS.Signals): void {
+    this.#process!.signal(signal);
+  }
+
   /** Resolves when the process is gone. */
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     await this.#process?.kill(signal);

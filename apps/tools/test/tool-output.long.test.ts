@@ -28,6 +28,7 @@ it.each([
   ["keygen", "-s", FORGED],
   ["quorumtool", "-n", FORGED],
   ["sam", `--${FORGED}`],
+  ["service", "call", "a", "b", FORGED],
 ])("an argument cannot forge a line in an error of corosync-%s", (tool, ...args) => {
   const command = [join(BIN, `corosync-${tool}.cjs`), ...args];
   const { stderr } = spawnSync(process.execPath, command, { encoding: "utf8", timeout: 20_000 });
@@ -49,7 +50,7 @@ describe("the schema of what the tools print with --json", () => {
       checkLine(program, line);
       programs.add(program);
     }
-    expect(programs.size).toBe(9);
+    expect(programs.size).toBe(10);
   });
 
   it("describes every tool", () => {

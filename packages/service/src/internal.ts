@@ -12,6 +12,7 @@ export { DefinedEngine } from "./defined/defined-engine.ts";
 export { outlineOf } from "./defined/definition.ts";
 export type { Voters } from "./defined/messages.ts";
 export { FORCE_PREFIX } from "./defined/newest-copy.ts";
+export { KEY_CHARACTERS_MAX } from "./defined/protocol.ts";
 export { LOSS_NOTICE } from "./defined/round-facts.ts";
 export { comparedPartOf } from "./defined/snapshot.ts";
 export { digestOf } from "./defined/state-digest.ts";

@@ -9,6 +9,7 @@ import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "nod
 import { type OutputChunk, type Plugin, rolldown } from "rolldown";
 import { copyrightText } from "./copyright.ts";
 import { type ClosurePackage, type Manifest, packageClosure, readManifest } from "./package-closure.ts";
+import { addServiceTool } from "./service-tool.ts";
 
 /** Packages of which we use a few functions. Each bundle gets a copy of those, and of the licence. */
 const COPIED = ["valibot", "devalue", "@noble/hashes", "sorted-btree"];
@@ -69,10 +70,17 @@ export async function layOutLibrary(root: string, folder: string, target: string
   }
   const modules = chunks.flatMap(({ moduleIds }) => moduleIds);
   const copied = closure.filter((member) => modules.some((id) => id.startsWith(member.folder + sep)));
-  if (copied.some(({ own }) => !own))
-    writeFileSync(join(target, "dist/COPYRIGHT"), copyrightText(root, copied));
+  const tool = manifest.name === "@corosync/embedded" ? addServiceTool(root, target) : null;
+  const licensed = [...copied, ...(tool?.packages ?? [])];
+  if (licensed.some(({ own }) => !own))
+    writeFileSync(join(target, "dist/COPYRIGHT"), copyrightText(root, distinctPackages(licensed)));
   const dependencies = { ...manifest.dependencies, ...inheritedDependencies(chunks, copied) };
-  writeFileSync(join(target, "package.json"), `${JSON.stringify({ ...manifest, dependencies }, null, 2)}\n`);
+  const published = { ...manifest, dependencies, ...(tool && { bin: { ...manifest.bin, ...tool.bin } }) };
+  writeFileSync(join(target, "package.json"), `${JSON.stringify(published, null, 2)}\n`);
+}
+
+function distinctPackages(packages: readonly ClosurePackage[]): ClosurePackage[] {
+  return [...new Map(packages.map((member) => [member.manifest.name, member])).values()];
 }
 
 /** A worker shares no objects with the program, so its file has a copy of all that it uses of this workspace. */

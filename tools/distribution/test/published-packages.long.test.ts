@@ -113,8 +113,10 @@ describe("a published package, installed alone into an empty project", { timeout
     expect(await checker.ask(published, /^\[/)).toBe("[]");
   });
 
-  it("@corosync/embedded is bundled, with the licences of what it has copied", async () => {
-    const dist = join(await installAlone("embedded"), "node_modules/@corosync/embedded/dist");
+  it("@corosync/embedded is bundled, with corosync-service and the licences of what it has copied", async () => {
+    const project = await installAlone("embedded");
+    expect(await run(project, "node_modules/.bin/corosync-service", "list")).toContain("runs no service");
+    const dist = join(project, "node_modules/@corosync/embedded/dist");
     expect(readFileSync(join(dist, "thread-main.js"), "utf8")).not.toMatch(
       /^import .*"(\.|@corosync|valibot)/m,
     );

@@ -1,30 +1,13 @@
 import { InvalidArgumentError } from "@commander-js/extra-typings";
-import { CsError, type CsErrorName, OutcomeUnknownError, ServiceError } from "@corosync/client";
+import type { DetailedServiceStatus, OperationStatus } from "@corosync/client";
+import { KEY_CHARACTERS_MAX } from "@corosync/service/internal";
 import { ToolFailure } from "../tool-failure.ts";
 import { readArgument } from "./call-argument.ts";
+import { callFailureOf } from "./call-failure.ts";
 import { explainWait, type LocalService, withService } from "./local-node.ts";
 import { printValue } from "./print-value.ts";
 import { clientOf } from "./service-client.ts";
-import { type Context, EXIT, type Subcommand } from "./subcommand.ts";
-import { valueLine } from "./values/write-value.ts";
-
-/** A call that has failed. */
-export class CallFailure extends ToolFailure {
-  /** The fields of the JSON output. */
-  readonly details: object;
-
-  constructor(message: string, code: CsErrorName, details: object = {}, mayBeApplied = false) {
-    super(message, code, mayBeApplied ? EXIT.mayBeApplied : EXIT.failed);
-    this.details = { reason: message, mayBeApplied, ...details };
-  }
-}
-
-interface Call {
-  readonly operation: string;
-  readonly argument: unknown;
-  readonly key?: string;
-  readonly local: boolean;
-}
+import { EXIT, type Subcommand } from "./subcommand.ts";
 
 /** `corosync-service call NAME OPERATION [JSON]` */
 export const call: Subcommand = (command, context) =>
@@ -39,46 +22,41 @@ export const call: Subcommand = (command, context) =>
       parseKey,
     )
     .option("-l, --local", "answer a query from this node's state, without asking the other nodes", false)
-    .action(async (name, operation, json, options) => {
+    .action(async (name, operation, json, { key, local }) => {
       const argument = await readArgument(json, context.streams);
-      const use = (service: LocalService) => run(context, service, { operation, argument, ...options });
-      await withService(context, name, use, { reconnect: options.key !== undefined });
+      const hasKey = key !== undefined;
+      const run = async (service: LocalService) => {
+        const { kind } = findOperation(service.status, operation);
+        if (local && kind === "command") {
+          const text = `--local applies only to queries, but ${operation} is a command.`;
+          throw new ToolFailure(text, "CS_ERR_INVALID_PARAM", EXIT.usage);
+        }
+        const options = { signal: service.signal, local, ...(hasKey && { idempotencyKey: key }) };
+        const answer = clientOf(service)[operation]!(argument, options);
+        const result = await explainWait(context, service, answer).catch((error) => {
+          throw callFailureOf(error, { operation, kind, hasKey });
+        });
+        if (context.options.json) await printValue(context, { ok: true, result });
+        else if (kind === "command" && result === undefined) context.streams.stdout("OK\n");
+        else await printValue(context, result);
+      };
+      await withService(context, name, run, { reconnect: hasKey });
     });
 
+/** An empty variable in a script must not pass for a key. */
 function parseKey(text: string): string {
-  // An empty variable in a script must not pass for a key.
-  if (text === "") throw new InvalidArgumentError("The key must not be empty.");
-  return text;
+  if (text !== "" && text.length <= KEY_CHARACTERS_MAX) return text;
+  throw new InvalidArgumentError(`The key must have 1 to ${KEY_CHARACTERS_MAX} characters.`);
 }
 
-async function run(context: Context, service: LocalService, call: Call): Promise<void> {
-  const { operation, argument, key, local } = call;
-  const options = { signal: service.signal, local, ...(key !== undefined && { idempotencyKey: key }) };
-  const send = (kind: "commands" | "queries") =>
-    clientOf(service, { [kind]: [operation] })[operation]!(argument, options);
-  const answer = send("queries").catch((error) =>
-    error instanceof CsError && error.code === "CS_ERR_NOT_SUPPORTED"
-      ? send("commands")
-      : Promise.reject(error),
+/** @throws ToolFailure that lists the service's operations, if none has this name */
+function findOperation({ name, operations }: DetailedServiceStatus, wanted: string): OperationStatus {
+  const found = operations.find((operation) => operation.name === wanted);
+  if (found !== undefined) return found;
+  const namesOf = (kind: OperationStatus["kind"]) =>
+    operations.flatMap((operation) => (operation.kind === kind ? [operation.name] : [])).join(", ") || "none";
+  throw new ToolFailure(
+    `Service ${name} has no operation "${wanted}". Commands: ${namesOf("command")}. Queries: ${namesOf("query")}.`,
+    "CS_ERR_NOT_EXIST",
   );
-  const result = await explainWait(context, service, answer).catch((error) => {
-    throw failureOf(error, context, service, call);
-  });
-  await printValue(context, context.options.json ? { ok: true, result } : result);
-}
-
-function failureOf(error: unknown, context: Context, { signal }: LocalService, call: Call): unknown {
-  if (error instanceof ServiceError) {
-    const { message, code, data } = error;
-    const codeText = code === undefined ? "" : ` (code ${code})`;
-    const dataText = data === undefined ? "" : ` (data ${valueLine(data)})`;
-    const thrown = { message, ...(code !== undefined && { code }), ...(data !== undefined && { data }) };
-    const text = `${call.operation} has thrown an error: ${message}${codeText}${dataText}`;
-    return new CallFailure(text, "CS_ERR_FAILED_OPERATION", { thrown });
-  }
-  if (signal.aborted && error === signal.reason)
-    return new CallFailure(`Timed out after ${context.options.timeout} s.`, "CS_ERR_TIMEOUT");
-  if (error instanceof CsError)
-    return new CallFailure(error.message, error.code, {}, error instanceof OutcomeUnknownError);
-  return error;
 }

@@ -2,12 +2,17 @@ import { CommanderError } from "@commander-js/extra-typings";
 import { asFailure } from "../daemon-call.ts";
 import { seconds, toolCommand, usageExitCode } from "../tool-command.ts";
 import { failureJson } from "../tool-failure.ts";
-import { CallFailure, call } from "./call.ts";
+import { call } from "./call.ts";
+import { CallFailure } from "./call-failure.ts";
+import { list } from "./list.ts";
 import { printValue } from "./print-value.ts";
+import { status } from "./status.ts";
 import { type Context, EXIT, note, PROGRAM, type ServiceStreams } from "./subcommand.ts";
 import { watch } from "./watch.ts";
 
 const SUBCOMMANDS = {
+  list,
+  status,
   call,
   watch,
 };

@@ -1,5 +1,5 @@
 /** Connects to the daemon or the embedded node on this host, and finds a service there. */
-import { type Cluster, connect, type ServiceStatus } from "@corosync/client";
+import { type Cluster, connect, type DetailedServiceStatus } from "@corosync/client";
 import { defaultSocketDirectory } from "@corosync/ipc/internal";
 import { abortable } from "@corosync/support";
 import { connectWithRetries } from "../cmapctl/connect-with-retries.ts";
@@ -21,7 +21,7 @@ export interface LocalNode {
 
 export interface LocalService extends LocalNode {
   /** The service's status when the tool connected. */
-  readonly status: ServiceStatus;
+  readonly status: DetailedServiceStatus;
 }
 
 interface NodeOptions {
@@ -96,20 +96,25 @@ export function withService<Result>(
   return withNode(context, findAndUse, options);
 }
 
-/** Returns the node's services, ordered by name. @throws CsError */
-export async function readServices({ cluster, signal }: LocalNode): Promise<ServiceStatus[]> {
-  const services = (await cluster.serviceStatus(signal)) ?? [];
-  return services.toSorted((a, b) => a.name.localeCompare(b.name));
+/** Returns the node's services, ordered by name. @throws CsError or ToolFailure */
+export async function readServices({ cluster, signal }: LocalNode): Promise<DetailedServiceStatus[]> {
+  const services = await cluster.serviceStatus(signal);
+  if (services !== null) return services;
+  throw new ToolFailure(
+    "The running daemon does not report services: it is C Corosync, or an earlier release than this tool. After an upgrade, restart the daemon.",
+    "CS_ERR_NOT_SUPPORTED",
+  );
 }
 
 /** Returns sentences such as "Service jobs is waiting. The node has no quorum.", or null if the service is serving. */
-export function unavailability({ name, state, reason }: ServiceStatus): string | null {
+export function unavailability({ name, state, reason }: DetailedServiceStatus): string | null {
   return state === "serving" ? null : `Service ${name} is ${state}. ${reason ?? ""}`.trimEnd();
 }
 
 /**
  * Waits for the service's answer to a request. If that takes more than a second, says on standard error why the
  * service is not serving, and says so again whenever the reason changes.
+ * @throws ToolFailure with the last reason, if `answer` rejects with the reason of the timeout's signal
  */
 export async function explainWait<Result>(
   context: Context,
@@ -130,8 +135,9 @@ export async function explainWait<Result>(
     );
     if (timer === null) return;
     timer.refresh();
-    if (text === null || text === lastText) return;
+    if (text === lastText) return;
     lastText = text;
+    if (text === null) return;
     note(context, text);
     context.streams.waitFor(`service ${name}`);
   };
@@ -139,6 +145,10 @@ export async function explainWait<Result>(
   context.streams.waitFor(`service ${name}`);
   try {
     return await answer;
+  } catch (error) {
+    if (!service.signal.aborted || error !== service.signal.reason) throw error;
+    const reason = lastText ?? unavailability(service.status) ?? `Service ${name} has not answered.`;
+    throw new ToolFailure(`Timed out after ${context.options.timeout} s. ${reason}`, "CS_ERR_TIMEOUT");
   } finally {
     clearTimeout(timer);
     timer = null;

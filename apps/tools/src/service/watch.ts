@@ -1,4 +1,4 @@
-import { withService } from "./local-node.ts";
+import { unavailability, withService } from "./local-node.ts";
 import { printValue } from "./print-value.ts";
 import { clientOf } from "./service-client.ts";
 import { note, type Subcommand } from "./subcommand.ts";
@@ -14,7 +14,7 @@ export const watch: Subcommand = (command, context) =>
         name,
         async (service) => {
           const events = await clientOf(service).subscribe({ signal: service.signal });
-          note(context, `Watching service ${name}.`);
+          note(context, `Watching service ${name}. ${unavailability(service.status) ?? ""}`.trimEnd());
           for await (const event of events) {
             // A service may emit an event of this type too.
             const isLost = event.type === "disconnected" && event.error instanceof Error;
