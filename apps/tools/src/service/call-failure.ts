@@ -47,7 +47,7 @@ export function callFailureOf(error: unknown, { operation, kind, hasKey }: Faile
   if (!(error instanceof CsError)) return error;
   const { code, cause, message } = error;
   if (code === "CS_ERR_INVALID_PARAM" && Array.isArray(cause))
-    return new CallFailure(`The argument is invalid for ${message}`, code, false, { issues: cause });
+    return new CallFailure(`The argument is invalid. ${message}`, code, false, { issues: cause });
   if (kind === "query" || NOT_APPLIED.includes(code)) return new CallFailure(message, code, false);
   // This command has run, and only its result is missing.
   if (code === "CS_ERR_MESSAGE_ERROR") return new CallFailure(message, code, true);
@@ -55,5 +55,9 @@ export function callFailureOf(error: unknown, { operation, kind, hasKey }: Faile
   const advice = hasKey
     ? "Within 10 minutes, it is safe to repeat the call with the same --key."
     : "Look at the state before you repeat the call. A call with --key is safe to repeat.";
+  if (cause instanceof DOMException && cause.name === "TimeoutError") {
+    const text = `Timed out waiting for the answer. ${subject} may have been applied. ${advice}`;
+    return new CallFailure(text, "CS_ERR_TIMEOUT", true);
+  }
   return new CallFailure(`${message.replace(/\.?$/, ".")}${outcome} ${advice}`, code, true);
 }

@@ -20,14 +20,14 @@ const anyValue = fc.anything({
 });
 
 describe("the JSON form of a value", () => {
-  it("is one line without control characters, and is read back as the same value", () => {
+  it("is one line without control characters, and is read back as the same value", async () => {
     const property = fc.property(anyValue, (value) => {
       expect(json(value)).toMatch(/^[^\p{Cc}\p{Bidi_Control}]+\n$/u);
       expect(text(value)).not.toMatch(/[^\P{Cc}\n]/u);
       expect(json(parseValue(json(value)))).toBe(json(value));
       expect(parseValue(json(value))).toEqual(value);
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
   });
 
   it("is what the manual page shows", () => {
