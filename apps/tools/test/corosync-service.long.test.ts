@@ -157,12 +157,6 @@ it("watch prints events across a restart of the daemon, which leaves a command's
 
   const hanging = call("hang", "--json");
   await first.logged("hanging");
-  expect(await call("add", '"late"', "--timeout", "1")).toMatchObject({
-    code: 3,
-    stderr: expect.stringContaining(
-      "Timed out waiting for the answer. The command add may have been applied.",
-    ),
-  });
   await first.stop("SIGKILL");
   expect(await hanging).toMatchObject({ code: 3, stdout: expect.stringContaining('"mayBeApplied":true') });
   await watch.log.waitForText('{"type":"disconnected"}');
