@@ -87,3 +87,29 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The daemon on {{ $labels.instance }} has started again without having been shut down. Run corosync-doctor."
+  # The services that were made with defineService. A runbook is a page of the manual.
+  - name: corosync-services
+    rules:
+      # A node without quorum raises CorosyncNoQuorum instead. The delay allows for a restart with a state transfer.
+      - alert: CorosyncServiceNotServing
+        expr: |
+          min without (state) (corosync_service_state{state="serving"}) == 0
+            unless on (job, instance) ha_cluster_corosync_quorate == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Service {{ $labels.service_name }} is not serving on {{ $labels.instance }}. Run corosync-service status {{ $labels.service_name }} on that node."
+          runbook: docs/programmers/service-operations.md#when-a-service-waits-force
+      - alert: CorosyncServiceLostState
+        expr: max by (job, service_name) (corosync_service_loss_reported) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "Service {{ $labels.service_name }} of cluster {{ $labels.job }} may have lost acknowledged commands. Run corosync-service status {{ $labels.service_name }}, and check the service's data."
+          runbook: docs/programmers/service-operations.md#state-loss
+      - alert: CorosyncServiceNearSizeLimit
+        expr: max by (job, service_name) (corosync_service_size_bytes / corosync_service_size_limit_bytes) > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The state of service {{ $labels.service_name }} in cluster {{ $labels.job }} has reached {{ $value | humanizePercentage }} of its size limit. Remove data from the state."
+          runbook: docs/programmers/service-reference.md#values-and-size-limits

@@ -1,7 +1,6 @@
 // For the other packages of this project. Any release may change these.
 export type { CmapMapName, NodeStatus } from "@corosync/cmap/internal";
 export { parseMembershipRecord, withNodelists } from "@corosync/quorum/internal";
-export { SERVICE_STATUS_PREFIX } from "@corosync/service/internal";
 export { deviceStateText, EXTRA_INFORMATION_MAX_BYTES, voteFlagNames } from "@corosync/votequorum/internal";
 export type { OpenConnection } from "./connections.ts";
 export { CLUSTER_METRICS } from "./monitoring/metrics.ts";

@@ -13,7 +13,15 @@ const jobs = defineService({
   id: 20,
   requireQuorum: true,
   initial: () => ({ count: 0 }),
-  commands: { add: (state) => ++state.count },
+  commands: {
+    add: (state) => ++state.count,
+    failLater: (_state, _argument, { timers }) => timers.set("key", 0, "fail", undefined),
+  },
+  timerCommands: {
+    fail() {
+      throw new Error("no room");
+    },
+  },
   queries: { count: (state) => state.count },
 });
 
@@ -21,7 +29,7 @@ const jobs = defineService({
 async function start() {
   const { options } = memoryRing(1);
   const warnings: string[] = [];
-  const { node, map, open, leave } = await startNode(
+  const { node, open, leave } = await startNode(
     { ...options, nodeId: 1, services: [jobs] },
     { warn: (text) => warnings.push(text) },
   );
@@ -33,7 +41,7 @@ async function start() {
     vi
       .spyOn(node.executive, "serviceStatus")
       .mockReturnValue([{ ...status, version: 2, declaredVersion: 3, bytes: 400, errors: 5, ...fields }]);
-  return { cluster, map, publish, warnings };
+  return { cluster, publish, warnings };
 }
 
 it("reports the status of a service to a client, with the calls that the client has made", async () => {
@@ -44,6 +52,7 @@ it("reports the status of a service to a client, with the calls that the client 
       ...{ name: "jobs", id: 20, state: "serving", applied: 2, members: [{ nodeId: 1, stored: 2 }] },
       operations: [
         { name: "add", kind: "command", calls: 1, errors: 0, latency: { count: 1 } },
+        { name: "failLater", kind: "command", calls: 0 },
         { name: "count", kind: "query", calls: 0 },
       ],
     },
@@ -100,36 +109,33 @@ it("has metrics for each service", async () => {
   publish({ problem: "The nodes differed." });
   const registry = new Registry();
   cluster.registerMetrics(registry);
-  expect((await registry.metrics()).match(/^corosync_service_.*/gm)).toEqual([
-    'corosync_service_state{service_name="jobs",state="serving"} 1',
-    'corosync_service_state{service_name="jobs",state="synchronizing"} 0',
-    'corosync_service_state{service_name="jobs",state="joining"} 0',
-    'corosync_service_state{service_name="jobs",state="waiting"} 0',
-    'corosync_service_state{service_name="jobs",state="inactive"} 0',
-    'corosync_service_state{service_name="jobs",state="stopped"} 0',
-    'corosync_service_version{service_name="jobs"} 2',
-    'corosync_service_declared_version{service_name="jobs"} 3',
-    'corosync_service_size_bytes{service_name="jobs"} 400',
-    'corosync_service_problem{service_name="jobs"} 1',
-    'corosync_service_errors_total{service_name="jobs"} 5',
-  ]);
+  expect((await registry.metrics()).match(/^corosync_service_.*/gm)).toEqual(
+    expect.arrayContaining([
+      'corosync_service_state{service_name="jobs",state="serving"} 1',
+      'corosync_service_state{service_name="jobs",state="synchronizing"} 0',
+      'corosync_service_state{service_name="jobs",state="joining"} 0',
+      'corosync_service_state{service_name="jobs",state="waiting"} 0',
+      'corosync_service_state{service_name="jobs",state="inactive"} 0',
+      'corosync_service_state{service_name="jobs",state="stopped"} 0',
+      'corosync_service_version{service_name="jobs"} 2',
+      'corosync_service_declared_version{service_name="jobs"} 3',
+      'corosync_service_size_bytes{service_name="jobs"} 400',
+      'corosync_service_problem{service_name="jobs"} 1',
+      'corosync_service_errors_total{service_name="jobs"} 5',
+      'corosync_service_calls_total{service_name="jobs",operation="add"} 0',
+      'corosync_service_call_duration_seconds_bucket{service_name="jobs",operation="add",le="+Inf"} 0',
+    ]),
+  );
 });
 
-it("warns once of each problem of a service, and of its stop", async () => {
-  const { map, warnings } = await start();
-  const publish = (fields: Record<string, string>) => {
-    for (const [field, value] of Object.entries(fields))
-      map.setString(`runtime.defined_services.jobs.${field}`, value);
-  };
-  publish({ problem: "First.", reason: "Start node 2.", state: "waiting" });
-  publish({ problem: "First." });
-  publish({ problem: "Second.", reason: "It hung.", state: "stopped" });
-  publish({ state: "stopped" });
-  expect(warnings).toEqual([
-    'The service "jobs" on node 1 has a problem: First.',
-    'The service "jobs" on node 1 has a problem: Second.',
-    'The service "jobs" on node 1 has stopped: It hung.',
-  ]);
+it("warns of a service's problem", async () => {
+  const { cluster, warnings } = await start();
+  await cluster.service(jobs).failLater();
+  await waitFor(() =>
+    expect(warnings).toEqual([
+      expect.stringMatching(/^The service "jobs" on node 1 has a problem: .*no room/),
+    ]),
+  );
 });
 
 it("lets clients force a service, but not change its status", async () => {

@@ -44,6 +44,8 @@ export interface ExecutiveOptions {
   /** The engines of the services to run, in the order in which they are started. */
   readonly services: readonly ServiceEngine[];
   readonly log: ExecutiveLog;
+  /** Called with each text that a service passes to `host.warn`. By default, such texts are ignored. */
+  readonly warn?: (text: string) => void;
   /** Returns 32 random bits. */
   readonly random: () => number;
   /** Returns the time of a monotonic clock, in milliseconds. */
@@ -81,6 +83,7 @@ const OPTIONS: OptionSchemas<ExecutiveOptions> = {
   totem: OBJECT,
   services: expecting("a list of engines", Array.isArray),
   log: FUNCTION,
+  warn: FUNCTION,
   random: FUNCTION,
   nowMs: FUNCTION,
   setTimer: FUNCTION,
@@ -356,6 +359,7 @@ class RunningExecutive implements Executive {
       setTimer: (ms, expired) => timers.set(ms, expired),
       random,
       log: (level, text) => log(subsystem, level, text),
+      warn: (text) => this.#options.warn?.(text),
       logRarely: (level, subject, text) => this.#rareLog.write(subsystem, level, subject, text),
     };
   }

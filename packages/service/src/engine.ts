@@ -213,6 +213,11 @@ export interface ServiceHost {
    * cause.
    */
   logRarely(level: LogLevel, subject: string, text: string): void;
+  /**
+   * Reports a fault to the program that embeds this node, because that program need not have a logger. An embedded node
+   * emits the text as a process warning. A daemon ignores the call, so log the fault too.
+   */
+  warn(text: string): void;
 }
 
 /** Implements `ServiceHost.serviceStatus` for a host that runs these engines. */

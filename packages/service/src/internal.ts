@@ -27,5 +27,5 @@ export { answer, answerWith, reserveEvent, reserveResponse, writeResponseHeader 
 export { VALUES } from "./serializer.ts";
 export { CLUSTER } from "./service-package.ts";
 export { memoryStorage } from "./service-storage.ts";
-export { PROBLEM_KINDS, SERVICE_STATES, SERVICE_STATUS_PREFIX, summaryOf } from "./status.ts";
+export { SERVICE_STATES, summaryOf } from "./status.ts";
 export { plainCopyOf } from "./transaction/copy.ts";

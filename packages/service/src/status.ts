@@ -1,6 +1,3 @@
-/** A service that was made with `defineService` shows its `ServiceStatus` in keys with this prefix and its name. */
-export const SERVICE_STATUS_PREFIX = "runtime.defined_services.";
-
 export const SERVICE_STATES = [
   "serving",
   "synchronizing",
@@ -81,7 +78,7 @@ export interface ServiceMemberStatus {
   readonly nodeId: number;
   /**
    * The number of the round's entries that the member has on disk, as far as this node knows, or null if that is
-   * unknown. Compare it with `applied`.
+   * unknown. Compare it with `applied`. Without `requireQuorum`, the other members report it only once a second.
    */
   readonly stored: number | null;
 }
@@ -105,22 +102,6 @@ export interface DurationHistogram {
   /** For each upper bound, in ascending order, the number of durations that did not exceed the bound. */
   readonly buckets: readonly { readonly upToMs: number; readonly count: number }[];
 }
-
-export const PROBLEM_KINDS = [
-  "loss",
-  "backup",
-  "damage",
-  "files",
-  "restart",
-  "lag",
-  "callback",
-  "conflict",
-  "difference",
-  "serialization",
-  "size",
-  "timers",
-  "upgrade",
-] as const satisfies ServiceProblem["kind"][];
 
 /** A problem that a service reports. The service may be serving despite the problem. */
 export interface ServiceProblem {

@@ -27,6 +27,12 @@ const CONNECTED = series("corosync_link_connected", `${BETA},link="0"`);
 const LOSS = series("corosync_link_loss_ratio", `${BETA},link="0"`);
 const QUEUE = series("corosync_link_queue_delay_seconds", `${BETA},link="0"`);
 const ROUND_TRIP = series("corosync_link_round_trip_seconds", `${BETA},link="0"`);
+const JOBS = 'service_name="jobs"';
+const SERVING = series("corosync_service_state", `${JOBS},state="serving"`);
+const WAITING = series("corosync_service_state", `${JOBS},state="waiting"`);
+const STOPPED = series("corosync_service_state", `${JOBS},state="stopped"`);
+const STATE_LOST = series("corosync_service_loss_reported", JOBS);
+const STATE_SIZE = series("corosync_service_size_bytes", JOBS);
 
 /** A quarter of an hour of a healthy cluster, as alpha sees it. */
 const HEALTHY: Samples = {
@@ -44,11 +50,23 @@ const HEALTHY: Samples = {
   [LOSS]: "0x60",
   [QUEUE]: "0x60",
   [ROUND_TRIP]: "0.001x60",
+  [SERVING]: "1x60",
+  [WAITING]: "0x60",
+  [STOPPED]: "0x60",
+  [STATE_LOST]: "0x60",
+  [STATE_SIZE]: "100x60",
+  [series("corosync_service_size_limit_bytes", JOBS)]: "1000x60",
 };
 
 /** Each fault must raise its alert by the given time, and no other alert at any time. */
 const FAULTS: readonly [alert: string, fault: string, time: string, samples: Samples][] = [
   ["CorosyncNoQuorum", "an isolated node", "30s", { [QUORATE]: "0x60", [MEMBER]: "0x60", [VOTES]: "1x60" }],
+  [
+    "CorosyncNoQuorum",
+    "a service that waits for quorum",
+    "30s",
+    { [QUORATE]: "0x60", [SERVING]: "0x60", [WAITING]: "1x60" },
+  ],
   ["CorosyncDown", "a dead daemon", "10m", { [DAEMON]: "0x60" }],
   ["CorosyncDown", "a dead host", "10m", { [SCRAPED]: "0x60", [DAEMON]: "stale" }],
   ["CorosyncNodeMissing", "a dead peer", "10m", { [MEMBER]: "0x60", [VOTES]: "2x60", [CONNECTED]: "0x60" }],
@@ -73,6 +91,20 @@ const FAULTS: readonly [alert: string, fault: string, time: string, samples: Sam
     "0s",
     { [RESTART_AGE]: "5+15x60" },
   ],
+  [
+    "CorosyncServiceNotServing",
+    "a wait for an administrator",
+    "2m",
+    { [SERVING]: "0x60", [WAITING]: "1x60" },
+  ],
+  [
+    "CorosyncServiceNotServing",
+    "a service that changes between two states",
+    "2m",
+    { [SERVING]: "0x60", [WAITING]: "1x3 0x56", [STOPPED]: "0x3 1x56" },
+  ],
+  ["CorosyncServiceLostState", "a forced start", "0s", { [STATE_LOST]: "1x60" }],
+  ["CorosyncServiceNearSizeLimit", "a state at 81 % of its limit", "5m", { [STATE_SIZE]: "810x60" }],
 ];
 
 const HARMLESS: Readonly<Record<string, Samples>> = {
@@ -96,6 +128,9 @@ const HARMLESS: Readonly<Record<string, Samples>> = {
   "one late ping in the first scrape": { [ROUND_TRIP]: "0.9 0.001x59" },
   "a distant site": { [ROUND_TRIP]: "0.1x60" },
   "a reload in progress": { [RELOADED]: "1 0 1x58" },
+  "a service that receives its state for 90 s": { [SERVING]: "0x6 1x53" },
+  "a state at 80 % of its limit": { [STATE_SIZE]: "800x60" },
+  "a state that is large for three minutes": { [STATE_SIZE]: "900x12 100x47" },
   "a pause an hour ago": { [PAUSE_AGE]: "3600+15x60" },
   "an unclean restart an hour ago": { [RESTART_AGE]: "3600+15x60" },
 };
@@ -110,7 +145,7 @@ function firedBy(time: string, alerts: readonly string[]) {
 }
 
 /** Runs `promtool test rules` on the healthy cluster, with some of its series replaced. */
-function expectPromtoolPasses(samples: Samples, checks: readonly ReturnType<typeof firedBy>[]): void {
+function expectPromtoolPasses(samples: Samples, checks: readonly object[]): void {
   const folder = mkdtempSync(join(tmpdir(), "alerts-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const input = Object.entries({ ...HEALTHY, ...samples }).map(([series, values]) => ({ series, values }));
@@ -130,10 +165,42 @@ describe("the alert rules", { timeout: 60_000 }, () => {
     expectPromtoolPasses(samples, [firedBy("15m", [])]);
   });
 
+  it("of services name a section of the manual that exists", () => {
+    const runbooks = [...readFileSync(RULES, "utf8").matchAll(/runbook: (\S+)#(\S+)/g)];
+    expect(runbooks).toHaveLength(3);
+    for (const [, page, anchor] of runbooks) {
+      const headings = readFileSync(join(root, page!), "utf8").match(/(?<=^#+ ).*/gm)!;
+      expect(headings.map((text) => text.toLowerCase().replace(/\W+/g, "-"))).toContain(anchor);
+    }
+  });
+
   it("each have a test, and advice in the guide", () => {
     const alerts = new Set(readFileSync(RULES, "utf8").match(/(?<=- alert: )\w+/g));
     const guide = readFileSync(join(root, "docs/administrators/monitoring.md"), "utf8");
     expect(new Set(FAULTS.map(([alert]) => alert))).toEqual(alerts);
     expect(new Set(guide.match(/(?<=^\| `)Corosync\w+/gm))).toEqual(alerts);
   });
+});
+
+it("each panel in the dashboard's row of services has data", () => {
+  const { panels } = JSON.parse(readFileSync(join(root, "apps/tools/grafana/corosync.json"), "utf8"));
+  const row: { panels: { targets: [{ expr: string }] }[] } = panels.at(-1);
+  const add = `${JOBS},operation="add"`;
+  const rising = [
+    series("corosync_service_calls_total", add),
+    series("corosync_service_call_errors_total", add),
+    series("corosync_service_pending_timers", JOBS),
+    series("corosync_service_journal_size_bytes", JOBS),
+    ...["0.01", "+Inf"].flatMap((le) => [
+      series("corosync_service_call_duration_seconds_bucket", `${add},le="${le}"`),
+      series("corosync_service_journal_sync_duration_seconds_bucket", `${JOBS},le="${le}"`),
+    ]),
+  ];
+  const checks = row.panels.map(({ targets: [{ expr }] }) => ({
+    expr: `count((${expr.replace(/\$(job|node)/g, ".+").replace("$__rate_interval", "1m")}) > 0)`,
+    eval_time: "5m",
+    exp_samples: [{ labels: "{}", value: 1 }],
+  }));
+  expect(checks).toHaveLength(8);
+  expectPromtoolPasses(Object.fromEntries(rising.map((name) => [name, "0+5x60"])), checks);
 });

@@ -36,7 +36,7 @@ quorum {\nprovider: corosync_votequorum\n}\nnodelist {
 node {\nnodeid: 1\nname: alpha\nring0_addr: 192.0.2.1\n}\nnode {\nnodeid: 2\nname: beta\nring0_addr: 192.0.2.2\n}\n}\n`;
   /** It runs C Corosync, and no exporter. */
   let beta: MachineCopy;
-  let panels: { title: string; targets: [{ expr: string }] }[];
+  let panels: { title: string; type: string; targets: [{ expr: string }] }[];
 
   const api = (path: string) => JSON.parse(get(`http://127.0.0.1:9090/api/v1/${path}`)).data;
 
@@ -89,8 +89,9 @@ node {\nnodeid: 1\nname: alpha\nring0_addr: 192.0.2.1\n}\nnode {\nnodeid: 2\nnam
     await waitFor(() => expect(alerts()).toContain("The daemon on alpha:9665 was paused"));
   });
 
+  // This daemon has no defined service. alerts.scenarios.ts checks the row of services.
   it("has data for every panel of the dashboard", async () => {
-    for (const { title } of panels)
+    for (const { title } of panels.filter(({ type }) => type !== "row"))
       await waitFor(() => expect(panel(title), title).toHaveProperty("alpha:9665"));
   });
 

@@ -1,18 +1,29 @@
 import { readFileSync } from "node:fs";
+import type { DetailedServiceStatus } from "@corosync/client";
 import type { NodeStatus } from "@corosync/client/internal";
 import { STATUS_KEYS, statusFromMaps } from "@corosync/cmap/internal";
 import { describe, expect, it } from "vitest";
-import { link, node, status, VOTES } from "../../test/node-status.ts";
+import { link, node, serviceStatus, status, VOTES } from "../../test/node-status.ts";
 import { metricsText } from "./metrics.ts";
 
 const OWN = node(1, {}, ["10.0.0.1", "10.0.1.1"]);
 
-function cluster(more: Partial<NodeStatus>): NodeStatus {
-  return status({ ringId: { representative: 1, sequence: 0x1c }, nodes: [OWN, node(2)], ...more });
+type Status = NodeStatus<DetailedServiceStatus>;
+
+function cluster(more: Partial<Status>): Status {
+  const ringId = { representative: 1, sequence: 0x1c };
+  return { ...status({ ringId, nodes: [OWN, node(2)] }), services: [], ...more };
 }
 
+const latency = { count: 7, sumMs: 40, buckets: [{ upToMs: 2.5, count: 6 }] };
+const JOBS = serviceStatus({
+  operations: [{ name: "add", kind: "command", calls: 7, errors: 2, latency }],
+  journalSyncs: { count: 3, sumMs: 6, buckets: [] },
+  ...{ journalBytes: 900, pendingTimers: 4, unknownCalls: 5 },
+});
+
 /** Returns the sample lines whose names have the given prefix. */
-async function samples(state: NodeStatus | null, prefix: string): Promise<string[]> {
+async function samples(state: Status | null, prefix: string): Promise<string[]> {
   return (await metricsText(state)).split("\n").filter((line) => line.startsWith(prefix));
 }
 
@@ -77,6 +88,40 @@ describe("the metrics of a cluster", () => {
     ]);
   });
 
+  it("have the calls of a service by operation, with a histogram in seconds", async () => {
+    const labels = 'service_name="jobs",operation="add"';
+    expect(await samples(cluster({ services: [JOBS] }), "corosync_service_call")).toEqual([
+      `corosync_service_calls_total{${labels}} 7`,
+      `corosync_service_call_errors_total{${labels}} 2`,
+      `corosync_service_call_duration_seconds_bucket{${labels},le="0.0025"} 6`,
+      `corosync_service_call_duration_seconds_bucket{${labels},le="+Inf"} 7`,
+      `corosync_service_call_duration_seconds_sum{${labels}} 0.04`,
+      `corosync_service_call_duration_seconds_count{${labels}} 7`,
+    ]);
+  });
+
+  it("have the journal, the timers and the unknown calls of a service", async () => {
+    expect(await samples(cluster({ services: [JOBS] }), "corosync_service_")).toEqual(
+      expect.arrayContaining([
+        'corosync_service_journal_size_bytes{service_name="jobs"} 900',
+        'corosync_service_journal_sync_duration_seconds_sum{service_name="jobs"} 0.006',
+        'corosync_service_pending_timers{service_name="jobs"} 4',
+        'corosync_service_unknown_calls_total{service_name="jobs"} 5',
+        'corosync_service_size_limit_bytes{service_name="jobs"} 268435456',
+      ]),
+    );
+  });
+
+  it.each([
+    ["loss", 1],
+    ["restart", 0],
+  ] as const)("give a service's problem of the kind %s the loss flag %i", async (kind, flag) => {
+    const services = [serviceStatus({ problems: [{ kind, text: "The newest state may be lost." }] })];
+    expect(await samples(cluster({ services }), "corosync_service_loss")).toEqual([
+      `corosync_service_loss_reported{service_name="jobs"} ${flag}`,
+    ]);
+  });
+
   it.each(["grafana/corosync.json", "prometheus/corosync-alerts.yml"])(
     "include all that %s names",
     async (file) => {
@@ -85,8 +130,8 @@ describe("the metrics of a cluster", () => {
       const keys = [...STATUS_KEYS.single, ...STATUS_KEYS.ofLink(2, 0)];
       const { links, statistics, pauses } = statusFromMaps(1, new Map(keys.map((key) => [key, 1])), 1);
       const quarantines = [{ kind: "quarantined", harm: "stalls", nodeIds: [2], ms: 5000 }];
-      const state = cluster({ links, statistics, pauses, quarantines });
-      const reported = (await metricsText(state)).matchAll(/^# TYPE (\S+)/gm);
+      const state = cluster({ links, statistics, pauses, quarantines, services: [JOBS] });
+      const reported = (await metricsText(state)).matchAll(/^(\w+)/gm);
       expect(shown.length).toBeGreaterThan(10);
       expect([...reported].map(([, name]) => name)).toEqual(expect.arrayContaining(shown));
     },

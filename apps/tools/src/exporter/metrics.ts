@@ -1,21 +1,15 @@
+import type { DetailedServiceStatus } from "@corosync/client";
 import { CLUSTER_METRICS, type NodeStatus } from "@corosync/client/internal";
-import { Counter, Gauge, Registry } from "prom-client";
+import { Registry } from "prom-client";
 
 /** Writes the metrics in the text format of Prometheus. @param state null when no daemon answers */
-export function metricsText(state: NodeStatus | null): Promise<string> {
+export function metricsText(state: NodeStatus<DetailedServiceStatus> | null): Promise<string> {
   const registry = new Registry();
-  for (const definition of CLUSTER_METRICS) {
-    const samples = definition.samples(state);
-    if (samples.length === 0) continue;
-    const { type, name, help } = definition;
-    const labelNames = Object.keys(samples[0]!.labels);
-    const metric = new (type === "gauge" ? Gauge : Counter)({
-      name,
-      help,
-      labelNames,
-      registers: [registry],
-    });
-    for (const { value, labels } of samples) metric.inc(labels, value);
+  for (const { type, name, help, samples } of CLUSTER_METRICS) {
+    const values = samples(state);
+    // prom-client's own histogram cannot take buckets that are already counted. Its registry needs only these members.
+    if (values.length > 0)
+      registry.registerMetric({ name, get: () => ({ type, name, help, values }) } as never);
   }
   return registry.metrics();
 }

@@ -1,28 +1,15 @@
 import type { NodeStatus } from "@corosync/cmap/internal";
-import type { ServiceStatus } from "@corosync/service";
-import { SERVICE_STATES } from "@corosync/service/internal";
 import { keptOutNodes, quarantinedUntil } from "@corosync/virtual-synchrony/internal";
+import {
+  type Labels,
+  type Metric,
+  type MetricDefinition,
+  type MetricSample,
+  MS_PER_SECOND,
+  sample,
+} from "./metric.ts";
 import { nameOrAddress } from "./read-status.ts";
-
-/** One value of a Prometheus metric, with the labels that identify its time series. */
-export interface MetricSample {
-  readonly value: number;
-  readonly labels: Readonly<Record<string, string | number>>;
-}
-
-/** A Prometheus metric, and how it is computed. */
-export interface MetricDefinition {
-  readonly type: "gauge" | "counter";
-  readonly name: string;
-  readonly help: string;
-  /**
-   * Computes the metric's samples from the node's status. The result may be empty. `status` is null if the node does
-   * not answer.
-   */
-  samples(status: NodeStatus | null): MetricSample[];
-}
-
-type Labels = MetricSample["labels"];
+import { SERVICE_METRICS } from "./service-metrics.ts";
 
 type Link = NodeStatus["links"][number];
 /** The fields of a link that can be the value of a sample. */
@@ -30,12 +17,6 @@ type LinkStatistic = keyof {
   [Key in keyof Link as NonNullable<Link[Key]> extends number | boolean ? Key : never]: Link[Key];
 };
 
-/** A metric that has samples only while the node answers. */
-interface Metric extends Omit<MetricDefinition, "samples"> {
-  read(status: NodeStatus): MetricSample[];
-}
-
-const MS_PER_SECOND = 1000;
 const PERCENT_PER_WHOLE = 100;
 const QUORUM_DEVICE_NODE_ID = 0;
 
@@ -347,29 +328,7 @@ const METRICS: readonly Metric[] = [
     help: "Closed client connections",
     read: statistic("ipcs.global.closed"),
   },
-
-  {
-    type: "gauge",
-    name: "corosync_service_state",
-    help: "Whether a defined service is in each state on this node",
-    read: ({ services }) => services.flatMap(stateSamples),
-  },
-  serviceGauge(
-    "version",
-    "Version of a defined service that the cluster is running",
-    ({ version }) => version,
-  ),
-  serviceGauge(
-    "declared_version",
-    "Version of a service's code on this node",
-    ({ declaredVersion }) => declaredVersion,
-  ),
-  serviceGauge("size_bytes", "Serialized size of a service's state when last measured", ({ bytes }) => bytes),
-  serviceGauge("problem", "Whether a service reports a problem", ({ problem }) => flag(problem !== null)),
-  {
-    ...serviceGauge("errors_total", "Errors in a service's code on this node", ({ errors }) => errors),
-    type: "counter",
-  },
+  ...SERVICE_METRICS,
 ];
 
 /** The metrics that `corosync-exporter` serves and `registerMetrics` registers. */
@@ -388,10 +347,6 @@ export const CLUSTER_METRICS: readonly MetricDefinition[] = [
   ),
 ];
 
-function sample(value: number, labels: Labels = {}): MetricSample {
-  return { value, labels };
-}
-
 /**
  * Reads a metric from a statistics key. It has no sample if the daemon lacks the key.
  * @param divisor converts the unit of the statistic to that of the metric
@@ -401,21 +356,6 @@ function statistic(key: keyof NodeStatus["statistics"], divisor = 1): Metric["re
     const value = statistics[key];
     return value === undefined ? [] : [sample(value / divisor)];
   };
-}
-
-/** Defines a gauge for each defined service. The label is not `service`, which the Prometheus Operator sets itself. */
-function serviceGauge(name: string, help: string, read: (service: ServiceStatus) => number): Metric {
-  return {
-    type: "gauge",
-    name: `corosync_service_${name}`,
-    help,
-    read: ({ services }) => services.map((service) => sample(read(service), { service_name: service.name })),
-  };
-}
-
-/** Returns one sample for each possible state, of which the service's current state has the value 1. */
-function stateSamples({ name, state: current }: ServiceStatus): MetricSample[] {
-  return SERVICE_STATES.map((state) => sample(flag(state === current), { service_name: name, state }));
 }
 
 function quarantineSamples({ nodeId, nodes, quarantines = [] }: NodeStatus): MetricSample[] {

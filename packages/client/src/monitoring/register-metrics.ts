@@ -1,7 +1,8 @@
 import type { NodeStatus } from "@corosync/cmap/internal";
-import { abortable } from "@corosync/service";
+import { abortable, type DetailedServiceStatus } from "@corosync/service";
 import type { Cluster } from "../connect.ts";
-import { CLUSTER_METRICS, type MetricDefinition } from "./metrics.ts";
+import type { MetricDefinition } from "./metric.ts";
+import { CLUSTER_METRICS } from "./metrics.ts";
 import { readNodeStatus } from "./read-status.ts";
 
 /** How long a scrape waits for the node. Prometheus gives up after 10 s by default. */
@@ -33,7 +34,7 @@ export function registerMetrics(
   gauges: readonly Omit<MetricDefinition, "type">[] = [],
 ): () => void {
   const metrics = [...CLUSTER_METRICS, ...gauges.map((gauge) => ({ ...gauge, type: "gauge" }))];
-  let reading: Promise<NodeStatus | null> | null = null;
+  let reading: Promise<NodeStatus<DetailedServiceStatus> | null> | null = null;
   // A registry asks all its metrics at once, so they share one reading.
   const read = () => {
     reading ??= statusOrNull(cluster).finally(() => {
@@ -63,7 +64,7 @@ export function registerMetrics(
 }
 
 /** Never rejects, because that would fail the scrape of the program's own metrics too. */
-function statusOrNull(cluster: Cluster): Promise<NodeStatus | null> {
+function statusOrNull(cluster: Cluster): Promise<NodeStatus<DetailedServiceStatus> | null> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   return abortable(readNodeStatus(cluster, signal), signal).catch(() => null);
 }

@@ -327,6 +327,7 @@ class RunningNode implements ClusterNode {
         send: (nodeId, bytes) => channel.sendToPeer(nodeId, "service", bytes),
         onReceive: (handler) => channel.on("service", handler),
       },
+      warn: (text) => this.#platform.warn?.(text),
       ...serviceEnvironment(this.#platform),
       ...(access && { access }),
     });

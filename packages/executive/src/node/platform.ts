@@ -126,7 +126,7 @@ export interface NodePlatform {
    * of the members are not looked up.
    */
   lookup?(name: string): Promise<readonly string[]>;
-  /** Receives the warnings that need action, about members' names and about quarantines. They are logged as well. */
+  /** Receives the warnings that need action, about members' names, quarantines and services. They are logged too. */
   warn?(text: string): void;
   /**
    * Opens the store of ring sequences.

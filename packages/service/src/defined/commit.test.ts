@@ -33,10 +33,13 @@ describe("the report of a stored entry", () => {
     expect([sent, node.timers]).toEqual([[], []]);
   });
 
-  it("is made only for the start of the round without requireQuorum", () => {
-    const { commit, datagrams, sent } = setUp({ requireQuorum: false });
-    for (const position of [START_POSITION, 2]) commit.storedHere(position);
+  it("is made for the start of the round, and then at most once a second, without requireQuorum", () => {
+    const { commit, datagrams, sent, node } = setUp({ requireQuorum: false });
+    for (const position of [START_POSITION, 2, 3]) commit.storedHere(position);
+    node.pass(999);
     expect([datagrams, sent]).toEqual([[], [{ type: "stored", position: START_POSITION }]]);
+    node.pass(1);
+    expect([sent.slice(1), node.timers]).toEqual([[{ type: "stored", position: 3 }], []]);
   });
 
   it("is not made after the round has ended", () => {

@@ -11,6 +11,8 @@ export const START_POSITION = 1;
  */
 const REPORT_PERIOD_MS = 20;
 const PERIODS_MAX = 10;
+/** Without `requireQuorum`, no answer waits for a report. A member then reports this rarely, for the others' status. */
+const PROGRESS_PERIOD_MS = 1000;
 
 /**
  * Holds back the answers and events of a round until their entries are committed.
@@ -81,17 +83,22 @@ export class Commit {
       if (!isSent) this.round.send({ type: "stored", position });
       else if (this.#cancelReport === null) this.#reportLater(position, 1);
     } else if (members.size > 1 && position === START_POSITION) this.round.send({ type: "stored", position });
+    else if (members.size > 1) this.#cancelReport ??= host.setTimer(PROGRESS_PERIOD_MS, () => this.#report());
     this.noteStored(self.nodeId, position);
   }
 
   #reportLater(previous: number, periods: number): void {
-    const { host, self, send } = this.round;
+    const { host, self } = this.round;
     this.#cancelReport = host.setTimer(REPORT_PERIOD_MS, () => {
       const position = this.stored.get(self.nodeId)!;
-      this.#cancelReport = null;
-      if (position === previous || periods === PERIODS_MAX) send({ type: "stored", position });
+      if (position === previous || periods === PERIODS_MAX) this.#report();
       else this.#reportLater(position, periods + 1);
     });
+  }
+
+  #report(): void {
+    this.#cancelReport = null;
+    this.round.send({ type: "stored", position: this.stored.get(this.round.self.nodeId)! });
   }
 
   noteStored(nodeId: number, position: number): void {

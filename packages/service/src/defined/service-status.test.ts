@@ -74,3 +74,15 @@ it("lists the commands that timers need, for as long as they are missing", () =>
   status.setMissingCommands([]);
   expect(text("problem")).toBeNull();
 });
+
+it("warns once of each problem, and of its stop", () => {
+  const { node, status } = setUp();
+  status.setAvailability({ state: "waiting", reason: "Start node 2." });
+  for (const text of ["First.", "First.", "Second.", null]) status.setProblem("conflict", text);
+  for (const reason of ["It hung.", "It hung again."]) status.setAvailability({ state: "stopped", reason });
+  expect(node.warnings).toEqual([
+    'The service "jobs" on node 1 has a problem: First.',
+    'The service "jobs" on node 1 has a problem: Second.',
+    'The service "jobs" on node 1 has stopped: It hung.',
+  ]);
+});

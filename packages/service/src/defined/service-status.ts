@@ -1,7 +1,7 @@
 import type { LogLevel } from "@corosync/support";
 import { escapeControls } from "@corosync/support";
 import type { ServiceHost } from "../engine.ts";
-import { SERVICE_STATUS_PREFIX, type ServiceProblem, type ServiceStatus as Summary } from "../status.ts";
+import type { ServiceProblem, ServiceStatus as Summary } from "../status.ts";
 import { CallStatistics } from "./call-statistics.ts";
 import type { ServiceOutline } from "./definition.ts";
 
@@ -121,6 +121,8 @@ export class ServiceStatus {
   }
 
   setAvailability(availability: Availability): void {
+    if (availability.state === "stopped" && this.#availability.state !== "stopped")
+      this.#warn("has stopped", availability.reason);
     this.#availability = availability;
     this.#publish();
   }
@@ -143,6 +145,7 @@ export class ServiceStatus {
     else if (this.#problems.get(kind) !== joined) {
       this.#problems.set(kind, joined);
       this.log("error", text);
+      this.#warn("has a problem", joined);
     }
     this.#publish();
   }
@@ -159,13 +162,19 @@ export class ServiceStatus {
     this.setProblem(kind, text);
   }
 
+  #warn(event: string, text: string): void {
+    this.host.warn(
+      `The service "${this.outline.name}" on node ${this.host.nodeId} ${event}: ${printable(text)}`,
+    );
+  }
+
   /** Writes the keys. `reason` precedes `state`, so that a program that tracks `state` finds the matching reason. */
   #publish(): void {
     const { name, state, version, declaredVersion, bytes, errors, reason, problem } = this.summary;
     const { map } = this.host;
     const fields = { declared_version: declaredVersion, version, bytes, errors, problem, reason, state };
     for (const [field, value] of Object.entries(fields)) {
-      const key = `${SERVICE_STATUS_PREFIX}${name}.${field}`;
+      const key = `runtime.defined_services.${name}.${field}`;
       if (value === null) map.delete(key);
       else if (typeof value === "string") map.setString(key, value);
       else map.setNumber(key, "u32", Math.min(value, U32_MAX));

@@ -184,7 +184,10 @@ export class Serving {
   /** Returns the position up to which a member has stored the round's entries, or undefined if that is unknown. */
   storedBy(nodeId: number): number | undefined {
     const { outline, self } = this.round;
-    return outline.requireQuorum || nodeId === self.nodeId ? this.#commit.stored.get(nodeId) : undefined;
+    const position = this.#commit.stored.get(nodeId);
+    // Without `requireQuorum`, a node of an older release reports only the round's start, however far that node is.
+    const mayBeSilent = !outline.requireQuorum && nodeId !== self.nodeId && position === START_POSITION;
+    return mayBeSilent && this.copy.applied > START_POSITION ? undefined : position;
   }
 
   clientLeft({ connection }: Client): void {

@@ -37,6 +37,8 @@ export class TestNode implements OrderedNode<RingMessage> {
   readonly engines: ServiceEngine[] = [];
   /** The lines that the engines have logged, each as its level, a space and its text. */
   readonly log: string[] = [];
+  /** The texts that the engines have passed to `host.warn`. */
+  readonly warnings: string[] = [];
   /** Messages that were multicast and are not delivered yet. */
   readonly sent: RingMessage[] = [];
   /** How many more messages `multicast` accepts before it reports a full send queue. Defaults to no limit. */
@@ -199,6 +201,7 @@ export class TestNode implements OrderedNode<RingMessage> {
       setTimer: (ms, expired) => this.setTimer(ms, expired),
       random: () => this.random,
       log,
+      warn: (text) => void this.warnings.push(text),
       logRarely: (level, _subject, text) => log(level, text),
     };
   }
