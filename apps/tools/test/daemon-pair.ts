@@ -13,17 +13,17 @@ export class PairedDaemon {
   readonly socketDirectory = mkdtempSync(join(tmpdir(), "corosync-pair-"));
   #process: LabProcess | null = null;
 
-  constructor(nodeId: number, network: string, sections: string) {
+  constructor(nodeId: number, network: string, sections: string, { nodeIds = [1, 2], name = "pair" } = {}) {
     const folder = this.socketDirectory;
     mkdirSync(join(folder, "state"));
     // A daemon finds itself by the machine's name.
-    const nodes = [1, 2].map((id) => {
+    const nodes = nodeIds.map((id) => {
       const name = id === nodeId ? hostname() : `peer${id}.invalid`;
       return `node {\nnodeid: ${id}\nname: ${name}\nring0_addr: ${network}.${id}\n}`;
     });
     writeFileSync(
       join(folder, "corosync.conf"),
-      `totem {\nversion: 2\ncluster_name: pair\ntransport: udpu\n}
+      `totem {\nversion: 2\ncluster_name: ${name}\ntransport: udpu\n}
 nodelist {\n${nodes.join("\n")}\n}
 quorum {\nprovider: corosync_votequorum\n}
 system {\nstate_dir: ${folder}/state\nipc_socket_dir: ${folder}\nsched_rr: no\n}
@@ -68,11 +68,21 @@ logging {\nto_syslog: no\nto_stderr: yes\ntimestamp: off\n}\n${sections}`,
   }
 }
 
+function randomNetwork(): string {
+  return `127.${randomInt(1, 255)}.${randomInt(0, 256)}`;
+}
+
+/** The daemons of a cluster with this name and these node ids. */
+export function daemonCluster(name: string, nodeIds: number[], sections: string): PairedDaemon[] {
+  const network = randomNetwork();
+  return nodeIds.map((nodeId) => new PairedDaemon(nodeId, network, sections, { nodeIds, name }));
+}
+
 /**
  * Two daemons of one cluster on loopback: with both there is quorum, with one there is none.
  * @param sections further sections of corosync.conf
  */
 export function daemonPair(sections = ""): readonly [PairedDaemon, PairedDaemon] {
-  const network = `127.${randomInt(1, 255)}.${randomInt(0, 256)}`;
+  const network = randomNetwork();
   return [new PairedDaemon(1, network, sections), new PairedDaemon(2, network, sections)];
 }

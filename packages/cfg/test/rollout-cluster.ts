@@ -67,7 +67,8 @@ export class RolloutNode extends TestNode {
         this.hasStopped = true;
       },
     };
-    this.engine = this.start(createRolloutEngine(environment, 1000));
+    this.ownerUid = 1000;
+    this.engine = this.start(createRolloutEngine(environment));
   }
 
   protected override queue(message: RingMessage): void {

@@ -312,3 +312,15 @@ describe("a write that triggers an action", () => {
     expect(client.get("dump")).toBe(OK);
   });
 });
+
+it("lets only root and the node's own user force a service", () => {
+  const node = new CmapNode();
+  node.ownerUid = 1000;
+  const setAs = (uid: number, key: string) => {
+    const client = Object.assign(node.client(), { credentials: { uid, gid: 0, pid: 1 } });
+    client.set(key, { type: "u8", bytes: Uint8Array.of(1) });
+    return node.map.delete(key);
+  };
+  expect([0, 1000, 1001].map((uid) => setAs(uid, "runtime.force_service.jobs"))).toEqual([true, true, false]);
+  expect(setAs(1001, "my.key")).toBe(true);
+});

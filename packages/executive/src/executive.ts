@@ -10,7 +10,7 @@ import {
   type ServiceStorage,
   type SyncCallbacks,
 } from "@corosync/service";
-import { memoryStorage, statusOfEngines } from "@corosync/service/internal";
+import { isAdministrator, memoryStorage, statusOfEngines } from "@corosync/service/internal";
 import {
   abortable,
   checkOptions,
@@ -63,6 +63,8 @@ export interface ExecutiveOptions {
   readonly map?: Icmap;
   /** Decides which clients may connect. By default, all clients may. */
   readonly access?: AccessPolicy;
+  /** The user that may restore and force services besides root. Defaults to no other user. */
+  readonly ownerUid?: number | undefined;
   /**
    * Returns a node's addresses as text for the key `runtime.members.N.ip`, such as `r(0) ip(192.0.2.1) `. By default,
    * the text is empty.
@@ -91,6 +93,7 @@ const OPTIONS: OptionSchemas<ExecutiveOptions> = {
   storage: FUNCTION,
   map: OBJECT,
   access: FUNCTION,
+  ownerUid: expecting("a user id", Number.isInteger),
   interfaces: FUNCTION,
   clients: OBJECT,
   datagrams: OBJECT,
@@ -353,6 +356,7 @@ class RunningExecutive implements Executive {
       timeOfDayMs,
       load: (below) => this.#start(below),
       serviceStatus: () => this.serviceStatus(),
+      isAdministrator: (credentials) => isAdministrator(credentials, this.#options.ownerUid),
       map: this.map,
       quorum: this.quorum,
       nowMs,

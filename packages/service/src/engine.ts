@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { Formats } from "@corosync/codec/internal";
 import type { Icmap } from "@corosync/icmap";
-import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
+import type { PeerCredentials, RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { LogLevel } from "@corosync/support";
 import type { ConfigurationChange, Proposal, RingId } from "@corosync/virtual-synchrony";
 import type { QuorumState } from "./quorum-state.ts";
@@ -189,6 +189,11 @@ export interface ServiceHost {
   load(engine: ServiceEngine): void;
   /** Returns the status of each service on this node whose engine has the method `status`, sorted by name. */
   serviceStatus(): DetailedServiceStatus[];
+  /**
+   * Returns true if a client with these credentials is root or the node's own user. A client without credentials counts
+   * too, because a node admits such a client only from its own process or through a private socket directory.
+   */
+  isAdministrator(credentials: PeerCredentials | null): boolean;
   /** This node's configuration map, which holds the configuration and the keys that services add. */
   readonly map: Icmap;
   /** Whether this node is quorate, and whether it has a quorum provider. */

@@ -2,12 +2,16 @@
 
 export { signalOf } from "@corosync/support";
 export type { ConfigurationChange } from "@corosync/virtual-synchrony";
+export { isAdministrator } from "./administrator.ts";
+export { AdminClient } from "./client/admin-client.ts";
 export { createDefinedClient } from "./client/defined-client.ts";
 export { EVENT_BYTES, EventStream } from "./client/event-stream.ts";
 export { type EventOf, type EventType, Listeners } from "./client/listeners.ts";
 export { pause } from "./client/pause.ts";
 export { type ErrorAdvice, encodeBareRequest, requireOk, withAdvice } from "./client/requests.ts";
 export { createEngineOf } from "./create-engine.ts";
+export type { Forecast } from "./defined/admin/admin-protocol.ts";
+export { type Backup, readBackup } from "./defined/admin/backup-file.ts";
 export { DefinedEngine } from "./defined/defined-engine.ts";
 export { outlineOf } from "./defined/definition.ts";
 export type { Voters } from "./defined/messages.ts";

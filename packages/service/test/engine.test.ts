@@ -36,7 +36,7 @@ function withProcess(outline = OUTLINE) {
 describe("the engine of a service", () => {
   it("holds back only commands while the ring is busy, and fits its name to the log", () => {
     const { engine } = withProcess({ ...OUTLINE, name: "scheduler" });
-    expect(engine.requests.map(({ flowControl }) => flowControl)).toEqual([true, false, false, false]);
+    expect(engine.requests.map(({ flowControl }) => flowControl)).toEqual([true, false, false, false, false]);
     expect(engine.subsystem).toBe("SCHEDU");
   });
 
@@ -171,7 +171,7 @@ describe("an administrator's request to continue", () => {
 
   it("is suggested by a warning, but a ring without quorum logs none", () => {
     const ring = waiting();
-    expect(ring.node(2).log.at(-1)).toMatch(/^warning .*corosync-cmapctl/);
+    expect(ring.node(2).log.at(-1)).toMatch(/^warning .*corosync-service force journal/);
     ring.form(2);
     expect(ring.node(2).log.at(-1)).toMatch(/^info .*not quorate/);
   });

@@ -7,6 +7,7 @@ import type { RunnerListener, Suspect } from "../src/defined/tasks.ts";
 import type { ServiceDefinition, ServiceHost } from "../src/index.ts";
 import {
   type Activity,
+  AdminClient,
   createDefinedClient,
   DefinedEngine,
   InlineRunner,
@@ -261,6 +262,11 @@ export class JournalRing extends TestRing<TestNode> {
     return createDefinedClient(this.service.definition, connector, setTimer, timeOfDayMs) as Client;
   }
 
+  /** The administrative client of a node. It has a connection of its own. */
+  admin(nodeId: number): AdminClient {
+    return new AdminClient("journal", this.#connect(nodeId));
+  }
+
   /** Ends the connections of a node's client. Its next call makes a new one. */
   disconnect(nodeId: number): Promise<void> {
     return this.#connectorOf(nodeId).break();
@@ -273,13 +279,14 @@ export class JournalRing extends TestRing<TestNode> {
   }
 
   #connectorOf(nodeId: number): TestConnector {
-    const known = this.#connectors.get(nodeId);
-    if (known !== undefined) return known;
+    return this.#connectors.getOrInsertComputed(nodeId, () => this.#connect(nodeId));
+  }
+
+  #connect(nodeId: number): TestConnector {
     const connector = new TestConnector(this.node(nodeId).engines[0]!, () => {
       this.#requests++;
       if (this.flows) this.settle();
     });
-    this.#connectors.set(nodeId, connector);
     onTestFinished(() => connector.close());
     return connector;
   }
@@ -338,6 +345,19 @@ export class JournalRing extends TestRing<TestNode> {
       node.quorum.report(members, this.isQuorate(members), ring.id);
     }
     return ring;
+  }
+
+  /** Delivers one message to all nodes. If no message is waiting, lets the nodes run their state machines. */
+  step(): void {
+    const nodes = [...this.nodes.values()];
+    const sender = nodes.find(({ sent }) => sent.length > 0);
+    sender?.ring?.log.push({ sender: sender.nodeId, message: sender.sent.shift()! });
+    for (const node of nodes) {
+      this.catchUp(node);
+      if (sender !== undefined) continue;
+      node.pass(0);
+      node.token();
+    }
   }
 
   /** Also runs the state machines. */

@@ -2,6 +2,7 @@
 import { describeSchemas, LAYOUT_ADVICE, pinnedLayout } from "@corosync/lab-process";
 import { expect, it, vi } from "vitest";
 import { decompress } from "../src/compression.ts";
+import * as admin from "../src/defined/admin/admin-protocol.ts";
 import { encodeReply } from "../src/defined/calls.ts";
 import { FORMAT_LINE, JournalEnd, JournalParser } from "../src/defined/journal-format.ts";
 import {
@@ -125,6 +126,19 @@ it("keeps the layout of the messages and the datagrams", () => {
     ...(["stored", "question", "answer"] as const).map(
       (type) => `datagram ${type}: ${printable(encodeDatagram({ type, ...TAG, incarnation: 6, number: 7 }))}`,
     ),
+  ]);
+});
+
+it("keeps the layout of the administrative requests", () => {
+  expectPinned("admin", admin.ADMIN_FORMATS, [
+    `handler: ${admin.ADMIN_REQUEST}`,
+    `codes: ${JSON.stringify(admin.ADMIN_CODES)}`,
+    ...describeSchemas({
+      request: admin.adminRequestSchema,
+      exported: admin.exportedSchema,
+      restored: admin.restoredSchema,
+      forecast: admin.forecastSchema,
+    }),
   ]);
 });
 

@@ -36,7 +36,7 @@ describe.each(KINDS)("$kind, a host from another cluster", ({ service }) => {
     await ring.formWithDisks(1, 2, 3);
     expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
     expect(ring.status(3, "problem")).toMatch(
-      /Rename the files only if they hold this cluster's data.* to journal, keeping the suffix \.journal or \.snapshot.*: service_journal_3@staging\.journal\.$/,
+      /Adopt the files only if they hold this cluster's data.* corosync-service restore journal FILE .*: service_journal_3@staging\.journal\.$/,
     );
     expect([...ring.errors(1), ...ring.errors(2)]).toEqual([]);
     const logged = ring.errors(3).map((line) => line.replace(/^.*?Service journal: /, ""));
@@ -91,7 +91,7 @@ it("the report of foreign files is logged in lines that the daemon's log does no
   const visible = ring.errors(1).map((line) => line.slice(0, DAEMON_LINE_BYTES - TIME_AND_SUBSYSTEM_BYTES));
   expect(visible).toEqual([
     expect.stringMatching(
-      /Rename the files only if they hold this cluster's data.*unless another node uses them\.$/,
+      /Adopt the files only if they hold this cluster's data.*unless another node uses them\.$/,
     ),
     expect.stringContaining(`${recordOf("b")}, keeping the suffix .journal or .snapshot.`),
     expect.stringContaining(`The unused files in the state directory are: ${file.name}.`),

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { CS_OK } from "@corosync/ipc/internal";
 import { compareEpochs, type Epoch } from "../src/defined/messages.ts";
-import { FORCE_PREFIX } from "../src/defined/newest-copy.ts";
 import { LOSS_NOTICE } from "../src/defined/round-facts.ts";
 import type { TestClient, TestNode } from "../src/testing/index.ts";
 import { ignoringCallers, JournalRing, journal } from "./journal-ring.ts";
@@ -277,7 +276,9 @@ export class SequenceRun {
   }
 
   #advisesForce(id: number): boolean {
-    return (["reason", "problem"] as const).some((key) => this.#ring.status(id, key)?.includes(FORCE_PREFIX));
+    return (["reason", "problem"] as const).some((key) =>
+      this.#ring.status(id, key)?.includes("corosync-service force"),
+    );
   }
 
   #force(id: number): void {

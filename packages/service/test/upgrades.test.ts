@@ -92,7 +92,7 @@ it.each([[[2, 3]], [[1, 2, 3]]])(
     await ring.settleWithDisks();
     for (const nodeId of ring.nodeIds) {
       expect(ring.status(nodeId, "reason")).toContain("Reinstall that version of the service");
-      expect(ring.node(nodeId).log.join()).not.toContain("force_service");
+      expect(ring.node(nodeId).log.join()).not.toContain("corosync-service force");
     }
     await restartAll(() => ring.service);
     expect(await ring.on(3).all()).toEqual(["line"]);

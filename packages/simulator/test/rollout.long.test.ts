@@ -80,7 +80,7 @@ class RolloutWorkload implements Workload {
       this.stores.set(nodeId, store);
       return store;
     };
-    return { daemonUid: 0, openStore };
+    return { openStore };
   }
 
   start(cluster: Cluster): void {

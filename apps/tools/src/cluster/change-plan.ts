@@ -279,7 +279,7 @@ function abandonedServiceFiles(old: ConfigMap, next: ConfigMap): readonly string
     return [];
   const key = old.string("totem.cluster_uuid") ? "totem.cluster_uuid" : "totem.cluster_name";
   return [
-    `The files of the services are named after ${key}, so a daemon that restarts with the new file would not use their data. Keep "${identity}" as the value of that key, or rename each node's files while the node is stopped.`,
+    `The files of the services are named after ${key}, so a daemon that restarts with the new file would not use their data. Keep "${identity}" as the value of that key, or back up each service with corosync-service, and restore it after the change.`,
   ];
 }
 

@@ -1,5 +1,5 @@
-import { createInterface } from "node:readline/promises";
 import type { CsErrorName } from "@corosync/client";
+import { confirm } from "../confirm.ts";
 import { ToolFailure } from "../tool-failure.ts";
 import type { ToolStreams } from "../tool-streams.ts";
 import { apply as applyFile } from "./apply.ts";
@@ -59,13 +59,4 @@ async function withDaemon(
   } finally {
     await cluster.close();
   }
-}
-
-/** The end of the input, and Ctrl-C, count as no. */
-async function confirm(question: string): Promise<boolean> {
-  const terminal = createInterface({ input: process.stdin, output: process.stdout });
-  const closed = new Promise<string>((resolve) => terminal.once("close", () => resolve("")));
-  const answer = await Promise.race([terminal.question(`${question} [y/N] `).catch(() => ""), closed]);
-  terminal.close();
-  return /^y(es)?$/i.test(answer.trim());
 }

@@ -2,10 +2,14 @@ import { CommanderError } from "@commander-js/extra-typings";
 import { asFailure } from "../daemon-call.ts";
 import { seconds, toolCommand, usageExitCode } from "../tool-command.ts";
 import { failureJson } from "../tool-failure.ts";
+import { backup } from "./backup.ts";
 import { call } from "./call.ts";
 import { CallFailure } from "./call-failure.ts";
+import { force } from "./force.ts";
 import { list } from "./list.ts";
 import { printValue } from "./print-value.ts";
+import { restore } from "./restore.ts";
+import { show } from "./show.ts";
 import { status } from "./status.ts";
 import { type Context, EXIT, note, PROGRAM, type ServiceStreams } from "./subcommand.ts";
 import { watch } from "./watch.ts";
@@ -15,6 +19,10 @@ const SUBCOMMANDS = {
   status,
   call,
   watch,
+  show,
+  backup,
+  restore,
+  force,
 };
 
 /**
@@ -26,7 +34,7 @@ export async function runService(args: readonly string[], streams: ServiceStream
   const program = toolCommand(PROGRAM, streams)
     .helpCommand(false)
     .configureHelp({ showGlobalOptions: true })
-    .description("Inspects and calls the services of a daemon or an embedded node on this host.")
+    .description("Inspects, calls and backs up the services of a daemon or an embedded node on this host.")
     .option("--json", "print JSON, one value per line", false)
     .option(
       "-t, --timeout <seconds>",

@@ -29,6 +29,12 @@ interface NodeOptions {
   readonly reconnect?: boolean;
 }
 
+/** Returns a signal that aborts when `--timeout` has passed from now. */
+export function timeoutSignal({ options }: Context): AbortSignal {
+  const timeoutMs = Math.min(Math.ceil(options.timeout * 1000), DELAY_MS_MAX);
+  return timeoutMs === 0 ? new AbortController().signal : AbortSignal.timeout(timeoutMs);
+}
+
 /**
  * Calls `use` with a connection to the node, and closes the connection afterwards.
  * @throws ToolFailure if the node cannot be reached, or if `use` rejects with the signal's reason
@@ -39,8 +45,7 @@ export async function withNode<Result>(
   { reconnect = false }: NodeOptions = {},
 ): Promise<Result> {
   const { timeout, socketDir: socketDirectory = defaultSocketDirectory() } = context.options;
-  const timeoutMs = Math.min(Math.ceil(timeout * 1000), DELAY_MS_MAX);
-  const signal = timeoutMs === 0 ? new AbortController().signal : AbortSignal.timeout(timeoutMs);
+  const signal = timeoutSignal(context);
   const options = {
     reconnect,
     waitUntilReady: !reconnect,

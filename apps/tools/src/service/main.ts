@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import { isatty } from "node:tty";
 import { disableDebugSignal } from "@corosync/support/system";
 import { toolStreams } from "../tool-streams.ts";
 import { runService } from "./corosync-service.ts";
@@ -11,6 +12,7 @@ process.title = "corosync-service";
 runService(args, {
   ...toolStreams(),
   stdin: () => process.stdin,
+  isTerminal: isatty,
   drained: async () => {
     if (process.stdout.writableNeedDrain) await once(process.stdout, "drain");
   },

@@ -10,6 +10,8 @@ export interface ServiceStreams extends ToolStreams {
   stdin(): AsyncIterable<Uint8Array>;
   /** Resolves when standard output can take more. Long output must await this, or it would pile up in memory. */
   drained(): Promise<void>;
+  /** Returns true if standard input (0), output (1) or error (2) is a terminal. */
+  isTerminal(descriptor: 0 | 1 | 2): boolean;
 }
 
 /** The options that all subcommands have. */

@@ -47,15 +47,9 @@ export interface RolloutServiceEngine extends ServiceEngine {
   deferExit(exitIfOutdated: () => void): void;
 }
 
-/**
- * Creates the service that changes corosync.conf on all nodes. C nodes ignore its messages.
- * @param daemonUid the user that may use the service besides root: the one who owns the daemon and its files
- */
-export function createRolloutEngine(
-  environment: RolloutEnvironment,
-  daemonUid: number,
-): RolloutServiceEngine {
-  return new RolloutEngine(environment, daemonUid);
+/** Creates the service that changes corosync.conf on all nodes. C nodes ignore its messages. */
+export function createRolloutEngine(environment: RolloutEnvironment): RolloutServiceEngine {
+  return new RolloutEngine(environment);
 }
 
 class RolloutEngine implements RolloutServiceEngine {
@@ -95,11 +89,9 @@ class RolloutEngine implements RolloutServiceEngine {
   readonly #waiting = new Set<ServerConnection>();
   #isRunning = false;
   readonly #environment: RolloutEnvironment;
-  readonly #daemonUid: number;
 
-  constructor(environment: RolloutEnvironment, daemonUid: number) {
+  constructor(environment: RolloutEnvironment) {
     this.#environment = environment;
-    this.#daemonUid = daemonUid;
   }
 
   start(host: ServiceHost): void {
@@ -147,11 +139,9 @@ class RolloutEngine implements RolloutServiceEngine {
     }
   }
 
-  /** A client that cannot be identified has been admitted only through the daemon's private socket folder. */
   #admit(connection: ServerConnection): RequestResult | null {
     if (this.#waiting.has(connection)) return "later";
-    const uid = connection.credentials?.uid ?? this.#daemonUid;
-    return uid === 0 || uid === this.#daemonUid ? null : "CS_ERR_ACCESS";
+    return this.host.isAdministrator(connection.credentials) ? null : "CS_ERR_ACCESS";
   }
 
   #state(): RequestResult {

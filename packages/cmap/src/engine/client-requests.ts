@@ -8,7 +8,7 @@ import {
   responseHeader,
   type ServiceHost,
 } from "@corosync/service";
-import { answer, answerWith, reserveResponse } from "@corosync/service/internal";
+import { answer, answerWith, FORCE_PREFIX, reserveResponse } from "@corosync/service/internal";
 import { MAP_NUMBER, RESPONSE_ID, typeNumber, valueType } from "../protocol/message-ids.ts";
 import {
   adjustRequest,
@@ -35,21 +35,24 @@ type Handle<T> = (connection: MapConnection, fields: T, request: ByteSpan) => vo
 export class ClientRequests {
   readonly #connections: ReadonlyMap<number, MapConnection>;
   readonly #maps: readonly ClientMap[];
+  readonly #host: ServiceHost;
   readonly #pendingAction: PendingAction;
 
   /** @param maps the maps, indexed by map number */
   constructor(
     connections: ReadonlyMap<number, MapConnection>,
     maps: readonly ClientMap[],
+    host: ServiceHost,
     pendingAction: PendingAction = () => null,
   ) {
     this.#connections = connections;
     this.#maps = maps;
+    this.#host = host;
     this.#pendingAction = pendingAction;
   }
 
   /** Handlers by request id. */
-  handlers(host: Pick<ServiceHost, "serviceStatus">): readonly RequestHandler[] {
+  handlers(): readonly RequestHandler[] {
     const bare = responseHeader.size;
     const { set, delete: remove, get, adjust, iterInit, iterNext, iterFinalize } = RESPONSE_ID;
     return [
@@ -78,7 +81,7 @@ export class ClientRequests {
         answer(connection.server, RESPONSE_ID.setCurrentMap, this.#setCurrentMap(connection, map)),
       ),
       this.#handler(RESPONSE_ID.serviceStatus, bare, requestHeader, ({ server }) =>
-        answerServiceStatus(server, host.serviceStatus()),
+        answerServiceStatus(server, this.#host.serviceStatus()),
       ),
     ];
   }
@@ -121,6 +124,11 @@ export class ClientRequests {
     { key, length, type }: { key: string; length: number; type: number },
     request: ByteSpan,
   ): void {
+    // Forcing a service gives up acknowledged commands.
+    if (key.startsWith(FORCE_PREFIX) && !this.#host.isAdministrator(connection.server.credentials)) {
+      answer(connection.server, RESPONSE_ID.set, "CS_ERR_ACCESS");
+      return;
+    }
     const word = valueType(type);
     const fits = length <= request.length - setRequest.size;
     const error: CsErrorName | null =

@@ -82,7 +82,7 @@ class CmapEngine implements ServiceEngine {
     const maps = [new ConfigurationMap(host.map), this.#statistics];
     const version = new ConfigVersion(host, this.#outdated, this.#deferExit);
     this.sync = version;
-    this.requests = new ClientRequests(this.#connections, maps, this.#pendingAction).handlers(host);
+    this.requests = new ClientRequests(this.#connections, maps, host, this.#pendingAction).handlers();
     this.messages = [(nodeId, message) => version.delivered(nodeId, message)];
     this.#open = (server) => new MapConnection(server, maps[FIRST_MAP]!, () => host.random());
   }

@@ -47,16 +47,13 @@ export function createRollout(
       }),
     workingLinks: () => workingLinks(node.ring, self),
   });
-  return createRolloutEngine(
-    {
-      store,
-      acceptsFiles: () => acceptsRemoteConfig(reloader.running.cmap),
-      protection: () => crypto.protection,
-      isKeyChanging: () => crypto.pending !== null,
-      peers: () => node.ring.members.map(({ nodeId }) => nodeId).filter((nodeId) => nodeId !== self),
-      channel: () => node.ring.channel,
-      stop: () => platform.stop("shutdown"),
-    },
-    platform.rollout.daemonUid,
-  );
+  return createRolloutEngine({
+    store,
+    acceptsFiles: () => acceptsRemoteConfig(reloader.running.cmap),
+    protection: () => crypto.protection,
+    isKeyChanging: () => crypto.pending !== null,
+    peers: () => node.ring.members.map(({ nodeId }) => nodeId).filter((nodeId) => nodeId !== self),
+    channel: () => node.ring.channel,
+    stop: () => platform.stop("shutdown"),
+  });
 }

@@ -8,13 +8,14 @@ export const LEAVE_TIMEOUT_MS = 2_000;
 /** The longest wait for services to save their states. systemd's unit and Kubernetes kill a process after 30 s. */
 const PREPARE_STOP_TIMEOUT_MS = 20_000;
 
-type ServicePlatform = Pick<NodePlatform, "log" | "loop" | "time" | "serviceStorage">;
+type ServicePlatform = Pick<NodePlatform, "log" | "loop" | "time" | "serviceStorage" | "ownerUid">;
 
 /** Returns the options of an executive that give its services their log, clocks and storage. */
 export function serviceEnvironment(platform: ServicePlatform): Omit<ExecutiveOptions, "totem" | "services"> {
   const { log, loop } = platform;
   return {
     log,
+    ownerUid: platform.ownerUid,
     random: () => loop.random(2 ** 32),
     nowMs: () => loop.now(),
     timeOfDayMs: () => parseTime(platform.time()),

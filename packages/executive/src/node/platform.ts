@@ -96,8 +96,6 @@ export interface StoreHost {
 
 /** What a node needs to take part in changes of corosync.conf on all nodes. */
 export interface RolloutPlatform {
-  /** The user that may make changes besides root. */
-  readonly daemonUid: number;
   /** Opens the files in which this node stages and commits a new corosync.conf. */
   openStore(host: StoreHost): ConfigurationStore;
 }
@@ -149,6 +147,8 @@ export interface NodePlatform {
   readonly listen: Listen;
   /** Decides which clients may connect. Default: all. */
   readonly access?: AccessPolicy;
+  /** The user that the node runs as, who may administer it as root may. */
+  readonly ownerUid?: number;
   /** Returns the name of a client's process for the statistics, or an empty string. */
   processName(pid: number): string;
   /** Memory and load of the machine. */

@@ -3,6 +3,7 @@ import type { ServerConnection } from "@corosync/ipc";
 import { invariantViolated } from "@corosync/support";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost, SyncCallbacks } from "../engine.ts";
 import type { DetailedServiceStatus } from "../status.ts";
+import { ADMIN_REQUEST } from "./admin/admin-protocol.ts";
 import type { ServiceOutline } from "./definition.ts";
 import { MESSAGE } from "./messages.ts";
 import { FORCE_PREFIX } from "./newest-copy.ts";
@@ -28,7 +29,7 @@ export class DefinedEngine implements ServiceEngine {
   readonly isDurable = true;
   readonly formats = SERVICE_FORMATS;
   readonly requestFormats = REQUEST_FORMATS;
-  readonly requests: readonly RequestHandler[] = Object.values(REQUEST).map((id) => ({
+  readonly requests: readonly RequestHandler[] = [...Object.values(REQUEST), ADMIN_REQUEST].map((id) => ({
     flowControl: id === REQUEST.command,
     handle: (connection, request) => this.#member.request(connection, id, request),
   }));

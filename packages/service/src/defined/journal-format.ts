@@ -69,7 +69,8 @@ export class JournalParser {
   #partial: Uint8Array[] = [];
   /** The invalid lines that follow the last valid line, with their newlines. */
   readonly #invalid: Uint8Array[] = [];
-  #lastBatch: string | null = null;
+  /** The last batch so far, as JSON. */
+  lastBatch: string | null = null;
 
   /**
    * Takes the next bytes of the file, and returns the transfer lines that they complete.
@@ -87,7 +88,7 @@ export class JournalParser {
     this.#partial.push(bytes.subarray(start));
     const batches = texts.filter(isBatch);
     if (batches.length === 0) return texts;
-    this.#lastBatch = batches.at(-1)!;
+    this.lastBatch = batches.at(-1)!;
     return [...texts.slice(0, -batches.length), packBatches(batches)];
   }
 
@@ -99,7 +100,7 @@ export class JournalParser {
   finish(): Head {
     const rest = concatenate([...this.#invalid, ...this.#partial]);
     if (!isTorn(rest.subarray(0, rest.findLastIndex((byte) => byte !== 0) + 1))) throw this.#damage();
-    const head = v.safeParse(v.pipe(v.string(), v.parseJson(), headSchema), this.#lastBatch);
+    const head = v.safeParse(v.pipe(v.string(), v.parseJson(), headSchema), this.lastBatch);
     if (!head.success) throw this.#damage();
     return head.output;
   }

@@ -1,3 +1,4 @@
+import { shellOperand } from "@corosync/support";
 import type { OtherFile } from "../service-storage.ts";
 import { hasFormat3, readSnapshot } from "./format-3.ts";
 import { ReadError } from "./journal.ts";
@@ -44,14 +45,11 @@ export class LocalFiles {
    * if that node has also found only the files of other nodes, the node ids have changed, and the data is not in use.
    */
   announced(members: readonly Announced[]): void {
-    const { status, host } = this.parts;
+    const { status } = this.parts;
     const lacksFiles = ({ nodeId }: OtherFile) =>
       members.some((member) => member.nodeId === nodeId && member.unusedFileNodeIds.length > 0);
     if (this.#journalsInDoubt.some(lacksFiles))
-      status.reportIncident(
-        "files",
-        describeOtherFiles(this.#journalsInDoubt.splice(0), host.storage.fileName),
-      );
+      status.reportIncident("files", describeOtherFiles(this.#journalsInDoubt.splice(0), this.parts));
   }
 
   /** True if the node has a copy of the state on disk. */
@@ -223,10 +221,9 @@ export class LocalFiles {
     if (beginsAnew && suspect.length === 0)
       this.#journalsInDoubt = files.filter(({ name }) => isJournal(name));
     this.hasBegunAnew = this.#journalsInDoubt.length > 0;
-    if (suspect.length > 0)
-      status.reportIncident("files", describeOtherFiles(suspect, host.storage.fileName));
+    if (suspect.length > 0) status.reportIncident("files", describeOtherFiles(suspect, this.parts));
     else if (files.length > 0 && replica.record === null)
-      status.log("warning", describeOtherFiles(files, host.storage.fileName));
+      status.log("warning", describeOtherFiles(files, this.parts));
   }
 }
 
@@ -238,11 +235,15 @@ function isJournal(name: string): boolean {
  * Returns the log lines that report unused files. The list of files comes last, because the text is truncated in the
  * configuration map.
  */
-function describeOtherFiles(files: readonly OtherFile[], ownName: string): string[] {
+function describeOtherFiles(files: readonly OtherFile[], { host, outline }: ServiceParts): string[] {
   const names = files.map(({ name }) => name).sort();
+  // Only a node can read the snapshot of format 3.
+  const advice = names.some((name) => name.endsWith(".snapshot"))
+    ? `To adopt the unused files, stop all nodes, move away any files that already have the new names, and rename the unused files to ${host.storage.fileName}, keeping the suffix .journal or .snapshot.`
+    : `To adopt the unused files, give the newest .journal among all nodes to: corosync-service restore ${shellOperand(outline.name)} FILE`;
   return [
-    "The state directory has files of another cluster or node id, which this node keeps but does not use. Rename the files only if they hold this cluster's data and the service lacks that data. Otherwise move them out of the directory, unless another node uses them.",
-    `To adopt the unused files, stop all nodes, move away any files that already have the new names, and rename the unused files to ${ownName}, keeping the suffix .journal or .snapshot.`,
+    "The state directory has files of another cluster or node id, which this node keeps but does not use. Adopt the files only if they hold this cluster's data and the service lacks that data. Otherwise move them out of the directory, unless another node uses them.",
+    advice,
     `The unused files in the state directory are: ${names.join(", ")}.`,
   ];
 }

@@ -13,7 +13,7 @@ import {
 } from "../../test/announcements.ts";
 import { OUTLINE } from "../../test/idle-host.ts";
 import type { Copy } from "./messages.ts";
-import { FORCE_PREFIX, NO_QUORUM } from "./newest-copy.ts";
+import { NO_QUORUM } from "./newest-copy.ts";
 import { type Announced, LOSS_NOTICE, type RoundFacts } from "./round-facts.ts";
 
 const backup = (nodeId: number) => member(nodeId, {}, { record: recordOf({ isCopied: true }) });
@@ -63,9 +63,7 @@ describe("a round waits", () => {
   });
 
   it("with the command that forces a start without the absent node", () => {
-    expect(decision([member(1), blank(2)])).toMatchObject(
-      waiting(`corosync-cmapctl -s ${FORCE_PREFIX}${OUTLINE.name} str yes`),
-    );
+    expect(decision([member(1), blank(2)])).toMatchObject(waiting(`corosync-service force ${OUTLINE.name}`));
   });
 
   it("with the advice to upgrade the absent nodes that have another format, and not to force a start", () => {

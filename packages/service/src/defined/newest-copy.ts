@@ -25,7 +25,7 @@
  * id, which binds nobody.
  */
 
-import { shellWord } from "@corosync/support";
+import { shellOperand } from "@corosync/support";
 import { formatTime } from "../node-library.ts";
 import { hasFormat3 } from "./format-3.ts";
 import { type Copy, compareEpochs, coversRecord, type Voters } from "./messages.ts";
@@ -184,7 +184,7 @@ function afterLoss(facts: RoundFacts, choice: Choice, cause: string): Choice | W
   const unused = withUnusedFiles(members);
   if (!isForced && unused.length > 0)
     return {
-      reason: `Service ${outline.name} is waiting for an administrator, because the state directory of ${describeNodes(unused)} has files service_${outline.name}_* of another cluster or node id. Only if the files hold this cluster's data, stop all nodes and rename them as the log there says. Otherwise, to continue with ${remainder}, run: ${forceCommand(facts)}`,
+      reason: `Service ${outline.name} is waiting for an administrator, because the state directory of ${describeNodes(unused)} has files service_${outline.name}_* of another cluster or node id. Only if the files hold this cluster's data, restore them as the log there says. Otherwise, to continue with ${remainder}, run: ${forceCommand(facts)}`,
     };
   if (isForced || !members.some(({ waitsAfterLoss }) => waitsAfterLoss))
     return { ...choice, loss: `${LOSS_NOTICE}: ${cause}. The service is continuing with ${remainder}.` };
@@ -221,5 +221,5 @@ function describeClusters({ outline }: RoundFacts, sides: readonly (readonly Ann
 }
 
 function forceCommand({ outline }: RoundFacts): string {
-  return `corosync-cmapctl -s ${shellWord(FORCE_PREFIX + outline.name)} str yes`;
+  return `corosync-service force ${shellOperand(outline.name)}`;
 }

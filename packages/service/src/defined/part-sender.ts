@@ -17,7 +17,7 @@ const PIECES_IN_FLIGHT = 3;
  */
 export class PartSender {
   /** The pieces that have been read and not sent yet. */
-  readonly #ready: Piece[] = [];
+  #ready: Piece[] = [];
   #inFlight = 0;
   /** Reads more of the journal. Null while a read is running, and after the end. */
   #read: JournalReader | null = null;
@@ -35,7 +35,10 @@ export class PartSender {
       this.#read = replica.journal.readForTransfer();
       this.#send();
     };
-    if (part.copy === null) this.#sendInitial(nowMs);
+    if (part.backup !== undefined) {
+      this.#ready = [...part.backup.splice(0), LAST_PIECE];
+      this.#send();
+    } else if (part.copy === null) this.#sendInitial(nowMs);
     else if (part.needsSnapshot && replica.hasEntries)
       replica.saveSnapshot("optional", begin, () => this.#hasEnded);
     else begin();

@@ -1,6 +1,6 @@
 import { NO_QUORUM } from "./newest-copy.ts";
 import type { Round, ServiceParts } from "./round.ts";
-import type { Announced } from "./round-facts.ts";
+import type { Announced, RoundFacts } from "./round-facts.ts";
 import type { Availability } from "./service-status.ts";
 import type { Serving } from "./serving.ts";
 import type { StateExchange } from "./state-exchange.ts";
@@ -13,6 +13,7 @@ export type Phase =
   | {
       readonly name: "waiting";
       readonly round: Round;
+      readonly facts: RoundFacts;
       readonly reason: string;
       readonly isInactive: boolean;
       readonly absent: readonly number[];
@@ -22,6 +23,7 @@ export type Phase =
   | {
       readonly name: "serving";
       readonly round: Round;
+      readonly facts: RoundFacts;
       readonly exchange: StateExchange;
       readonly serving: Serving;
     }

@@ -29,6 +29,9 @@ import { namesAllNodes } from "./voters.ts";
 /** How long after a write the record is brought up to date, so that the record reveals a journal that has lost its end. */
 const RECORD_DELAY_MS = 2000;
 
+/** The number of a `confirm` message that only marks a point in the total order. Questions have numbers from 1 on. */
+const MARKER = 0;
+
 /** Where a command comes from. `own` is set if a client of this node is waiting for the command's answer. */
 interface DeliveredCommand {
   readonly sender: Member;
@@ -70,9 +73,12 @@ export class Serving {
   readonly #confirmations: Confirmations;
   readonly #validations: ValidationQueue;
   readonly #updater: CopyUpdater;
+  /** The functions that wait for this node's markers, in order. */
+  readonly #afterMarkers: (() => void)[] = [];
   /** The number of entries that have been delivered in this round. */
   #delivered = 0;
   #hasEnded = false;
+  #storedByAll: (() => void) | null = null;
   #cancelRecordTimer: (() => void) | null = null;
 
   /**
@@ -190,6 +196,28 @@ export class Serving {
     return mayBeSilent && this.copy.applied > START_POSITION ? undefined : position;
   }
 
+  /** True once all members have the round's state on disk. */
+  get isStoredByAll(): boolean {
+    return this.#commit.stored.size === this.round.members.size;
+  }
+
+  /** Calls `stored` once `isStoredByAll` is true, unless the round ends first. Only one function can wait. */
+  whenStoredByAll(stored: () => void): void {
+    this.#storedByAll = stored;
+    this.#storageAdvanced();
+  }
+
+  /** Calls `work` when this node has received every command that any member had acknowledged before this call. */
+  afterEarlierCommands(work: () => void): void {
+    this.#afterMarkers.push(work);
+    this.round.send({ type: "confirm", number: MARKER });
+  }
+
+  /** Calls `reveal` when the entries applied so far are committed, and the round is known to be the latest one. */
+  whenConfirmed(reveal: () => void): void {
+    this.#commit.after(this.copy.applied, () => this.#hasEnded || this.#confirmations.confirm(reveal));
+  }
+
   clientLeft({ connection }: Client): void {
     this.#sendCallerLeft(callerOf(this.round.self, connection.id));
   }
@@ -207,7 +235,9 @@ export class Serving {
         this.#noteStored(sender.nodeId, message.position);
         break;
       case "confirm":
-        if (sender.nodeId === this.round.self.nodeId) this.#confirmations.delivered(message.number);
+        if (sender.nodeId !== this.round.self.nodeId) break;
+        if (message.number === MARKER) this.#afterMarkers.shift()?.();
+        else this.#confirmations.delivered(message.number);
         break;
       case "snapshot":
         this.#snapshots.deliver(sender.nodeId, message.isDone);
@@ -230,13 +260,21 @@ export class Serving {
   /** Called when a member has reported that it has the entries up to `position` on disk. */
   #noteStored(nodeId: number, position: number): void {
     this.#commit.noteStored(nodeId, position);
+    this.#storageAdvanced();
+  }
+
+  #storageAdvanced(): void {
     this.#updater.trimHistory(this.#commit.stored.size);
+    const stored = this.#storedByAll;
+    if (stored === null || !this.isStoredByAll) return;
+    this.#storedByAll = null;
+    stored();
   }
 
   #storedHere(position: number): void {
     this.#commit.storedHere(position);
     if (this.#hasEnded) return;
-    this.#updater.trimHistory(this.#commit.stored.size);
+    this.#storageAdvanced();
     this.#snapshots.check();
     if (position === START_POSITION) return;
     this.#cancelRecordTimer ??= this.round.host.setTimer(RECORD_DELAY_MS, () => {

@@ -51,17 +51,17 @@ const BATCHES = "!";
  * The maximum length of one message of a state transfer. Longer lines are split, so that queued pieces do not delay
  * other programs' messages for long.
  */
-const PIECE_CHARACTERS = 80 * 1024;
+export const PIECE_CHARACTERS = 80 * 1024;
 
 export const LAST_PIECE: Piece = { type: "piece", text: "" };
 
 /**
- * Serializes a snapshot, and yields one line at a time. The slices are compressed, because the ring takes longer to
+ * Serializes a snapshot or a part of one, and yields one line at a time. The slices are compressed, because the ring takes longer to
  * carry a state than the nodes take to write and read it.
  *
  * @throws TypeError for a value that cannot be serialized
  */
-export function* writeLines(snapshot: Snapshot): Generator<string, undefined, undefined> {
+export function* writeLines(snapshot: unknown): Generator<string, undefined, undefined> {
   for (const slice of writeSlices(snapshot)) yield compress(slice);
 }
 

@@ -201,7 +201,7 @@ export class StateExchange {
     if (isPassedOver && !outline.requireQuorum)
       status.reportIncident(
         "backup",
-        `Service ${outline.name} is not using this node's files, which are outdated or restored from a backup, because other nodes have a current state. To return to a backup, stop all nodes, and move the service's files away on the nodes that do not get the backup.`,
+        `Service ${outline.name} is not using this node's files, which are outdated or restored from a backup, because other nodes have a current state. To return to a backup, use corosync-service restore.`,
       );
   }
 

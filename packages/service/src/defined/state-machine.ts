@@ -2,6 +2,7 @@ import { invariantViolated } from "@corosync/support";
 import type { ServiceSettings } from "../service-package.ts";
 import { leaveWorld, runIn } from "../transaction/determinism.ts";
 import { endReading, readOnly } from "../transaction/transaction.ts";
+import { valueAt } from "./admin/state-path.ts";
 import { FIRST_VERSION, type ServiceDefinition } from "./definition.ts";
 import { EntryRunner } from "./entry-runner.ts";
 import { recall, tableKeyOf } from "./idempotency.ts";
@@ -78,19 +79,17 @@ export class StateMachine {
         return orFailure(() => this.#sizes.step(this.snapshot));
       case "write":
         return orFailure(() => {
-          const { initialAtMs } = task;
-          this.#writer ??= writeLines(
-            initialAtMs === undefined
-              ? this.snapshot
-              : initialSnapshot(this.definition, this.settings, initialAtMs),
-          );
+          this.#writer ??= writeLines(this.#valueToWrite(task));
           return { line: this.#writer.next().value ?? null };
         });
       case "read":
         this.#ensureReader(task.source).read(task.piece);
         return null;
-      case "prepare":
-        return orFailure(() => this.#prepare(task));
+      case "prepare": {
+        const result = orFailure(() => this.#prepare(task));
+        if (task.isTrial) this.#discardParts();
+        return result;
+      }
       case "accept":
         this.#entries = this.#prepared ?? invariantViolated("a state is accepted, but none is prepared");
         return this.run({ type: "reset" });
@@ -99,9 +98,8 @@ export class StateMachine {
       case "reset":
         this.#digests.reset();
         this.#sizes.reset();
-        this.#readers.clear();
         this.#validators.reset();
-        this.#prepared = null;
+        this.#discardParts();
         return null;
       default:
         return this.#entries.apply(task);
@@ -112,6 +110,16 @@ export class StateMachine {
   interrupted(): void {
     leaveWorld();
     endReading();
+  }
+
+  #discardParts(): void {
+    this.#readers.clear();
+    this.#prepared = null;
+  }
+
+  #valueToWrite({ initialAtMs, path }: Extract<Task, { type: "write" }>): unknown {
+    if (initialAtMs !== undefined) return initialSnapshot(this.definition, this.settings, initialAtMs);
+    return path === undefined ? this.snapshot : valueAt(this.snapshot.state, path);
   }
 
   #query(text: string): Effects {

@@ -112,6 +112,8 @@ export interface Prepare {
   readonly seed: string;
   /** The culprits that the round drops. A merge must not run their `callerLeft` either. */
   readonly culprits?: readonly Culprit[];
+  /** Set if only the result is needed. The parts and the prepared state are then discarded. */
+  readonly isTrial?: true;
 }
 
 export type Task =
@@ -139,9 +141,10 @@ export type Task =
   | { readonly type: "reset" }
   /**
    * Returns the next line of this node's serialized state, or null at the end. Any other task abandons the
-   * serialization. If `initialAtMs` is set, serializes a new initial state instead, created at that agreed time.
+   * serialization. If `initialAtMs` is set, serializes a new initial state instead, created at that agreed time. If
+   * `path` is set, serializes only that part of the author's state.
    */
-  | { readonly type: "write"; readonly initialAtMs?: number }
+  | { readonly type: "write"; readonly initialAtMs?: number; readonly path?: readonly string[] }
   | { readonly type: "read"; readonly source: number; readonly piece: Piece }
   | Prepare
   /** Replaces the current state with the state that the `prepare` task has built. */

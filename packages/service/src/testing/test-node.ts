@@ -1,6 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import { Icmap } from "@corosync/icmap";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
+import { isAdministrator } from "../administrator.ts";
 import { type ServiceEngine, type ServiceHost, statusOfEngines } from "../engine.ts";
 import { messageId, writeRequestHeader } from "../message-header.ts";
 import { QuorumState } from "../quorum-state.ts";
@@ -44,6 +45,8 @@ export class TestNode implements OrderedNode<RingMessage> {
   /** How many more messages `multicast` accepts before it reports a full send queue. Defaults to no limit. */
   room = Number.POSITIVE_INFINITY;
   synchronizing = false;
+  /** The user that the node runs as, who counts as an administrator. Defaults to root. */
+  ownerUid = 0;
   ring: OrderedRing<RingMessage> | null = null;
   delivered = 0;
   /** The members of the latest transitional configuration, including this node. */
@@ -195,6 +198,7 @@ export class TestNode implements OrderedNode<RingMessage> {
       timeOfDayMs: () => this.startedAtMs + this.nowMs,
       load: (other) => void this.start(other),
       serviceStatus: () => statusOfEngines(this.engines),
+      isAdministrator: (credentials) => isAdministrator(credentials, this.ownerUid),
       map: this.map,
       quorum: this.quorum,
       nowMs: () => this.nowMs,

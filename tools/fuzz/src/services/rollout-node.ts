@@ -54,7 +54,7 @@ export class FuzzedRollout extends TestNode {
         this.hasStopped = true;
       },
     };
-    this.#engine = this.start(createRolloutEngine(environment, 0));
+    this.#engine = this.start(createRolloutEngine(environment));
   }
 
   /** @param bits one for each of `OPERATIONS` that fails, and the next one for a change of the key that waits */

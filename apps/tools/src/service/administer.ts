@@ -1,0 +1,108 @@
+/** What `show`, `backup`, `restore` and `force` share: their client, and the rules for waiting. */
+import { setTimeout } from "node:timers/promises";
+import { CsError } from "@corosync/client";
+import { AdminClient } from "@corosync/service/internal";
+import { ToolFailure } from "../tool-failure.ts";
+import { type LocalService, readServices, timeoutSignal, withService } from "./local-node.ts";
+import { type Context, note } from "./subcommand.ts";
+
+const RETRY_MS = 100;
+/** A wait is explained after this time, and the node is asked this often whether it is still answering. */
+const PATIENCE_MS = 1000;
+const CLEAR_LINE = "\r\u001b[K";
+
+export interface Administered extends LocalService {
+  readonly admin: AdminClient;
+  /** Calls `request` until the node is ready for it, for at most `--timeout`. */
+  whenReady<Result>(request: () => Promise<Result>): Promise<Result>;
+  /** Returns a function that shows the progress of a transfer, if standard error is a terminal. */
+  progress(action: string): (done: number, total: number) => void;
+}
+
+/**
+ * Calls `use` with the administrative client of a service. A large state may take longer than `--timeout`, so the work
+ * itself is limited only by the node, which must answer a request for its status within each timeout.
+ */
+export function administer(
+  context: Context,
+  name: string,
+  use: (service: Administered) => Promise<void>,
+): Promise<void> {
+  return withService(context, name, async (service) => {
+    const admin = service.cluster.service({
+      ipcName: name,
+      createClient: (connector) => new AdminClient(name, connector),
+    });
+    const ended = new AbortController();
+    const administered: Administered = {
+      ...service,
+      admin,
+      whenReady: (request) => whenReady(context, name, request),
+      progress: (action) => progressOf(context, action),
+    };
+    try {
+      await Promise.race([use(administered), watchNode(context, service, ended.signal)]);
+    } catch (error) {
+      throw error instanceof CsError ? new ToolFailure(explanationOf(error), error.code) : error;
+    } finally {
+      ended.abort();
+    }
+  });
+}
+
+/** Returns the node's own words for an error of `AdminClient`, if there are any. */
+export function explanationOf({ cause, message }: CsError): string {
+  return typeof cause === "string" ? cause : message;
+}
+
+async function whenReady<Result>(
+  context: Context,
+  name: string,
+  request: () => Promise<Result>,
+): Promise<Result> {
+  const deadline = timeoutSignal(context);
+  const patience = AbortSignal.timeout(PATIENCE_MS);
+  let shown: string | null = null;
+  context.streams.waitFor(`service ${name}`);
+  for (;;) {
+    try {
+      return await request();
+    } catch (error) {
+      if (!(error instanceof CsError) || error.code !== "CS_ERR_TRY_AGAIN") throw error;
+      const reason = explanationOf(error);
+      if (deadline.aborted)
+        throw new ToolFailure(`Timed out after ${context.options.timeout} s. ${reason}`, "CS_ERR_TIMEOUT");
+      if (patience.aborted && reason !== shown) {
+        shown = reason;
+        note(context, `Waiting for service ${name}. ${reason}`);
+      }
+      await setTimeout(RETRY_MS);
+    }
+  }
+}
+
+/** Rejects when the node has not answered for `--timeout`. Never resolves before `ended` aborts. */
+async function watchNode(context: Context, service: LocalService, ended: AbortSignal): Promise<void> {
+  while (await setTimeout(PATIENCE_MS, true, { signal: ended }).catch(() => false)) {
+    const signal = timeoutSignal(context);
+    // A lost connection also fails the request that is being watched, with a better message.
+    await readServices({ ...service, signal }).catch(() => undefined);
+    if (signal.aborted)
+      throw new ToolFailure(`The node has not answered for ${context.options.timeout} s.`, "CS_ERR_LIBRARY");
+  }
+}
+
+function progressOf({ streams }: Context, action: string): (done: number, total: number) => void {
+  let shownPercent = -1;
+  return (done, total) => {
+    const percent = Math.floor((100 * done) / total);
+    if (!streams.isTerminal(2) || percent === shownPercent) return;
+    shownPercent = percent;
+    const line = done === total ? "" : `${action}: ${percent} % of ${(total / 1e6).toFixed(1)} MB`;
+    streams.stderr(Buffer.from(CLEAR_LINE + line));
+  };
+}
+
+export function isoTime(ms: number): string {
+  return new Date(ms).toJSON();
+}

@@ -1,0 +1,85 @@
+import { createReadStream } from "node:fs";
+import { basename } from "node:path";
+import { CsError } from "@corosync/client";
+import { type Backup, readBackup } from "@corosync/service/internal";
+import { shellOperand } from "@corosync/support";
+import { jsonLine, ToolFailure } from "../tool-failure.ts";
+import { administer, explanationOf, isoTime } from "./administer.ts";
+import { type Context, EXIT, type Subcommand } from "./subcommand.ts";
+
+const READ_BYTES = 1024 * 1024;
+
+/** `corosync-service restore NAME [FILE]` */
+export const restore: Subcommand = (command, context) =>
+  command
+    .description("Replaces the state on all nodes with a backup. Each node keeps the state that it replaces.")
+    .argument("<name>", "the service")
+    .argument("[file]", "a backup or a node's journal, or - for standard input", "-")
+    .option("-f, --force", "restore even if the service has data", false)
+    .option("-n, --dry-run", "only check the file, and say what it holds", false)
+    .action(async (name, file, { force, dryRun }) => {
+      const { streams, options } = context;
+      const backup = await readChecked(context, name, file);
+      const { release, timeMs } = backup.head.copy;
+      const summary = { ok: true, service: name, version: release.version, time: isoTime(timeMs) };
+      const described = `service ${name}, version ${summary.version}, last changed at ${summary.time}`;
+      if (dryRun)
+        return streams.stdout(options.json ? jsonLine(summary) : `The file is intact: ${described}.\n`);
+
+      let isSent = false;
+      await administer(context, name, async ({ admin, whenReady, progress }) => {
+        const show = progress("Sending the backup");
+        const sent = (done: number, total: number) => {
+          show(done, total);
+          isSent = done === total;
+          if (isSent) streams.waitFor("the nodes to load the backup");
+        };
+        const { keptFile } = await whenReady(() =>
+          admin.restore(backup, { replacesData: force, progress: sent }).catch(adviseForce(described)),
+        );
+        const kept =
+          keptFile === null
+            ? "This node had no journal on disk to keep."
+            : `This node has kept the former state as ${keptFile}. The other nodes name their files in their logs.`;
+        streams.stdout(
+          options.json ? jsonLine({ ...summary, keptFile }) : `Restored ${described}.\n${kept}\n`,
+        );
+      }).catch((error) => {
+        if (!isSent || !(error instanceof ToolFailure) || error.code !== "CS_ERR_LIBRARY") throw error;
+        const advice = `The backup may have been restored. Check with "corosync-service status ${shellOperand(name)}", or restore it again.`;
+        throw new ToolFailure(`${error.message} ${advice}`, error.code, EXIT.mayBeApplied);
+      });
+    });
+
+function adviseForce(described: string): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof CsError) || error.code !== "CS_ERR_EXIST") throw error;
+    const advice = `To replace the data with the backup (${described}), add --force. Each node keeps the state that it replaces.`;
+    throw new ToolFailure(`${explanationOf(error)} ${advice}`, error.code);
+  };
+}
+
+async function readChecked({ streams }: Context, name: string, file: string): Promise<Backup> {
+  const refuse = (cause: string, exitCode: number = EXIT.failed) =>
+    new ToolFailure(
+      `Cannot restore from ${file === "-" ? "standard input" : file}: ${cause}. Nothing was changed.`,
+      "CS_ERR_INVALID_PARAM",
+      exitCode,
+    );
+  if (file === "-" && streams.isTerminal(0)) throw refuse("it is a terminal. Name a file", EXIT.usage);
+  streams.waitFor("the check of the file");
+  const input = file === "-" ? streams.stdin() : createReadStream(file, { highWaterMark: READ_BYTES });
+  const backup = await readBackup(input).catch((error: Error) => Promise.reject(refuse(error.message)));
+  if (backup.service !== undefined && backup.service !== name)
+    throw refuse(`the file is a backup of the service "${backup.service}"`);
+  if (backup.service === undefined && serviceOfJournal(file) !== name)
+    throw refuse(
+      `the file is a journal, so its name must show that it belongs to this service: service_${name}_NODEID`,
+    );
+  return backup;
+}
+
+/** Returns the service's name in a file name such as `service_jobs_2@shop.journal.unused-1a2b`. */
+function serviceOfJournal(file: string): string | undefined {
+  return /^service_([^@.]+)_\d+(?:[@.]|$)/.exec(basename(file))?.[1];
+}
