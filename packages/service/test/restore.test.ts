@@ -231,7 +231,10 @@ describe("a service that is waiting", () => {
   it("serves from a backup without serving from its old state first", async () => {
     const ring = await waitingForNode1();
     const backup = await backupWith(["new"]);
-    await expect(ring.admin(2).restore(backup)).rejects.toMatchObject({ code: "CS_ERR_EXIST" });
+    await expect(ring.admin(2).restore(backup)).rejects.toMatchObject({
+      code: "CS_ERR_TRY_AGAIN",
+      cause: "The restore is waiting for node 1. To restore without those nodes, add --force.",
+    });
     const firstAnswer = ring.on(3).all();
     await ring.admin(2).restore(backup, REPLACE);
     expect(await firstAnswer).toEqual(["new"]);
@@ -261,7 +264,7 @@ describe("a service that is waiting", () => {
       ring.start(nodeId);
     }
     ring.form(1, 2, 3);
-    expect(ring.status(1, "state")).toBe("waiting");
+    await expect(ring.admin(1).restore(await backupWith([]))).rejects.toMatchObject({ code: "CS_ERR_EXIST" });
     await ring.admin(1).restore(await backupWith(["new"]), REPLACE);
     await startAgain(ring, [1, 2, 3]);
     await expectLines(ring, ["new"]);

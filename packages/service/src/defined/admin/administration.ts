@@ -178,7 +178,7 @@ export class Administration {
   #restore(session: Session, request: RestoreRequest, respond: Respond): void {
     const pieces = session.backup?.pieces ?? [];
     session.backup = null;
-    const target = this.#restoreTarget();
+    const target = this.#restoreTarget(request);
     if ("kind" in target) {
       respond(target);
       return;
@@ -201,7 +201,7 @@ export class Administration {
   }
 
   /** Returns the round in which a restore can begin and the newest copy of that round, or why no restore can begin. */
-  #restoreTarget(): { round: Round; newest: Copy; isWaiting: boolean } | AdminReply {
+  #restoreTarget(request: RestoreRequest): { round: Round; newest: Copy; isWaiting: boolean } | AdminReply {
     const phase = this.member.phase();
     const availability = this.member.availability();
     if (this.restoration !== null)
@@ -209,6 +209,14 @@ export class Administration {
     if (phase.name === "waiting") {
       const decision = decideForced(phase.facts);
       if (decision.type !== "serve") return { kind: "notYet", text: decision.reason };
+      // The absent nodes may just be starting, as in a new cluster. The service reaches its version when they are there.
+      const needsAbsent = !request.replacesData || request.version > decision.copy.release.version;
+      const advice = request.replacesData ? "" : " To restore without those nodes, add --force.";
+      if (phase.absent.length > 0 && needsAbsent)
+        return {
+          kind: "notYet",
+          text: `The restore is waiting for ${describeNodes(phase.absent)}.${advice}`,
+        };
       return { round: phase.round, newest: decision.copy, isWaiting: true };
     }
     if (phase.name !== "serving" || availability.state !== "serving") return notYet(availability);
