@@ -137,6 +137,14 @@ describe("the plan of a change", () => {
     expect([...hazards, ...warnings.filter((one) => !one.includes("needs fencing"))]).toEqual([]);
   });
 
+  it("warns that diskless sbd resets both nodes of a pair, unless the pair has a quorum device", () => {
+    const warnings = (old: string, sbdWatchdogS: number | null, more: Circumstances = {}) =>
+      plan(old, without("gamma"), { ...more, options: { sbdWatchdogS } }).warnings;
+    expect(warnings(cluster(3), 5)).toEqual([expect.stringContaining("resets the other node too")]);
+    expect(warnings(cluster(3), null)).toEqual([expect.stringContaining("needs fencing")]);
+    expect(warnings(withDevice(3), 5, { casting: [1, 2, 3] })).toEqual([]);
+  });
+
   it.each<[string, string, (text: string) => string, Circumstances]>([
     ["would have 2 of the 3 votes needed", cluster(3), grow, { members: [1, 2] }],
     ["would have 1 of the 2 votes needed", cluster(2), grow, { members: [1] }],

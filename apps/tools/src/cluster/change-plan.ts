@@ -147,7 +147,10 @@ export function planChange(input: PlanInput): ChangePlan {
   const plan = { ...base, changed: true, text, difference: textDifference(state.text, text), changes };
   if (nodes.some((node) => node.state === "refuses")) return plan;
 
-  const quorum = planQuorum(situation, next, names, input.areAbsentNodesDown ?? false);
+  const quorum = planQuorum(situation, next, names, {
+    areAbsentNodesDown: input.areAbsentNodesDown ?? false,
+    hasDisklessSbd: input.sbdWatchdogS !== null,
+  });
   const hazards = [
     ...overwrittenChanges(input, names(differing)),
     ...links.hazards,

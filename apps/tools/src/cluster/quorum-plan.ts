@@ -17,6 +17,10 @@ export interface QuorumPlan {
   readonly warnings: readonly string[];
 }
 
+const TWO_NODES = "With two_node each node stays quorate without the other, so the cluster needs fencing.";
+const TWO_NODES_WITH_SBD =
+  "With two_node and diskless sbd, the failure of one node resets the other node too. Add a third node or a quorum device soon.";
+
 /**
  * Predicts the effects of a new configuration on quorum.
  * @param situation null if the cluster does not use votequorum
@@ -26,7 +30,10 @@ export function planQuorum(
   situation: VoteSituation | null,
   next: ConfigMap,
   names: (nodeIds: readonly number[]) => string,
-  areAbsentNodesDown: boolean,
+  {
+    areAbsentNodesDown,
+    hasDisklessSbd,
+  }: { readonly areAbsentNodesDown: boolean; readonly hasDisklessSbd: boolean },
 ): QuorumPlan {
   if (situation === null) return { figures: null, hazards: [], warnings: [] };
   const old = situation.configuration;
@@ -76,7 +83,7 @@ export function planQuorum(
     if (quorateParts(old) === null) hazards.push(text);
     else warnings.push(`${text} The current corosync.conf has the same risk.`);
   } else if (isTwoNode(rules) && !isTwoNode(old))
-    warnings.push("With two_node each node stays quorate without the other, so the cluster needs fencing.");
+    warnings.push(hasDisklessSbd ? TWO_NODES_WITH_SBD : TWO_NODES);
   return { figures: forecast && { before: forecast.before, after: forecast.after }, hazards, warnings };
 }
 
