@@ -17,6 +17,8 @@ const SECTIONS = [
     entries: [
       "docs/administrators/installing.md",
       "docs/administrators/first-cluster.md",
+      "docs/administrators/first-resource.md",
+      "docs/administrators/replacing-a-host.md",
       "docs/administrators/links.md",
       "docs/administrators/migration.md",
       "docs/administrators/daemon.md",

@@ -13,20 +13,24 @@ mount --bind -o ro proc/sys proc/sys
 mount -t sysfs -o ro system sys
 mount -t cgroup2 cgroups sys/fs/cgroup
 
-# Of this machine's units, only the journal starts.
-rm -rf etc/systemd/system/*.wants etc/systemd/system/*.requires lib/systemd/system/*.wants \
-  var/lib/systemd/deb-systemd-helper-enabled/*.requires lib/systemd/system-generators usr/sbin/policy-rc.d
-mkdir etc/systemd/system/sockets.target.wants
-ln -s /lib/systemd/system/systemd-journald.socket /lib/systemd/system/systemd-journald-dev-log.socket \
-  etc/systemd/system/sockets.target.wants
-ln -sf /dev/null etc/systemd/system/systemd-journald-audit.socket
-printf '[Journal]\nReadKMsg=no\nAudit=no\nStorage=volatile\n' >etc/systemd/journald.conf
+# Of this machine's units, only the journal starts. A copy that boots again keeps the units that it has enabled.
+if [ ! -d old ]; then
+  rm -rf etc/systemd/system/*.wants etc/systemd/system/*.requires lib/systemd/system/*.wants \
+    var/lib/systemd/deb-systemd-helper-enabled/*.requires lib/systemd/system-generators usr/sbin/policy-rc.d
+  mkdir etc/systemd/system/sockets.target.wants
+  ln -s /lib/systemd/system/systemd-journald.socket /lib/systemd/system/systemd-journald-dev-log.socket \
+    etc/systemd/system/sockets.target.wants
+  ln -sf /dev/null etc/systemd/system/systemd-journald-audit.socket
+  printf '[Journal]\nReadKMsg=no\nAudit=no\nStorage=volatile\n' >etc/systemd/journald.conf
+  mkdir old
+fi
 hostname >etc/hostname
 
-mkdir old
 pivot_root . old
 umount --lazy /old
 echo ready
+# MachineCopy closes standard input when systemd may start.
+cat >/dev/null
 exec env -i container=other setpriv \
   --bounding-set -sys_time,-sys_module,-sys_boot,-sys_rawio,-sys_nice,-mknod,-syslog,-audit_control,-audit_read \
   /lib/systemd/systemd --unit=multi-user.target

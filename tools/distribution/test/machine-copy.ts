@@ -10,8 +10,8 @@ import { waitFor } from "@corosync/lab-process";
  */
 const MAKE_ROOT = `
 set -e
-mount -t tmpfs changes /mnt
-mkdir /mnt/upper /mnt/work /mnt/root
+if [ -n "$3" ]; then mount --bind "$3" /mnt; else mount -t tmpfs changes /mnt; fi
+mkdir -p /mnt/upper /mnt/work /mnt/root
 mount -t overlay -o lowerdir="$2",upperdir=/mnt/upper,workdir=/mnt/work machine /mnt/root
 cd /mnt/root
 mount -t proc processes proc
@@ -32,6 +32,13 @@ exec chroot . sh -c 'echo ready; exec sleep infinity'
 const PATH = "PATH=/usr/sbin:/usr/bin:/sbin:/bin";
 const NAMESPACES = ["--mount", "--pid", "--net", "--ipc", "--uts"];
 
+export interface BootOptions {
+  /** A folder on a tmpfs that keeps the copy's changes, so that the copy can boot again. By default they are lost. */
+  readonly disk?: string;
+  /** Is called before systemd starts. */
+  readonly beforeBoot?: (machine: MachineCopy) => void;
+}
+
 /**
  * A disposable copy of this machine, for tests that install and remove packages. It has its own files, processes and
  * network, and leaves no files when it ends.
@@ -49,14 +56,18 @@ export class MachineCopy {
 
   /** @throws Error when the system refuses namespaces or the overlay */
   static start(hostName: string): Promise<MachineCopy> {
-    return MachineCopy.#start(hostName, SLEEP, null, "/");
+    return MachineCopy.#start(hostName, SLEEP, null, "/", "");
   }
 
   /**
    * Like `start`, with systemd as the first process. Resolves when it has booted.
    * @param system the root folder to copy, if it is not this machine's
    */
-  static async startWithSystemd(hostName: string, system = "/"): Promise<MachineCopy> {
+  static async startWithSystemd(
+    hostName: string,
+    system = "/",
+    { disk = "", beforeBoot }: BootOptions = {},
+  ): Promise<MachineCopy> {
     const mounts = execFileSync("findmnt", ["-n", "-t", "cgroup2", "-o", "TARGET"], { encoding: "utf8" });
     const cgroup = mkdtempSync(join(mounts.split("\n")[0]!, "machine-copy-"));
     const machine = await MachineCopy.#start(
@@ -64,8 +75,11 @@ export class MachineCopy {
       readFileSync(join(import.meta.dirname, "boot-systemd.sh"), "utf8"),
       cgroup,
       system,
+      disk,
     );
     try {
+      beforeBoot?.(machine);
+      machine.#process.stdin!.end();
       await waitFor(() => machine.run(["systemctl", "is-active", "multi-user.target"]) === "active\n");
     } catch (error) {
       await machine.end();
@@ -79,6 +93,7 @@ export class MachineCopy {
     script: string,
     cgroup: string | null,
     system: string,
+    disk: string,
   ): Promise<MachineCopy> {
     const inCgroup = cgroup === null ? [] : ["sh", "-ec", 'echo $$ >"$0/cgroup.procs"; exec "$@"', cgroup];
     const unshare = ["unshare", ...NAMESPACES, "--cgroup", "--fork", "--kill-child"];
@@ -91,8 +106,9 @@ export class MachineCopy {
       "first",
       hostName,
       system,
+      disk,
     ];
-    const child = spawn(file!, args, { stdio: ["ignore", "pipe", "inherit"] });
+    const child = spawn(file!, args, { stdio: ["pipe", "pipe", "inherit"] });
     const ended = once(child, "exit").then(([code]) => {
       throw new Error(`the copy of this machine ended with ${code}`);
     });
@@ -103,24 +119,34 @@ export class MachineCopy {
 
   /** Runs a program to its end. @returns its standard output @throws Error when it fails, with what it printed */
   run(command: readonly string[], input: string | Uint8Array = ""): string {
-    const [file, ...args] = this.#enter(command);
+    const [file, ...args] = this.enter(command);
     return execFileSync(file!, args, { input, encoding: "utf8", stdio: "pipe" });
   }
 
   /** Starts a program that ends with the copy. */
   start(command: readonly string[]): void {
-    const [file, ...args] = this.#enter(command);
+    const [file, ...args] = this.enter(command);
     spawn(file!, args, { stdio: "ignore" });
   }
 
-  /** Connects this copy's interface eth0 to the bridge of a copy that serves as a switch. @param address with prefix */
-  plugInto(network: MachineCopy, bridge: string, address: string): void {
-    const port = `port${this.#pid}`;
-    const peer = ["peer", "name", "eth0", "netns", this.#pid];
+  /** Returns the path under which this machine sees a file of the copy. */
+  pathOf(file: string): string {
+    return `/proc/${this.#pid}/root${file}`;
+  }
+
+  /**
+   * Connects a new interface of this copy to the bridge of a copy that serves as a switch.
+   * @param address with prefix
+   * @returns the name of the switch's port
+   */
+  plugInto(network: MachineCopy, bridge: string, address: string, device = "eth0"): string {
+    const port = `${device}-${this.#pid}`;
+    const peer = ["peer", "name", device, "netns", this.#pid];
     execFileSync("ip", ["link", "add", port, "netns", network.#pid, "type", "veth", ...peer]);
     network.run(["ip", "link", "set", port, "master", bridge, "up"]);
-    this.run(["ip", "address", "add", address, "dev", "eth0"]);
-    this.run(["ip", "link", "set", "eth0", "up"]);
+    this.run(["ip", "address", "add", address, "dev", device]);
+    this.run(["ip", "link", "set", device, "up"]);
+    return port;
   }
 
   async end(): Promise<void> {
@@ -135,7 +161,8 @@ export class MachineCopy {
     execFileSync("find", [this.#cgroup, "-type", "d", "-delete"]);
   }
 
-  #enter(command: readonly string[]): string[] {
+  /** Returns the command that runs a program in this copy. */
+  enter(command: readonly string[]): string[] {
     return ["nsenter", "--target", this.#pid, ...NAMESPACES, "--root", "--wd", "--", "env", PATH, ...command];
   }
 }
