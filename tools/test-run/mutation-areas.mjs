@@ -109,7 +109,7 @@ export const AREAS = {
     files: ["packages/service/src/defined/{plan,newest-copy,round-facts,history,voters,agreed-time}.ts"],
     tests: [
       "packages/service/src/defined/{plan,newest-copy,history,voters,agreed-time}.test.ts",
-      "packages/service/test/{power-cut,replaced-disks,cluster-id,older-files,recovery,moved-hosts}.test.ts",
+      "packages/service/test/{power-cut,replaced-disks,cluster-id,older-files,recovery,moved-hosts,status}.test.ts",
     ],
     maxTurns: 1000,
   },
@@ -146,6 +146,7 @@ export const AREAS = {
     ],
     tests: [
       "packages/service/src/defined/{local-replica,task-queue,calls,subscribers,back-off,service-status,tasks}.test.ts",
+      "packages/service/test/status.test.ts",
     ],
     maxTurns: 1000,
   },
