@@ -52,6 +52,7 @@ const SWEEPS = {
 /** What a release needs besides CI. docs/contributors/releasing.md has their times. */
 const RELEASE_CHECK = [
   "release",
+  "git-install",
   "debian-12",
   "rpm-package",
   "systemd",

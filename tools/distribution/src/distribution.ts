@@ -5,7 +5,8 @@ import { parseArchitecture } from "./architectures.ts";
 import { buildDebianPackage } from "./debian-package.ts";
 import { renderManPages } from "./man-page.ts";
 import { koffiPackages, nodeRuntime } from "./node-runtime.ts";
-import { layOutNpmPackage, packFolders } from "./npm-package.ts";
+import { addLibraries } from "./npm-libraries.ts";
+import { layOutNpmPackage, type NpmPackage, packFolders } from "./npm-package.ts";
 import { readManifest } from "./package-closure.ts";
 import { buildRpmPackage } from "./rpm-package.ts";
 
@@ -16,9 +17,11 @@ export interface DistributionOptions {
   readonly out: string;
   /** The build time to record, in seconds since 1970. */
   readonly epoch: number;
-  /** Whether to make a Debian package too, which needs `dpkg-deb`. */
+  /** Whether to make the npm tarball. */
+  readonly npm: boolean;
+  /** Whether to make a Debian package, which needs `dpkg-deb`. */
   readonly debian: boolean;
-  /** Whether to make an RPM package too, which needs `rpmbuild`. */
+  /** Whether to make an RPM package, which needs `rpmbuild`. */
   readonly rpm: boolean;
   /** The processor of these two, as in `process.arch`, which is the default. */
   readonly arch?: string;
@@ -28,7 +31,7 @@ export interface DistributionOptions {
 
 /** The paths of the finished packages. */
 export interface Distribution {
-  readonly tarball: string;
+  readonly tarball: string | null;
   readonly debianPackage: string | null;
   readonly rpmPackage: string | null;
 }
@@ -37,43 +40,46 @@ export interface Distribution {
  * Builds the packages that administrators install. The .deb and the .rpm carry the pinned release of Node.
  * @throws if the workspace is not built or packing fails
  */
-export async function makeDistribution({
-  root,
-  out,
-  epoch,
-  debian,
-  rpm,
-  arch = process.arch,
-  compress,
-}: DistributionOptions): Promise<Distribution> {
+export async function makeDistribution(options: DistributionOptions): Promise<Distribution> {
+  const { root, out, epoch, npm } = options;
   const work = mkdtempSync(join(tmpdir(), "distribution-"));
   try {
-    const date = new Date(epoch * 1000).toISOString().slice(0, 10);
-    const { version } = readManifest(join(root, "apps/corosync"));
-    const manPages = renderManPages(root, join(work, "man"), version, date);
-    const npmPackage = await layOutNpmPackage(root, join(work, "npm"), manPages);
-    const [tarball] = packFolders([npmPackage.folder], out);
-    if (!debian && !rpm) return { tarball: tarball!, debianPackage: null, rpmPackage: null };
-    const architecture = parseArchitecture(arch);
-    const koffi = koffiPackages(root, architecture);
-    const runtime = nodeRuntime(root, architecture);
-    const options = {
-      root,
-      npmPackage,
-      architecture,
-      koffi,
-      runtime,
-      manPages,
-      destination: out,
-      epoch,
-      compress,
-    };
-    return {
-      tarball: tarball!,
-      debianPackage: debian ? buildDebianPackage(options, join(work, "deb")) : null,
-      rpmPackage: rpm ? buildRpmPackage(options, join(work, "rpm")) : null,
-    };
+    const layout = await layOutWithManPages(root, work, epoch);
+    // These come first, because they do not have the libraries.
+    const systemPackages = makeSystemPackages(options, layout, work);
+    if (!npm) return { tarball: null, ...systemPackages };
+    await addLibraries(root, layout.npmPackage);
+    return { tarball: packFolders([layout.npmPackage.folder], out)[0]!, ...systemPackages };
   } finally {
     rmSync(work, { recursive: true, force: true });
   }
+}
+
+interface Layout {
+  readonly npmPackage: NpmPackage;
+  readonly manPages: readonly string[];
+}
+
+/** Lays out below `work` what all packages have in common. */
+export async function layOutWithManPages(root: string, work: string, epoch: number): Promise<Layout> {
+  const date = new Date(epoch * 1000).toISOString().slice(0, 10);
+  const { version } = readManifest(join(root, "apps/corosync"));
+  const manPages = renderManPages(root, join(work, "man"), version, date);
+  return { npmPackage: await layOutNpmPackage(root, join(work, "npm"), manPages), manPages };
+}
+
+function makeSystemPackages(
+  { root, out, epoch, debian, rpm, arch = process.arch, compress }: DistributionOptions,
+  layout: Layout,
+  work: string,
+): Omit<Distribution, "tarball"> {
+  if (!debian && !rpm) return { debianPackage: null, rpmPackage: null };
+  const architecture = parseArchitecture(arch);
+  const koffi = koffiPackages(root, architecture);
+  const runtime = nodeRuntime(root, architecture);
+  const options = { ...layout, root, architecture, koffi, runtime, destination: out, epoch, compress };
+  return {
+    debianPackage: debian ? buildDebianPackage(options, join(work, "deb")) : null,
+    rpmPackage: rpm ? buildRpmPackage(options, join(work, "rpm")) : null,
+  };
 }

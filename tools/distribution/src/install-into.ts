@@ -1,9 +1,9 @@
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { withPublished } from "./library-package.ts";
 import { packFolders } from "./npm-package.ts";
-import { packageClosure, readManifest } from "./package-closure.ts";
+import { packageClosure, readManifest, writeManifest } from "./package-closure.ts";
 
 /**
  * Installs packages of this workspace into a project, without a registry that has them. They and the workspace's
@@ -70,8 +70,5 @@ function declareAsPeers(folder: string): void {
     peerDependencies[name] = version;
     delete dependencies[name];
   }
-  writeFileSync(
-    join(folder, "package.json"),
-    `${JSON.stringify({ ...manifest, dependencies, peerDependencies }, null, 2)}\n`,
-  );
+  writeManifest(folder, { ...manifest, dependencies, peerDependencies });
 }

@@ -8,7 +8,13 @@ import { tmpdir } from "node:os";
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import { type OutputChunk, type Plugin, rolldown } from "rolldown";
 import { copyrightText } from "./copyright.ts";
-import { type ClosurePackage, type Manifest, packageClosure, readManifest } from "./package-closure.ts";
+import {
+  type ClosurePackage,
+  type Manifest,
+  packageClosure,
+  readManifest,
+  writeManifest,
+} from "./package-closure.ts";
 import { addServiceTool } from "./service-tool.ts";
 
 /** Packages of which we use a few functions. Each bundle gets a copy of those, and of the licence. */
@@ -51,17 +57,26 @@ export async function withPublished<Result>(
 }
 
 /** The manifest's `files` later selects what is packed. */
-function copyPackage(folder: string, target: string, leftOut?: RegExp): void {
-  const isCopied = (path: string) => path !== "node_modules" && path !== "test" && !leftOut?.test(path);
+function copyPackage(folder: string, target: string, leftOut: readonly RegExp[] = []): void {
+  const isCopied = (path: string) =>
+    path !== "node_modules" && path !== "test" && !leftOut.some((pattern) => pattern.test(path));
   cpSync(folder, target, { recursive: true, filter: (path) => isCopied(relative(folder, path)) });
 }
 
-/** Copies the package in `folder` to `target`, with bundles in place of its compiled modules. */
-export async function layOutLibrary(root: string, folder: string, target: string): Promise<void> {
+/**
+ * Copies the package in `folder` to `target`, with bundles in place of its compiled modules.
+ * @param leftOut patterns for paths, relative to `folder`, that are not copied
+ */
+export async function layOutLibrary(
+  root: string,
+  folder: string,
+  target: string,
+  leftOut: readonly RegExp[] = [],
+): Promise<void> {
   const manifest = readManifest(folder);
   const closure = packageClosure(root, [manifest.name]);
   const chunks = await bundleLibrary(folder, manifest);
-  copyPackage(folder, target, /^dist\/.*\.js(\.map)?$/);
+  copyPackage(folder, target, [/^dist\/.*\.js(\.map)?$/, ...leftOut]);
   for (const { fileName, code, map } of chunks) {
     const file = join(target, "dist", fileName);
     mkdirSync(dirname(file), { recursive: true });
@@ -76,10 +91,10 @@ export async function layOutLibrary(root: string, folder: string, target: string
     writeFileSync(join(target, "dist/COPYRIGHT"), copyrightText(root, distinctPackages(licensed)));
   const dependencies = { ...manifest.dependencies, ...inheritedDependencies(chunks, copied) };
   const published = { ...manifest, dependencies, ...(tool && { bin: { ...manifest.bin, ...tool.bin } }) };
-  writeFileSync(join(target, "package.json"), `${JSON.stringify(published, null, 2)}\n`);
+  writeManifest(target, published);
 }
 
-function distinctPackages(packages: readonly ClosurePackage[]): ClosurePackage[] {
+export function distinctPackages(packages: readonly ClosurePackage[]): ClosurePackage[] {
   return [...new Map(packages.map((member) => [member.manifest.name, member])).values()];
 }
 

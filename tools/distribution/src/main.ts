@@ -30,6 +30,7 @@ const { tarball, debianPackage, rpmPackage } = await makeDistribution({
   root,
   out,
   epoch: sourceDateEpoch(),
+  npm: true,
   debian: !values.npmOnly,
   rpm,
   arch: values.arch,

@@ -4,7 +4,7 @@ import { join, normalize } from "node:path";
 import { build } from "rolldown";
 import { copyReadme } from "./copy-readme.ts";
 import { copyrightText } from "./copyright.ts";
-import { type ClosurePackage, packageClosure } from "./package-closure.ts";
+import { type ClosurePackage, packageClosure, writeManifest } from "./package-closure.ts";
 
 /** The name under which daemon and tools are published together. */
 const PACKAGE_NAME = "corosync";
@@ -28,7 +28,7 @@ export interface NpmPackage {
 
 /**
  * Lays out daemon and tools, bundled, as one npm package that installs without a registry. Services are packages of
- * their own in its `node_modules`, where the daemon looks for the names in its configuration.
+ * their own in `programs/node_modules`, where the daemon looks for the names in its configuration.
  *
  * @param root the root folder of the built workspace
  * @param folder the destination; its previous contents are removed
@@ -51,7 +51,7 @@ export async function layOutNpmPackage(
   for (const file of programs.values()) chmodSync(join(folder, file), 0o755);
   for (const service of packages) {
     if (SERVICE_PACKAGES.includes(service.manifest.name))
-      await layOutService(service, join(folder, "node_modules", service.manifest.name));
+      await layOutService(service, join(folder, "programs/node_modules", service.manifest.name));
   }
   cpSync(join(root, "LICENSE"), join(folder, "LICENSE"));
   writeFileSync(join(folder, "COPYRIGHT"), copyrightText(root, packages));
@@ -70,7 +70,7 @@ export async function layOutNpmPackage(
   const schema = "tool-output.schema.json";
   cpSync(join(root, "apps/tools/schema", schema), join(folder, "deployment", schema));
   const { version } = packages[0]!.manifest;
-  writeFileSync(join(folder, "package.json"), `${manifestText(version, packages, programs, pages)}\n`);
+  writeManifest(folder, manifestOf(version, packages, programs, pages));
   return { folder, version, programs, packages };
 }
 
@@ -88,8 +88,7 @@ async function layOutService({ folder, manifest }: ClosurePackage, target: strin
   });
   cpSync(join(folder, "LICENSE"), join(target, "LICENSE"));
   const { name, version } = manifest;
-  const own = { name, version, license: "BSD-3-Clause", type: "module", exports: "./index.js" };
-  writeFileSync(join(target, "package.json"), `${JSON.stringify(own, null, 2)}\n`);
+  writeManifest(target, { name, version, license: "BSD-3-Clause", type: "module", exports: "./index.js" });
 }
 
 /**
@@ -102,32 +101,31 @@ export function packFolders(folders: readonly string[], destination: string): st
     ["pack", "--json", "--ignore-scripts", "--pack-destination", destination, ...folders],
     { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"], maxBuffer: 64 << 20 },
   );
-  const reports = JSON.parse(output) as ReadonlyArray<{ readonly filename: string }>;
+  // npm 11 prints an array, and npm 12 an object with the packages' names as keys.
+  const reports = Object.values<{ readonly filename: string }>(JSON.parse(output));
   return reports.map(({ filename }) => join(destination, filename));
 }
 
-function manifestText(
+/**
+ * For a git URL, npm takes `name`, `version`, `bin`, `man` and `optionalDependencies` from the repository's package.json
+ * instead. A test checks that they agree with the finished package.
+ */
+function manifestOf(
   version: string,
   packages: readonly ClosurePackage[],
   programs: ReadonlyMap<string, string>,
   man: readonly string[],
-): string {
+): object {
   const optional = packages.map(({ manifest }) => manifest.optionalDependencies ?? {});
-  return JSON.stringify(
-    {
-      name: PACKAGE_NAME,
-      version,
-      description: "Corosync, the cluster engine, in TypeScript: the daemon and the administrator's tools",
-      license: "BSD-3-Clause",
-      type: "module",
-      engines: { node: ">=26" },
-      bin: Object.fromEntries(programs),
-      man,
-      dependencies: Object.fromEntries(SERVICE_PACKAGES.map((name) => [name, version])),
-      optionalDependencies: Object.assign({}, ...optional),
-      bundleDependencies: SERVICE_PACKAGES,
-    },
-    null,
-    2,
-  );
+  return {
+    name: PACKAGE_NAME,
+    version,
+    description: "Corosync, the cluster engine, in TypeScript: the daemon, the tools and the libraries",
+    license: "BSD-3-Clause",
+    type: "module",
+    engines: { node: ">=26" },
+    bin: Object.fromEntries(programs),
+    man,
+    optionalDependencies: Object.assign({}, ...optional),
+  };
 }

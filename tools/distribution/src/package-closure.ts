@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
 /** The part of a package.json that a distribution needs. */
@@ -63,12 +63,19 @@ export function packageClosure(
   return [...found.values()];
 }
 
+export function libraryFolders(root: string): string[] {
+  return readdirSync(join(root, "packages"))
+    .map((name) => join(root, "packages", name))
+    .filter((folder) => existsSync(join(folder, "package.json")));
+}
+
 /** The folders of the packages that are published to npm: the libraries, the daemon and the tools. */
 export function publishedFolders(root: string): string[] {
-  const libraries = readdirSync(join(root, "packages")).map((name) => `packages/${name}`);
-  return [...libraries, "apps/corosync", "apps/tools"]
-    .map((path) => join(root, path))
-    .filter((folder) => existsSync(join(folder, "package.json")));
+  return [...libraryFolders(root), join(root, "apps/corosync"), join(root, "apps/tools")];
+}
+
+export function writeManifest(folder: string, manifest: object): void {
+  writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
 }
 
 export function readManifest(folder: string): Manifest {

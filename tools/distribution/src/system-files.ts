@@ -79,7 +79,7 @@ export function layOutSystemFiles(options: SystemPackageOptions, stage: string, 
 }
 
 function layOutPrograms({ folder, programs }: NpmPackage, stage: string): void {
-  for (const part of ["bin", "dist", "node_modules", "package.json", "programs"])
+  for (const part of ["bin", "dist", "package.json", "programs"])
     cpSync(join(folder, part), join(stage, PROGRAM_FOLDER, part), { recursive: true });
   for (const [name, file] of programs) {
     const path = join(stage, PROGRAM_FOLDER, file);

@@ -9,7 +9,8 @@ export const root = fileURLToPath(new URL("../../..", import.meta.url));
 const EPOCH = 1_767_312_000;
 
 /**
- * Packs the built programs into a temporary folder, which the caller removes.
+ * Packs the built programs into a temporary folder, which the caller removes. There is a tarball only if there is
+ * neither a .deb nor an .rpm.
  * @param options by default there is no .rpm, and the .deb is not compressed
  */
 export async function buildDistribution(
@@ -17,5 +18,6 @@ export async function buildDistribution(
   { rpm = false, compress = false } = {},
 ): Promise<Distribution & { folder: string }> {
   const folder = mkdtempSync(join(tmpdir(), "distribution-test-"));
-  return { ...(await makeDistribution({ root, out: folder, epoch: EPOCH, debian, rpm, compress })), folder };
+  const options = { root, out: folder, epoch: EPOCH, npm: !debian && !rpm, debian, rpm, compress };
+  return { ...(await makeDistribution(options)), folder };
 }

@@ -2,10 +2,17 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@corosync/client";
-import { LabProcess } from "@corosync/lab-process";
+import type { LabProcess } from "@corosync/lab-process";
 import { service as lockService } from "@corosync/lock";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { buildDistribution } from "./build-distribution.ts";
+import { buildDistribution, root } from "./build-distribution.ts";
+import {
+  BARE_ENVIRONMENT,
+  checkInstallation,
+  expectStatusPage,
+  installInProject,
+  output,
+} from "./installation-checks.ts";
 import { startDaemon } from "./start-daemon.ts";
 
 let folder: string;
@@ -16,15 +23,8 @@ function run(program: string, ...args: string[]): string {
   return execFileSync(join(prefix, "bin", program), args, {
     cwd: "/",
     encoding: "utf8",
-    env: environment(),
+    env: BARE_ENVIRONMENT,
   });
-}
-
-/** An environment without npm's or the workspace's variables: just a PATH to Node and the system's programs. */
-function environment(): NodeJS.ProcessEnv {
-  return {
-    PATH: `${process.execPath.slice(0, process.execPath.lastIndexOf("/"))}:/usr/bin:/bin:/usr/sbin:/sbin`,
-  };
 }
 
 /** Options that keep npm from using the registry or the cache of an earlier installation. */
@@ -37,9 +37,11 @@ beforeAll(async () => {
   folder = built.folder;
   prefix = join(folder, "prefix");
   mkdirSync(prefix);
-  execFileSync("npm", ["install", "--global", ...offline(), "--prefix", prefix, built.tarball], {
-    cwd: folder,
-  });
+  const args = [...offline(), built.tarball!];
+  await Promise.all([
+    output(folder, process.env, "npm", "install", "--global", "--prefix", prefix, ...args),
+    installInProject(join(folder, "project"), ...args),
+  ]);
 }, 120_000);
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -61,7 +63,8 @@ describe("the npm tarball, installed offline into a bare prefix", () => {
         "corosync-service",
       ]),
     );
-    for (const program of programs)
+    // The commands of the libraries have only --help.
+    for (const program of programs.filter((name) => !["corosync-map", "corosync-peers"].includes(name)))
       expect(existsSync(join(prefix, "share/man/man8", `${program}.8`))).toBe(true);
   });
 
@@ -84,19 +87,23 @@ describe("the npm tarball, installed offline into a bare prefix", () => {
     const daemon = join(prefix, "bin/corosync");
     const [, program] = /^#!\/usr\/bin\/env (.*)/.exec(readFileSync(daemon, "utf8"))!;
     const printOptions = "--import=data:text/javascript,console.log(process.execArgv.join())";
-    const env = { ...environment(), NODE_OPTIONS: printOptions };
+    const env = { ...BARE_ENVIRONMENT, NODE_OPTIONS: printOptions };
     expect(execFileSync("env", ["--", program!, daemon, "-v"], { env, encoding: "utf8" })).toMatch(
       /^--single-threaded\nCorosync Cluster Engine/,
     );
   });
 
-  it("serves the page of a cluster", async () => {
-    const args = ["--ui", "--listen", "127.0.0.1:0"];
-    const command = [join(prefix, "bin", "corosync-exporter"), ...args];
-    await using exporter = new LabProcess(command, { env: environment() });
-    const address = (await exporter.errors.waitFor(/^The page is at /)).slice("The page is at ".length);
-    expect(await (await fetch(new URL("page.js", address))).text()).toContain("quorate");
+  it("agrees with the repository's package.json, which npm reads for a git URL", () => {
+    const fieldsOf = (folder: string) => {
+      const { name, version, engines, bin, man, optionalDependencies } = JSON.parse(
+        readFileSync(join(folder, "package.json"), "utf8"),
+      );
+      return { name, version, engines, bin, man: man.toSorted(), optionalDependencies };
+    };
+    expect(fieldsOf(root)).toEqual(fieldsOf(join(prefix, "lib/node_modules/corosync")));
   });
+
+  it("serves the page of a cluster", () => expectStatusPage(join(prefix, "bin/corosync-exporter")));
 
   it("accepts the bundled example configuration", () => {
     const example = join(prefix, "lib/node_modules/corosync/deployment/corosync.conf.example");
@@ -107,11 +114,16 @@ describe("the npm tarball, installed offline into a bare prefix", () => {
   });
 });
 
+describe("a project that installs the npm tarball offline", () => {
+  // The declarations refer to koffi, which npm cannot fetch here.
+  checkInstallation(() => join(folder, "project"), ["--skipLibCheck"]);
+});
+
 describe("a daemon of the npm tarball", () => {
   let daemon: LabProcess;
 
   beforeAll(async () => {
-    daemon = await startDaemon(join(prefix, "bin/corosync"), folder, environment());
+    daemon = await startDaemon(join(prefix, "bin/corosync"), folder, BARE_ENVIRONMENT);
   });
 
   afterAll(() => daemon?.kill("SIGKILL"));

@@ -3,11 +3,15 @@ import { join } from "node:path";
 import { LabProcess } from "@corosync/lab-process";
 import { freePeers } from "./deployment/free-ports.ts";
 
-/** Starts a daemon that loads a service named only in its configuration, and waits for its ring to form. */
+/**
+ * Starts a daemon that loads the lock service, named only in its configuration, and waits for its ring to form.
+ * @param services the names of further services
+ */
 export async function startDaemon(
   program: string,
   folder: string,
   env: NodeJS.ProcessEnv,
+  services: readonly string[] = [],
 ): Promise<LabProcess> {
   const [peer] = await freePeers(1);
   const { port } = new URL(`udp://${peer}`);
@@ -17,7 +21,7 @@ export async function startDaemon(
     `totem {\n version: 2\n cluster_name: installed\n transport: udpu\n interface {\n  mcastport: ${port}\n }\n}
 nodelist {\n node {\n  nodeid: 1\n  ring0_addr: 127.0.0.1\n }\n}
 logging {\n to_stderr: yes\n to_syslog: no\n}
-service {\n name: @corosync/lock\n}
+${["@corosync/lock", ...services].map((name) => `service {\n name: ${name}\n}`).join("\n")}
 system {\n state_dir: ${folder}\n ipc_socket_dir: ${folder}\n}\n`,
   );
   const command = [program, "-f", "-c", configuration, "-l", join(folder, "corosync.pid")];
