@@ -120,7 +120,7 @@ export const AREAS = {
     ],
     tests: [
       "packages/service/src/defined/{state-machine*,snapshot,messages,definition,caller,timer-queue,idempotency,validators}.test.ts",
-      "packages/service/test/{transactions,idempotency-keys,renamed-timers,schemas,recorded-files}.test.ts",
+      "packages/service/test/{transactions,idempotency-keys,renamed-timers,schemas,recorded-files,backup,restore}.test.ts",
     ],
     maxTurns: 1000,
   },
@@ -163,7 +163,9 @@ export const AREAS = {
     maxTurns: 1000,
   },
   "service-member": {
-    files: ["packages/service/src/defined/{service-member,phase,ring-view,local-files,defined-engine}.ts"],
+    files: [
+      "packages/service/src/defined/{service-member,announcement,phase,ring-view,local-files,defined-engine}.ts",
+    ],
     tests: ["packages/service/src/defined/local-files.test.ts", "packages/service/test/!(*.long).test.ts"],
     maxTurns: 1000,
   },

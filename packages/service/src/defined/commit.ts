@@ -38,6 +38,7 @@ export class Commit {
   readonly #held: { readonly position: number; readonly bytes: number; readonly output: () => void }[] = [];
   #cancelReport: (() => void) | null = null;
   #hasEnded = false;
+  #storedByAll: (() => void) | null = null;
 
   constructor(
     readonly round: Round,
@@ -107,6 +108,18 @@ export class Commit {
     for (const candidate of this.stored.values())
       if (candidate > this.#durable && this.isEnough(this.storedUpTo(candidate))) this.#durable = candidate;
     this.#release();
+    if (this.#storedByAll !== null) this.whenStoredByAll(this.#storedByAll);
+  }
+
+  /** True once all members have the round's state on disk. */
+  get isStoredByAll(): boolean {
+    return this.stored.size === this.round.members.size;
+  }
+
+  /** Calls `stored` once `isStoredByAll` is true. Only one function can wait. */
+  whenStoredByAll(stored: () => void): void {
+    this.#storedByAll = this.isStoredByAll ? null : stored;
+    if (this.isStoredByAll) stored();
   }
 
   /** Returns the ids of the members that have stored the entry at `position`. */

@@ -22,6 +22,9 @@ import type { Round } from "./round.ts";
 /** How long the node waits for the datagrams before it uses the ring. */
 const DATAGRAM_WAIT_MS = 20;
 
+/** The number of a `confirm` message that only marks a point in the total order. Questions have numbers from 1 on. */
+const MARKER = 0;
+
 interface Question {
   readonly number: number;
   /** The members that have answered, including this node. */
@@ -33,6 +36,8 @@ interface Question {
 export class Confirmations {
   #open: Question | null = null;
   #lastNumber = 0;
+  /** The functions that wait for this node's markers, in order. */
+  readonly #afterMarkers: (() => void)[] = [];
   /** The queries that have arrived after the open question was sent. They share the next question. */
   #next: (() => void)[] = [];
 
@@ -47,6 +52,12 @@ export class Confirmations {
     if (this.#open === null) this.#ask();
   }
 
+  /** Calls `work` when this node has received every command that any member had acknowledged before this call. */
+  afterEarlierCommands(work: () => void): void {
+    this.#afterMarkers.push(work);
+    this.round.send({ type: "confirm", number: MARKER });
+  }
+
   /** Called when a member has answered a question in a datagram. */
   answered(nodeId: number, number: number): void {
     const open = this.#open;
@@ -57,7 +68,11 @@ export class Confirmations {
 
   /** Called when the ring has delivered this node's own `confirm` message. */
   delivered(number: number): void {
-    this.round.host.whenSafe((isSafe) => isSafe && this.#open?.number === number && this.#settle(this.#open));
+    if (number === MARKER) this.#afterMarkers.shift()?.();
+    else
+      this.round.host.whenSafe(
+        (isSafe) => isSafe && this.#open?.number === number && this.#settle(this.#open),
+      );
   }
 
   /**

@@ -29,9 +29,6 @@ import { namesAllNodes } from "./voters.ts";
 /** How long after a write the record is brought up to date, so that the record reveals a journal that has lost its end. */
 const RECORD_DELAY_MS = 2000;
 
-/** The number of a `confirm` message that only marks a point in the total order. Questions have numbers from 1 on. */
-const MARKER = 0;
-
 /** Where a command comes from. `own` is set if a client of this node is waiting for the command's answer. */
 interface DeliveredCommand {
   readonly sender: Member;
@@ -65,20 +62,17 @@ export interface ServingListener {
 export class Serving {
   /** True once the entry that starts the round is committed. Only then does this node accept calls. */
   isEstablished = false;
-  readonly #commit: Commit;
+  readonly commit: Commit;
   readonly #comparison: StateComparison;
   readonly #snapshots: SnapshotTurns;
   readonly #size: SizeWatch;
   readonly #ticker: Ticker;
-  readonly #confirmations: Confirmations;
+  readonly confirmations: Confirmations;
   readonly #validations: ValidationQueue;
   readonly #updater: CopyUpdater;
-  /** The functions that wait for this node's markers, in order. */
-  readonly #afterMarkers: (() => void)[] = [];
   /** The number of entries that have been delivered in this round. */
   #delivered = 0;
   #hasEnded = false;
-  #storedByAll: (() => void) | null = null;
   #cancelRecordTimer: (() => void) | null = null;
 
   /**
@@ -91,12 +85,12 @@ export class Serving {
     readonly plan: Plan,
     readonly listener: ServingListener,
   ) {
-    this.#commit = new Commit(round, plan);
+    this.commit = new Commit(round, plan);
     this.#comparison = new StateComparison(round, listener.differed);
-    this.#snapshots = new SnapshotTurns(round, this.#commit);
+    this.#snapshots = new SnapshotTurns(round, this.commit);
     this.#size = new SizeWatch(round);
     this.#ticker = new Ticker(round);
-    this.#confirmations = new Confirmations(round, this.#commit);
+    this.confirmations = new Confirmations(round, this.commit);
     this.#validations = new ValidationQueue(round, (call, request) =>
       this.#startCall(call.client, call.id, request, () => call),
     );
@@ -116,13 +110,13 @@ export class Serving {
 
   end(): void {
     this.#hasEnded = true;
-    this.#commit.end();
+    this.commit.end();
     this.#comparison.end();
     this.#snapshots.end();
     this.#size.end();
     this.#cancelRecordTimer?.();
     this.#ticker.end();
-    this.#confirmations.end();
+    this.confirmations.end();
     this.#validations.end();
   }
 
@@ -179,10 +173,10 @@ export class Serving {
       this.#comparison.stateUsed();
       tasks.run({ type: "query", text }, (result) => {
         effects = result;
-        this.#commit.after(this.copy.applied, arrived);
+        this.commit.after(this.copy.applied, arrived);
       });
     };
-    if (missing === 2) this.#confirmations.confirm(arrived);
+    if (missing === 2) this.confirmations.confirm(arrived);
     if (call.client.awaited === null) run();
     else call.client.awaited.queries.push(run);
   }
@@ -190,32 +184,10 @@ export class Serving {
   /** Returns the position up to which a member has stored the round's entries, or undefined if that is unknown. */
   storedBy(nodeId: number): number | undefined {
     const { outline, self } = this.round;
-    const position = this.#commit.stored.get(nodeId);
+    const position = this.commit.stored.get(nodeId);
     // Without `requireQuorum`, a node of an older release reports only the round's start, however far that node is.
     const mayBeSilent = !outline.requireQuorum && nodeId !== self.nodeId && position === START_POSITION;
     return mayBeSilent && this.copy.applied > START_POSITION ? undefined : position;
-  }
-
-  /** True once all members have the round's state on disk. */
-  get isStoredByAll(): boolean {
-    return this.#commit.stored.size === this.round.members.size;
-  }
-
-  /** Calls `stored` once `isStoredByAll` is true, unless the round ends first. Only one function can wait. */
-  whenStoredByAll(stored: () => void): void {
-    this.#storedByAll = stored;
-    this.#storageAdvanced();
-  }
-
-  /** Calls `work` when this node has received every command that any member had acknowledged before this call. */
-  afterEarlierCommands(work: () => void): void {
-    this.#afterMarkers.push(work);
-    this.round.send({ type: "confirm", number: MARKER });
-  }
-
-  /** Calls `reveal` when the entries applied so far are committed, and the round is known to be the latest one. */
-  whenConfirmed(reveal: () => void): void {
-    this.#commit.after(this.copy.applied, () => this.#hasEnded || this.#confirmations.confirm(reveal));
   }
 
   clientLeft({ connection }: Client): void {
@@ -235,9 +207,7 @@ export class Serving {
         this.#noteStored(sender.nodeId, message.position);
         break;
       case "confirm":
-        if (sender.nodeId !== this.round.self.nodeId) break;
-        if (message.number === MARKER) this.#afterMarkers.shift()?.();
-        else this.#confirmations.delivered(message.number);
+        if (sender.nodeId === this.round.self.nodeId) this.confirmations.delivered(message.number);
         break;
       case "snapshot":
         this.#snapshots.deliver(sender.nodeId, message.isDone);
@@ -254,27 +224,19 @@ export class Serving {
   receiveDatagram(sender: Member, { type, incarnation, number }: Datagram): void {
     if (type === "stored" && incarnation === sender.incarnation) this.#noteStored(sender.nodeId, number);
     if (type === "answer" && incarnation === this.round.self.incarnation)
-      this.#confirmations.answered(sender.nodeId, number);
+      this.confirmations.answered(sender.nodeId, number);
   }
 
   /** Called when a member has reported that it has the entries up to `position` on disk. */
   #noteStored(nodeId: number, position: number): void {
-    this.#commit.noteStored(nodeId, position);
-    this.#storageAdvanced();
-  }
-
-  #storageAdvanced(): void {
-    this.#updater.trimHistory(this.#commit.stored.size);
-    const stored = this.#storedByAll;
-    if (stored === null || !this.isStoredByAll) return;
-    this.#storedByAll = null;
-    stored();
+    this.commit.noteStored(nodeId, position);
+    this.#updater.trimHistory(this.commit.stored.size);
   }
 
   #storedHere(position: number): void {
-    this.#commit.storedHere(position);
+    this.commit.storedHere(position);
     if (this.#hasEnded) return;
-    this.#storageAdvanced();
+    this.#updater.trimHistory(this.commit.stored.size);
     this.#snapshots.check();
     if (position === START_POSITION) return;
     this.#cancelRecordTimer ??= this.round.host.setTimer(RECORD_DELAY_MS, () => {
@@ -359,7 +321,7 @@ export class Serving {
       invariantViolated(`an entry of epoch ${this.copy.epoch.id} is applied to another copy of the state`);
     const position = ++this.#delivered;
     const own = command?.own;
-    this.#commit.received(position);
+    this.commit.received(position);
     this.#comparison.stateUsed();
     this.#size.stateChanged();
     replica.observeTime(entry.nowMs);
@@ -380,10 +342,10 @@ export class Serving {
       if (entry.type !== "start") replica.store(entry, this.copy, () => this.#storedHere(position));
       else {
         this.#storeStart(entry);
-        this.#commit.after(position, () => this.#establish());
+        this.commit.after(position, () => this.#establish());
       }
       if (own !== undefined || effects.events || effects.lostEvent || effects.mistakes)
-        this.#commit.after(
+        this.commit.after(
           position,
           () => {
             if (own !== undefined) calls.commands.delete(own.number);

@@ -221,7 +221,7 @@ export class Administration {
     }
     if (phase.name !== "serving" || availability.state !== "serving") return notYet(availability);
     const { round, serving, facts } = phase;
-    if (!serving.isStoredByAll)
+    if (!serving.commit.isStoredByAll)
       return { kind: "notYet", text: "A node is still receiving the service's state." };
     const absent = round.outline.requireQuorum ? [] : absentOf(facts, serving.plan.voters);
     if (absent.length === 0) return { round, newest: serving.copy, isWaiting: false };

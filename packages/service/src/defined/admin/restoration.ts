@@ -132,7 +132,7 @@ export class Restoration {
     const isRestored = outline.requireQuorum
       ? serving.copy.loss?.epoch.id === lossId
       : serving.round === round;
-    if (isRestored) serving.whenStoredByAll(() => this.#end(resultOf({ keptFile: replica.keptFile })));
+    if (isRestored) serving.commit.whenStoredByAll(() => this.#end(resultOf({ keptFile: replica.keptFile })));
     else this.#end(UNKNOWN);
   }
 

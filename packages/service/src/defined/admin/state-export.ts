@@ -26,8 +26,8 @@ export class StateExport {
     readonly serving: Serving | null,
     readonly respond: Respond,
   ) {
-    if (serving === null) this.#write((reveal) => reveal());
-    else serving.afterEarlierCommands(() => this.#write((reveal) => serving.whenConfirmed(reveal)));
+    if (serving === null) this.#write();
+    else serving.confirmations.afterEarlierCommands(() => this.#write());
   }
 
   get isComplete(): boolean {
@@ -46,7 +46,7 @@ export class StateExport {
     this.respond({ kind: "notYet", text: "The service's members changed while the state was being read." });
   }
 
-  #write(whenRevealable: (reveal: () => void) => void): void {
+  #write(): void {
     const { tasks, replica } = this.parts;
     if (this.#stage !== "writing") return;
     // Any other task ends an earlier serialization.
@@ -64,7 +64,7 @@ export class StateExport {
       }
       const characters = this.#pieces.reduce((sum, { text }) => sum + text.length, 0);
       const reply = resultOf({ head: { copy: replica.copy, nowMs: replica.nowMs }, characters });
-      whenRevealable(() => {
+      this.#whenRevealable(() => {
         if (this.#stage !== "writing") return;
         this.#stage = "complete";
         this.#pieces.reverse();
@@ -72,5 +72,15 @@ export class StateExport {
       });
       return false;
     });
+  }
+
+  /** Calls `reveal` when the entries applied so far are committed, and the round is known to be the latest one. */
+  #whenRevealable(reveal: () => void): void {
+    const { serving } = this;
+    if (serving === null) reveal();
+    else
+      serving.commit.after(serving.copy.applied, () => {
+        if (this.#stage === "writing") serving.confirmations.confirm(reveal);
+      });
   }
 }
