@@ -214,7 +214,10 @@ it.concurrent("three nodes run a resource, replace a host, and add and move a li
 
   await loseGamma();
   await withoutDisturbance([alpha, beta], async () => {
-    await follow(alpha, section(REPLACING, "A host with another name or address").steps[0]!);
+    const [remove, forget] = section(REPLACING, "A host with another name or address").steps;
+    await follow(alpha, remove!);
+    // The page says to repeat this step: crm_node 2.1.5 can disconnect before the controller has read its request.
+    await waitFor(async () => expect(await follow(alpha, forget!)).not.toContain("gamma"));
     await joinReplacement([alpha, beta], await site.bootNode("delta", 4), ["203.0.113", "198.51.100"]);
   });
   expect(await alpha.run("cibadmin --query --scope nodes")).not.toContain("gamma");
