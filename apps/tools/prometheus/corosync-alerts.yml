@@ -99,7 +99,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Service {{ $labels.service_name }} is not serving on {{ $labels.instance }}. Run corosync-service status {{ $labels.service_name }} on that node."
-          runbook: docs/programmers/service-operations.md#when-a-service-waits-force
+          runbook: docs/programmers/service-operations.md#when-a-service-waits
       - alert: CorosyncServiceLostState
         expr: max by (job, service_name) (corosync_service_loss_reported) == 1
         labels: { severity: critical }
