@@ -93,6 +93,7 @@ describe("whether a status describes one moment", () => {
     [true, "all parts agree", {}, quorum],
     [true, "a device casts the third vote", withOwn({ ...VOTES, device }), quorum],
     [true, "there is no votequorum", { settings: {} }, { ...quorum, view: [] }],
+    [true, "the votes agree, and there is no event to compare", {}, null],
     [false, "the quorum has changed", {}, { ...quorum, quorate: false }],
     [false, "a new ring has formed", {}, { ...quorum, ringId: { representative: 1, sequence: 48 } }],
     [false, "the members have changed before the quorum", {}, { ...quorum, view: [1, 2, 3] }],

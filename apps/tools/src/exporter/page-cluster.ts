@@ -9,19 +9,21 @@ import type { PageCluster, PageLink, PageNode, Sample } from "./page-state.ts";
 /**
  * Whether a status describes one moment. Its members, votes and quorum come from separate requests, and the daemon does
  * not change them all at once. So a status that is read during a change can be quorate with 1 of 3 votes.
- * @param quorum the latest event of the quorum service, taken after the status was read
+ * @param quorum the latest event of the quorum service, taken after the status was read; null if there is no subscription
  */
 export function isOneState(state: NodeStatus, quorum: QuorumChange | null): boolean {
   if (state.settings["quorum.provider"] !== "corosync_votequorum") return true;
   const own = ownVotes(state);
-  if (quorum === null || own === null) return false;
+  if (own === null) return false;
   const members = state.nodes.filter(({ isMember }) => isMember);
   const deviceVotes = own.device.castsVote ? own.device.votes : 0;
+  if (own.totalVotes !== members.reduce((sum, { votes }) => sum + (votes?.votes ?? 0), deviceVotes))
+    return false;
+  if (quorum === null) return true;
   return (
     quorum.quorate === state.quorate &&
     isDeepStrictEqual(quorum.ringId, state.ringId) &&
-    isDeepStrictEqual(new Set(quorum.view), new Set(members.map(({ nodeId }) => nodeId))) &&
-    own.totalVotes === members.reduce((sum, { votes }) => sum + (votes?.votes ?? 0), deviceVotes)
+    isDeepStrictEqual(new Set(quorum.view), new Set(members.map(({ nodeId }) => nodeId)))
   );
 }
 
