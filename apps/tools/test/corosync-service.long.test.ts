@@ -55,12 +55,13 @@ describe("while the service is waiting", () => {
     expect(code).toBe(1);
   });
 
-  it("a call says why it is waiting, and runs when the service is serving", async () => {
+  it("a call says why it is waiting, outlasts a restart, and runs when the service is serving", async () => {
     const { output, ended } = start(["call", "notes", "add", '"first"', "-t", "0"]);
     await waitFor(() =>
       expect(output.stderr).toMatch(/^corosync-service: Service notes is waiting\. .*quor/),
     );
-    await second.start();
+    await first.stop("SIGKILL");
+    await Promise.all([first.start(), second.start()]);
     expect(await ended).toMatchObject({ code: 0, stdout: "1\n" });
   });
 });

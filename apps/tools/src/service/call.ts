@@ -40,7 +40,7 @@ export const call: Subcommand = (command, context) =>
         else if (kind === "command" && result === undefined) context.streams.stdout("OK\n");
         else await printValue(context, result);
       };
-      await withService(context, name, run, { reconnect: hasKey });
+      await withService(context, name, run, { reconnect: true });
     });
 
 /** An empty variable in a script must not pass for a key. */
