@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { mkdirSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { createLab, type LabProcess } from "@corosync/lab";
@@ -24,11 +24,18 @@ export async function measureLargeState(checkout: string, column: string): Promi
   await using lab = await createLab(3);
   const peers = lab.hosts.map(({ address }) => address);
   const secret = randomBytes(32).toString("hex");
+  const socketsOf = (nodeId: number) => join(lab.host(nodeId).directory, "sockets");
   const start = async (nodeId: number) => {
     const host = lab.host(nodeId);
     const stateDirectory = join(host.directory, "state");
     mkdirSync(stateDirectory, { recursive: true });
-    const options = JSON.stringify({ self: host.address, peers, secret, stateDirectory });
+    const options = JSON.stringify({
+      self: host.address,
+      peers,
+      secret,
+      stateDirectory,
+      socketDirectory: socketsOf(nodeId),
+    });
     const instance = host.spawn([process.execPath, INSTANCE, checkout, options]);
     await instance.waitForLog(/^ready/, LIMIT);
     return instance;
@@ -47,9 +54,32 @@ export async function measureLargeState(checkout: string, column: string): Promi
   joiner.endInput();
   await joiner.waitForExit("the end of its input");
   const joinMs = await longestDuring(() => start(3));
-  return [
+  const samples: Sample[] = [
     { row: "ms of the longest call in a healthy cluster", column, value: healthyMs },
     { row: "ms of the longest call while another node joins", column, value: joinMs },
     { row: "commands a second, 64 callers", column, value: rate },
   ];
+  const tool = join(checkout, "apps/tools/bin/corosync-service.cjs");
+  if (!existsSync(tool)) return samples;
+
+  const file = join(lab.host(1).directory, "jobs.backup");
+  const timeTool = async (nodeId: number, subcommand: string, ...options: string[]) => {
+    const startMs = performance.now();
+    const command = [process.execPath, tool, "-d", socketsOf(nodeId), subcommand, "jobs", file, ...options];
+    const run = lab.host(nodeId).spawn(command);
+    if ((await run.exited).code !== 0) throw new Error(run.errors.text);
+    return performance.now() - startMs;
+  };
+  const add = (row: string, value: number) => samples.push({ row, column, value });
+  add("ms of a backup", await timeTool(2, "backup"));
+  add(
+    "ms of the longest call during a backup on another node",
+    await longestDuring(() => timeTool(2, "backup")),
+  );
+  add(
+    "ms of the longest call during a backup on this node",
+    await longestDuring(() => timeTool(1, "backup")),
+  );
+  add("ms of a restore", await timeTool(1, "restore", "--force"));
+  return samples;
 }
