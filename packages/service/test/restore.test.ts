@@ -108,6 +108,29 @@ describe.each(KINDS)("a restore $kind", ({ service }) => {
     await expectLines(ring, ["one"]);
   });
 
+  it("is complete only when every node has stored the backup", async () => {
+    const ring = await ringWith("old");
+    const admin = beginRestore(ring, 1, await backupWith(["new"]));
+    ring.disk(3).stall();
+    ring.settle();
+    expect(admin.responses).toHaveLength(0);
+    ring.disk(3).resume();
+    ring.settle();
+    expect(lastAnswer(admin).error).toBe(CS_OK);
+  });
+
+  it("changes nothing if a member withdraws just before the backup is announced", async () => {
+    const ring = await ringWith("old");
+    const admin = beginRestore(ring, 1, await backupWith(["new"]));
+    while (ring.node(1).sent.length === 0) ring.node(1).pass(0);
+    const request = ring.node(1).sent.splice(0);
+    ring.killProcess(3);
+    ring.node(1).sent.push(...request);
+    ring.settle();
+    expect(lastAnswer(admin).error).toBe(csErrorCode("CS_ERR_TRY_AGAIN"));
+    await expectLines(ring, ["old"], [1, 2]);
+  });
+
   it("never answers wrongly, wherever it is interrupted", { tags: "slow" }, async () => {
     const backup = await backupWith(["new"]);
     const node = fc.integer({ min: 1, max: 3 });
@@ -241,6 +264,15 @@ describe("a service that is waiting", () => {
     expect(keptFiles(ring, 3)).toHaveLength(1);
     ring.form(1, 2, 3);
     await expectLines(ring, ["new"]);
+  });
+
+  it("stays forced in the later rounds of its ring, also without a majority", async () => {
+    const ring = JournalRing.formed();
+    ring.isQuorate = () => true;
+    ring.form(3);
+    await ring.admin(3).restore(await backupWith(["new"]), REPLACE);
+    ring.forge(3, { type: "nextRound" });
+    await expectLines(ring, ["new"], [3]);
   });
 
   it("keeps waiting if the restore is interrupted", async () => {
