@@ -103,6 +103,17 @@ it("a restore checks the whole file, and whose it is", async () => {
   expect(await refusalOf("notes", other)).toMatch(/incomplete or damaged.* Nothing was changed/);
   writeFileSync(other, readFileSync(join(stateOf(first), "service_notes_4@new.journal")));
   expect(await refusalOf("notes", other)).toContain("its name must show that it belongs to this service");
+  const cut = join(folder, "service_notes_4.cut");
+  await run(first, "call", "notes", "add", '"newer"');
+  await run(first, "backup", "notes", file);
+  const journal = readFileSync(join(stateOf(first), "service_notes_4@new.journal"));
+  writeFileSync(cut, journal.subarray(0, journal.lastIndexOf("\n") - 5));
+  const [, intactBytes] = /head -c (\d+)/.exec(await refusalOf("notes", cut))!;
+  writeFileSync(cut, journal.subarray(0, Number(intactBytes)));
+  expect(await run(first, "restore", "notes", cut, "-n")).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining("whose commands run again"),
+  });
   expect(await refusalOf("jobs", file)).toContain('a backup of the service "notes"');
   expect(await refusalOf("notes", TOOL)).toContain("neither a backup nor a journal");
   expect(await refusalOf("notes", join(folder, "missing"))).toContain("ENOENT");
@@ -112,11 +123,21 @@ it("a restore checks the whole file, and whose it is", async () => {
 
 it("a backup passes through a pipe, and a full disk is an error", () => {
   expect(shell("tool backup notes | gzip | gunzip | tool restore notes --force").stdout).toMatch(/^Restored/);
+  expect(shell("tool backup notes /dev/stdout | tool restore notes -n").stdout).toMatch(
+    /^The file is intact/,
+  );
   for (const target of ["> /dev/full", "/dev/full"])
     expect(shell(`tool backup notes ${target}`)).toMatchObject({
       status: 1,
       stderr: expect.stringMatching(/^.*Cannot write .*ENOSPC.*\n$/),
     });
+});
+
+it("two backups to one file succeed, and touch no other file", async () => {
+  writeFileSync(`${file}.new`, "precious");
+  const results = await Promise.all([first, second].map((daemon) => run(daemon, "backup", "notes", file)));
+  expect(results.map(({ code }) => code)).toEqual([0, 0]);
+  expect(readFileSync(`${file}.new`, "utf8")).toBe("precious");
 });
 
 it("shows a state that is larger than any message, with progress on a terminal", async () => {

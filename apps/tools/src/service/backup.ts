@@ -1,4 +1,5 @@
-import { createWriteStream } from "node:fs";
+import { randomUUID } from "node:crypto";
+import { createWriteStream, fstatSync, statSync } from "node:fs";
 import { realpath, stat } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
 import { replaceFile } from "@corosync/support/system";
@@ -16,7 +17,8 @@ export const backup: Subcommand = (command, context) =>
     .argument("<name>", "the service")
     .argument("[file]", "the file to write, or - for standard output", "-")
     .option("-l, --local", "back up this node's copy, even if the service is waiting", false)
-    .action(async (name, file, { local }) => {
+    .action(async (name, target, { local }) => {
+      const file = isStandardOutput(target) ? "-" : target;
       const { streams, options } = context;
       if (file === "-" && (options.json || streams.isTerminal(1))) {
         const cause = options.json ? "--json needs standard output" : "Standard output is a terminal";
@@ -42,6 +44,16 @@ export const backup: Subcommand = (command, context) =>
       });
     });
 
+/** Recognizes paths such as /dev/stdout, where the summary would end up in the backup. */
+function isStandardOutput(path: string): boolean {
+  try {
+    const [file, output] = [statSync(path), fstatSync(1)];
+    return file.dev === output.dev && file.ino === output.ino;
+  } catch {
+    return false;
+  }
+}
+
 async function print({ streams }: Context, chunks: AsyncIterable<Uint8Array>): Promise<void> {
   for await (const chunk of chunks) {
     streams.stdout(chunk);
@@ -54,12 +66,14 @@ async function save(path: string, chunks: AsyncIterable<Uint8Array>): Promise<vo
   try {
     const existing = await stat(path).catch(() => null);
     if (existing !== null && !existing.isFile()) return await pipeline(chunks, createWriteStream(path));
+    const real = existing === null ? path : await realpath(path);
     await replaceFile(
-      existing === null ? path : await realpath(path),
+      real,
       async (file) => {
         for await (const chunk of chunks) await file.writeFile(chunk);
       },
       PRIVATE_MODE,
+      { temporary: `${real}.${randomUUID()}.partial` },
     );
   } catch (error) {
     if (!(error instanceof Error && "syscall" in error)) throw error;

@@ -113,6 +113,7 @@ export async function readServices({ cluster, signal }: LocalNode): Promise<Deta
 
 /** Returns sentences such as "Service jobs is waiting. The node has no quorum.", or null if the service is serving. */
 export function unavailability({ name, state, reason }: DetailedServiceStatus): string | null {
+  if (reason?.startsWith(`Service ${name} is ${state}`)) return reason;
   return state === "serving" ? null : `Service ${name} is ${state}. ${reason ?? ""}`.trimEnd();
 }
 

@@ -5,7 +5,7 @@ import { type Backup, readBackup } from "@corosync/service/internal";
 import { shellOperand } from "@corosync/support";
 import { jsonLine, ToolFailure } from "../tool-failure.ts";
 import { administer, explanationOf, isoTime } from "./administer.ts";
-import { type Context, EXIT, type Subcommand } from "./subcommand.ts";
+import { type Context, EXIT, note, type Subcommand } from "./subcommand.ts";
 
 const READ_BYTES = 1024 * 1024;
 
@@ -40,7 +40,7 @@ export const restore: Subcommand = (command, context) =>
         const kept =
           keptFile === null
             ? "This node had no journal on disk to keep."
-            : `This node has kept the former state as ${keptFile}. The other nodes name their files in their logs.`;
+            : `This node has kept the former state as ${keptFile}. Any other nodes name their files in their logs.`;
         streams.stdout(
           options.json ? jsonLine({ ...summary, keptFile }) : `Restored ${described}.\n${kept}\n`,
         );
@@ -59,7 +59,8 @@ function adviseForce(described: string): (error: unknown) => never {
   };
 }
 
-async function readChecked({ streams }: Context, name: string, file: string): Promise<Backup> {
+async function readChecked(context: Context, name: string, file: string): Promise<Backup> {
+  const { streams } = context;
   const refuse = (cause: string, exitCode: number = EXIT.failed) =>
     new ToolFailure(
       `Cannot restore from ${file === "-" ? "standard input" : file}: ${cause}. Nothing was changed.`,
@@ -69,12 +70,22 @@ async function readChecked({ streams }: Context, name: string, file: string): Pr
   if (file === "-" && streams.isTerminal(0)) throw refuse("it is a terminal. Name a file", EXIT.usage);
   streams.waitFor("the check of the file");
   const input = file === "-" ? streams.stdin() : createReadStream(file, { highWaterMark: READ_BYTES });
-  const backup = await readBackup(input).catch((error: Error) => Promise.reject(refuse(error.message)));
+  const backup = await readBackup(input).catch((error: Error) => {
+    const intactBytes = /damaged after byte (\d+)/.exec(error.message)?.[1];
+    const canCut = intactBytes !== undefined && serviceOfJournal(file) === name;
+    const advice = `. To restore the journal without its later commands, copy it with "head -c ${intactBytes}" to a file of the same name`;
+    throw refuse(error.message + (canCut ? advice : ""));
+  });
   if (backup.service !== undefined && backup.service !== name)
     throw refuse(`the file is a backup of the service "${backup.service}"`);
   if (backup.service === undefined && serviceOfJournal(file) !== name)
     throw refuse(
       `the file is a journal, so its name must show that it belongs to this service: service_${name}_NODEID`,
+    );
+  if (backup.service === undefined)
+    note(
+      context,
+      "The file is a journal, whose commands run again. Restore it only under the code that has written it, or a later version.",
     );
   return backup;
 }

@@ -15,10 +15,14 @@ type Content = string | Uint8Array | ((file: OpenFile, path: string) => Promise<
 
 /**
  * Replaces a file atomically, by writing `<path>.new` and renaming it. Resolves when the new file is on disk. After a
- * failure, the temporary file is removed. Calls for the same path must not overlap.
+ * failure, the temporary file is removed. Calls with the same temporary file must not overlap.
  */
-export async function replaceFile(path: string, content: Content, mode: number): Promise<void> {
-  const temporary = `${path}.new`;
+export async function replaceFile(
+  path: string,
+  content: Content,
+  mode: number,
+  { temporary = `${path}.new` } = {},
+): Promise<void> {
   try {
     await writeNewFile(temporary, content, mode);
     await files.rename(temporary, path);

@@ -43,8 +43,12 @@ export async function readBackup(chunks: AsyncIterable<Uint8Array> | Iterable<Ui
   const lines: string[] = [];
   let start: Uint8Array = new Uint8Array();
   let bytes = 0;
+  /** The length of the file without the zeros at its end, which a journal may have. */
+  let usedBytes = 0;
   for await (const chunk of chunks) {
     if (bytes < FIRST_BYTES) start = concatenate([start, chunk.subarray(0, FIRST_BYTES)]);
+    const lastUsed = chunk.findLastIndex((byte) => byte !== 0);
+    if (lastUsed !== -1) usedBytes = bytes + lastUsed + 1;
     bytes += chunk.length;
     if (bytes >= FIRST_BYTES && !FIRST_LINE.test(decodeText(start))) break;
     if (bytes > RESTORE_CHARACTERS_MAX) throw new Error(`the file is larger than ${RESTORE_LIMIT}`);
@@ -55,11 +59,11 @@ export async function readBackup(chunks: AsyncIterable<Uint8Array> | Iterable<Ui
     throw new Error(
       "the file is neither a backup nor a journal of a service. If it is compressed, unpack it",
     );
-  if (parser.lastBatch === null)
+  // A node ignores an incomplete last write of its own journal. Here it is more likely that a copy was cut off.
+  if (parser.lastBatch === null || usedBytes > parser.end.bytes)
     throw new Error(`the file is incomplete or damaged after byte ${parser.end.bytes}`);
   const head = parser.finish();
   const { service } = v.parse(nameSchema, parser.lastBatch);
-  // Only a journal may end with a torn write.
   if (service !== undefined && bytes > parser.end.bytes)
     throw new Error(`the file has other data after its end at byte ${parser.end.bytes}`);
   return { service, head, lines };
