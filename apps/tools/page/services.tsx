@@ -38,7 +38,7 @@ export function Services({ services }: Pick<PageCluster, "services">) {
                 {version}
                 {declaredVersion !== version && <small class="quiet">declared: {declaredVersion}</small>}
               </td>
-              <td>{bytes.toLocaleString("en")}</td>
+              <td>{bytes === 0 ? "–" : bytes.toLocaleString("en")}</td>
             </tr>
           ))}
         </tbody>

@@ -26,7 +26,10 @@ export interface ServiceStatus {
   readonly version: number;
   /** The version that the service's code on this node declares. */
   readonly declaredVersion: number;
-  /** The size in bytes of the service's serialized state, when it was last measured. */
+  /**
+   * The size in bytes of the service's serialized state, when it was last measured. It is 0 while the node measures a
+   * state that it has just loaded or received.
+   */
   readonly bytes: number;
   /**
    * The number of errors in the service's code since this node started: bugs such as a `TypeError`, and all exceptions of

@@ -49,6 +49,23 @@ describe.each(KINDS)("a restore $kind", ({ service }) => {
     await expectLines(ring, ["kept", "later"]);
   });
 
+  it("withdraws the size of the replaced state, and measures the backup without a pause", async () => {
+    const ring = await ringWith("x".repeat(50_000));
+    const sizeOn = (nodeId: number) => ring.node(nodeId).engines[0]!.status!().bytes;
+    ring.run(2000);
+    expect(sizeOn(1)).toBeCloseTo(50_000, -3);
+    ring.stall(1, "measure");
+    beginRestore(ring, 2, await backupWith(["x".repeat(20_000)]));
+    ring.settle();
+    expect(sizeOn(1)).toBe(0);
+    ring.resume(1);
+    for (const nodeId of ring.nodeIds) expect(sizeOn(nodeId)).toBeCloseTo(20_000, -3);
+    // A node that keeps its state keeps the size too.
+    ring.stall(1, "measure");
+    ring.form(1, 2, 3);
+    expect(sizeOn(1)).toBeCloseTo(20_000, -3);
+  });
+
   it("keeps the journal on each node, reports a loss once, and tells the subscribers", async () => {
     const ring = await ringWith("old");
     const reasons: string[] = [];

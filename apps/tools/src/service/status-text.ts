@@ -21,7 +21,7 @@ export function listText(services: readonly DetailedServiceStatus[]): string {
     state,
     version === 0 ? UNKNOWN : version,
     members.map(({ nodeId }) => nodeId).join(",") || UNKNOWN,
-    sizeText(bytes),
+    bytes === 0 ? UNKNOWN : sizeText(bytes),
     count(pendingTimers),
   ]);
   const remarks = services.flatMap((service) => [
@@ -35,7 +35,7 @@ export function listText(services: readonly DetailedServiceStatus[]): string {
 }
 
 export function statusText(status: DetailedServiceStatus, { localId, names }: Nodes): string {
-  const { version, declaredVersion, waitingFor, members, operations, applied } = status;
+  const { version, declaredVersion, waitingFor, members, operations, applied, bytes, limitBytes } = status;
   const running = version === 0 ? "not known yet" : `${version}`;
   const facts = [
     [
@@ -50,7 +50,7 @@ export function statusText(status: DetailedServiceStatus, { localId, names }: No
       "Version:",
       version === declaredVersion ? running : `${running}; this node's code has ${declaredVersion}`,
     ],
-    ["State size:", `${sizeText(status.bytes)} of ${sizeText(status.limitBytes)}`],
+    ["State size:", bytes === 0 ? "not measured yet" : `${sizeText(bytes)} of ${sizeText(limitBytes)}`],
     ["Journal size:", sizeText(status.journalBytes)],
     ["Pending timers:", count(status.pendingTimers)],
     ["Errors in the code:", count(status.errors)],

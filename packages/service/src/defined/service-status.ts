@@ -7,6 +7,8 @@ import type { ServiceOutline } from "./definition.ts";
 
 /** The value of `version` until the first round has agreed on a version. */
 const NO_VERSION_YET = 0;
+/** The value of `bytes` until the node has measured its state. Even an empty state has a larger size. */
+export const NOT_MEASURED = 0;
 const TEXT_CHARACTERS_MAX = 800;
 const U32_MAX = 0xffff_ffff;
 
@@ -49,7 +51,7 @@ type IncidentKind = keyof typeof INCIDENT_MS;
 export class ServiceStatus {
   readonly calls: CallStatistics;
   pendingTimers = 0;
-  readonly #numbers = { version: NO_VERSION_YET, bytes: 0, errors: 0 };
+  readonly #numbers = { version: NO_VERSION_YET, bytes: NOT_MEASURED, errors: 0 };
   #availability: Availability = { state: "joining", reason: "" };
   readonly #problems = new Map<ProblemKind, string>();
   readonly #cancelExpiry = new Map<IncidentKind, () => void>();

@@ -1,4 +1,5 @@
 import type { Round } from "./round.ts";
+import { NOT_MEASURED } from "./service-status.ts";
 
 /** The supported size of a serialized state. A larger state is reported, but is still stored and transferred. */
 export const STATE_BYTES_MAX = 256 * 1024 * 1024;
@@ -10,13 +11,15 @@ const PAUSE_PER_STEP_MS = 200;
 
 /** Measures the state while entries change it, publishes the size, and reports a state that has outgrown its limit. */
 export class SizeWatch {
-  #pauseMs = WALK_PAUSE_MS.min;
+  #pauseMs: number;
   /** True if an entry has been applied since the last walk began. */
   #isChanged = false;
   #state: "idle" | "walking" | "ended" = "idle";
   #cancelTimer: (() => void) | null = null;
 
-  constructor(readonly round: Round) {}
+  constructor(readonly round: Round) {
+    this.#pauseMs = round.status.summary.bytes === NOT_MEASURED ? 0 : WALK_PAUSE_MS.min;
+  }
 
   stateChanged(): void {
     this.#isChanged = true;

@@ -7,6 +7,7 @@ import { type Copy, compareEpochs, type Message, type Piece } from "./messages.t
 import { PartSender } from "./part-sender.ts";
 import { commonRelease, type Part, type Plan } from "./plan.ts";
 import type { Round } from "./round.ts";
+import { NOT_MEASURED } from "./service-status.ts";
 import { LAST_PIECE, linesOf } from "./snapshot.ts";
 import { backlogBytesOf } from "./task-queue.ts";
 
@@ -178,8 +179,9 @@ export class StateExchange {
 
   /** @param isChanged true if `merge` or an upgrade has produced the state, so that no journal holds the state yet */
   #accept(copy: Copy, isChanged: boolean): void {
-    const { replica, tasks } = this.round;
+    const { replica, tasks, status } = this.round;
     if (!this.holdsFirstPart) this.#keepPassedOverJournal();
+    if (isChanged || !this.#keepsOwnState) status.setNumber("bytes", NOT_MEASURED);
     replica.accept(copy, this.#clockOffsetMs);
     if (isChanged)
       replica.saveSnapshot("required", (failure) => {
