@@ -1,5 +1,5 @@
 // @ts-check
-// `npm test -- SUITE...`: it runs the suites one after the other, and prints a table.
+// `npm test -- SUITE...`: it runs the suites one after the other, except those in the background, and prints a table.
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
@@ -20,18 +20,22 @@ for (const { name, skipReason } of plan) if (skipReason) console.error(`${name} 
 
 console.log(`TEST_SEED=${seed}`);
 const rows = [];
-for (const { name, command, skipReason } of plan) {
+for (const suite of plan) rows.push(suite.background ? runSuite(suite) : await runSuite(suite));
+console.log(["", row("suite", "minutes", "result"), ...(await Promise.all(rows))].join("\n"));
+
+/** @param {(typeof plan)[number]} suite @returns {Promise<string>} the suite's row of the table */
+async function runSuite({ name, command, skipReason, background = false }) {
   const startMs = performance.now();
   // A failed test prints its suite with -t, which vitest accepts only once.
   const env = { TEST_SEED: seed, TEST_SUITE: command.includes("-t") ? "" : name };
-  const passed = skipReason === undefined && (await run(name, command, { env })) === 0;
+  const options = { env, background, idle: background };
+  const passed = skipReason === undefined && (await run(name, command, options)) === 0;
   if (!passed) process.exitCode = 1;
   const args = suites.length === 1 ? process.argv.slice(2) : name.split(" ");
   const failure = `FAILED; to repeat: ${repeatCommand(seed, args)}`;
   const result = passed ? "passed" : skipReason ? `not run: ${skipReason}` : failure;
-  rows.push(row(name, ((performance.now() - startMs) / 60_000).toFixed(1), result));
+  return row(name, ((performance.now() - startMs) / 60_000).toFixed(1), result);
 }
-console.log(["", row("suite", "minutes", "result"), ...rows].join("\n"));
 
 /** Reads the arguments, and exits with 2 if they are wrong. */
 function suitesOrUsage() {

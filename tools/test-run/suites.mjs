@@ -14,6 +14,7 @@ import { AREAS } from "./mutation-areas.mjs";
  * @property {string[]} [programs] what it needs besides, each from the Debian package of that name, or from docker.io
  * @property {boolean} [nightly] whether `npm test -- nightly` runs it
  * @property {boolean} [ci] whether it is a job of the hosted CI
+ * @property {boolean} [background] whether the next suites start without waiting for it; it then has a low priority
  */
 
 /** The oldest supported release of Node, and the newest release of its line. */
@@ -52,6 +53,7 @@ const SWEEPS = {
 /** What a release needs besides CI. docs/contributors/releasing.md has their times. */
 const RELEASE_CHECK = [
   "release",
+  "faults",
   "git-install",
   "debian-12",
   "rpm-package",
@@ -65,8 +67,12 @@ const RELEASE_CHECK = [
   "procedures",
   "linearizability",
   "memory",
-  "faults",
 ];
+/**
+ * This simulation has no time limit and needs one processor, while most other suites wait for their daemons. It must
+ * start after `release`, which deletes the built modules.
+ */
+const IN_BACKGROUND = "faults";
 
 /**
  * Lists everything that `npm test -- SUITE` can run.
@@ -243,7 +249,7 @@ export function selectSuites(suites, args) {
   /** @param {string} name @returns {Suite[]} */
   const named = (name) =>
     name === "release-check"
-      ? RELEASE_CHECK.flatMap(named)
+      ? RELEASE_CHECK.flatMap(named).map((suite) => ({ ...suite, background: suite.name === IN_BACKGROUND }))
       : suites.filter((suite) => (name === "nightly" ? suite.nightly : suite.name === name));
   /** @type {Suite[]} */
   const selected = [];

@@ -53,6 +53,14 @@ describe("the suites", () => {
     expect(names("release-check")).toEqual(guide.match(/(?<=^\| `)[^`]+(?=` \| \d+ \|)/gm));
   });
 
+  it("run in the background only within the release check, and only if they need no hosts", () => {
+    const inBackground = (name: string) => select(name).filter(({ background }) => background);
+    expect(inBackground("release-check").map(({ name, needsLab }) => [name, needsLab])).toEqual([
+      ["faults", undefined],
+    ]);
+    expect(["faults", "nightly"].flatMap(inBackground)).toEqual([]);
+  });
+
   it("take arguments only when one is selected", () => {
     expect(select("doctor", "--only", "unit").map(({ command }) => command.slice(-2))).toEqual([
       ["--only", "unit"],
