@@ -1,5 +1,5 @@
 import type { PageCluster } from "../src/exporter/page-state.ts";
-import { numberText } from "./number-text.ts";
+import { numberText, sizeText } from "./number-text.ts";
 
 /** The defined services of the local node, if it has any. */
 export function Services({ services }: Pick<PageCluster, "services">) {
@@ -38,7 +38,7 @@ export function Services({ services }: Pick<PageCluster, "services">) {
                 {version}
                 {declaredVersion !== version && <small class="quiet">declared: {declaredVersion}</small>}
               </td>
-              <td>{bytes === 0 ? "–" : bytes.toLocaleString("en")}</td>
+              <td>{sizeText(bytes)}</td>
             </tr>
           ))}
         </tbody>
