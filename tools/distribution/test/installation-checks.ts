@@ -28,7 +28,7 @@ await using cluster = await connect();
 const sum = cluster.service(service);
 await sum.add(2);
 console.log(await sum.add(3));
-// @ts-expect-error
+// @ts-expect-error The installed types must refuse an argument of the wrong type.
 void (() => sum.add("text"));`;
 
 /** Runs a program to its end. @returns its output @throws with its output */
