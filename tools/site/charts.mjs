@@ -18,15 +18,15 @@ const FAILURES = [
 ];
 /** The first cell of the table of lost hosts. Its rows down to the sum are drawn, on a scale of their own. */
 const UNSTABLE_TABLE = "hosts reset, when one host";
-const PIXELS_A_HOST = 120;
 const WIDTH = 720;
 const LEFT = 260;
-const PIXELS_A_SECOND = 21;
+/** The pixels of the longest bar in each panel. The rest of the width is for its figure. */
+const LONGEST_BAR = 360;
 const LINE = 20;
 const GREY = "#8a8f98";
 const BLUE = "#3451b2";
 
-/** @typedef {{ name: string, colour: string, figure: string, width: number }} Bar */
+/** @typedef {{ name: string, colour: string, figure: string, value: number }} Bar */
 
 /**
  * Returns the cells of a table's row, or of a row after it.
@@ -50,7 +50,7 @@ function cellsOf(markdown, title, later = 0) {
 export function stallChart(markdown) {
   const bar = (name = "", colour = "", ms = 0) => {
     const figure = `${(ms / 1000).toFixed(ms < 1000 ? 2 : 1)} s`;
-    return { name, colour, figure, width: (ms / 1000) * PIXELS_A_SECOND };
+    return { name, colour, figure, value: ms };
   };
   const groups = FAILURES.map(({ row, label = row, option }) => {
     const [c, ours] = cellsOf(markdown, row);
@@ -62,7 +62,7 @@ export function stallChart(markdown) {
     name,
     colour,
     figure,
-    width: Number(figure) * PIXELS_A_HOST,
+    value: Number(figure),
   });
   const unstable = unstableRows(markdown).map(([label = "", c, ours]) => ({
     label,
@@ -102,10 +102,11 @@ function barChart(title, panels) {
       `<text x="${WIDTH / 2}" y="${y + 26}" text-anchor="middle" font-weight="bold">${heading}</text>`,
     );
     y += 46;
+    const highest = Math.max(1, ...groups.flatMap(({ bars }) => bars.map(({ value }) => value)));
     for (const { label, bars } of groups) {
       shapes.push(`<text x="${LEFT - 10}" y="${y + 12}" text-anchor="end">${label}</text>`);
       for (const bar of bars) {
-        const width = Math.max(1, Math.round(bar.width));
+        const width = Math.max(1, Math.round((bar.value / highest) * LONGEST_BAR));
         shapes.push(
           `<rect x="${LEFT}" y="${y}" width="${width}" height="${LINE - 4}" fill="${bar.colour}"/>`,
           `<text x="${LEFT + width + 6}" y="${y + 12}"><tspan font-weight="bold">${bar.figure}</tspan> ${bar.name}</text>`,

@@ -77,6 +77,13 @@ it("the chart has the rows of lost hosts, without their sum", () => {
   expect(chart.split(">flaps<")[1]?.match(/[\d.]+(?=<)/g)).toEqual(["3.00", "0.45"]);
 });
 
+it("the chart keeps a long stall within the picture", () => {
+  const row = "| a host goes silent | 90,000 ms | 45,000 ms |\n| with the option | - | 900 ms |\n";
+  const chart = stallChart(row + read("docs/administrators/performance.md"));
+  const widths = chart.split(">a host goes silent<")[1]?.match(/(?<=width=")\d+/g);
+  expect(widths?.slice(0, 3)).toEqual(["360", "180", "4"]);
+});
+
 it("docs/administrators/stalls.svg shows the measured table; vitest -u draws it again", async () => {
   const chart = stallChart(read("docs/administrators/performance.md"));
   await expect(chart).toMatchFileSnapshot(join(root, "docs/administrators/stalls.svg"));
