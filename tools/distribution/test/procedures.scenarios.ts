@@ -11,6 +11,7 @@ const CLUSTER = "first-cluster.md";
 const RESOURCE = "first-resource.md";
 const REPLACING = "replacing-a-host.md";
 const LINKS = "links.md";
+const PENDING_FENCING = "Pending Fencing Actions";
 
 let image: Image;
 
@@ -184,9 +185,9 @@ it.concurrent("three nodes run a resource, replace a host, and add and move a li
   const [check, confirm] = section(REPLACING, "1. Check the remaining nodes").steps;
   const loseGamma = async () => {
     await hosts[2].powerOff();
-    await shows(alpha, "crm_mon --one-shot", "gamma: UNCLEAN");
+    await shows(alpha, "crm_mon --one-shot", "gamma: UNCLEAN", PENDING_FENCING);
     await follow(alpha, confirm!);
-    await observe(alpha, check!);
+    await waitFor(async () => expect(await follow(alpha, check!)).not.toContain(PENDING_FENCING));
   };
   await loseGamma();
   await withoutDisturbance([alpha, beta], async () => {
