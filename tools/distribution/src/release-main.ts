@@ -13,7 +13,7 @@ const out = join(root, "tools/distribution/dist/packages/release");
 const command = new Command("release")
   .description("Makes the files of a release, and then publishes the packages to npm's configured registry.")
   .option("--dry-run", "make and check everything, but publish nothing")
-  .option("--tag <tag>", "the Git tag, such as v0.3.0; it must name the version of the packages")
+  .option("--tag <tag>", "the Git tag, such as v0.4.0; it must name the version of the packages")
   .parse();
 const { dryRun, tag } = command.opts<{ dryRun?: true; tag?: string }>();
 
