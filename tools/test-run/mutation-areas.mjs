@@ -106,9 +106,13 @@ export const AREAS = {
     tests: ["packages/embedded/test/peer-service.test.ts"],
   },
   "service-plan": {
-    files: ["packages/service/src/defined/{plan,newest-copy,round-facts,history,voters,agreed-time}.ts"],
+    files: [
+      "packages/engine/src/voters.ts",
+      "packages/service/src/defined/{plan,newest-copy,round-facts,history,agreed-time}.ts",
+    ],
     tests: [
-      "packages/service/src/defined/{plan,newest-copy,history,voters,agreed-time}.test.ts",
+      "packages/engine/src/voters.test.ts",
+      "packages/service/src/defined/{plan,newest-copy,history,agreed-time}.test.ts",
       "packages/service/test/{power-cut,replaced-disks,cluster-id,older-files,recovery,moved-hosts,status}.test.ts",
     ],
     maxTurns: 1000,

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { type CfgEnvironment, createCfgEngine } from "@corosync/cfg";
 import type { OpenConnection } from "@corosync/client/internal";
 import { createCpgEngine } from "@corosync/cpg";
+import type { ServiceEngine } from "@corosync/engine";
 import { createExecutive, type Executive, LocalRing } from "@corosync/executive";
 import { Icmap } from "@corosync/icmap";
 import { CsError, listenStream, type MemoryTransport, memoryTransport, serviceAddress } from "@corosync/ipc";
-import type { ServiceEngine } from "@corosync/service";
 
 export interface SingleNodeOptions {
   /** The services to load. The default is cfg and CPG. */

@@ -1,6 +1,6 @@
-import { encodeRequest } from "@corosync/service";
-import { encodeBareRequest } from "@corosync/service/internal";
-import { TestClient, TestNode } from "@corosync/service/testing";
+import { encodeRequest } from "@corosync/engine";
+import { encodeBareRequest } from "@corosync/engine/internal";
+import { TestClient, TestNode } from "@corosync/engine/testing";
 import type { ReloadOutcome } from "../src/engine/environment.ts";
 import { type CfgEnvironment, createCfgEngine } from "../src/index.ts";
 import * as protocol from "../src/protocol/index.ts";

@@ -1,5 +1,5 @@
-import { CsError } from "@corosync/service";
-import { TestConnector } from "@corosync/service/testing";
+import { CsError } from "@corosync/engine";
+import { TestConnector } from "@corosync/engine/testing";
 import { describe, expect, it } from "vitest";
 import { CfgClient, type CfgEnvironment } from "../src/index.ts";
 import { CfgNode } from "./cfg-node.ts";

@@ -1,4 +1,4 @@
-import { encodeRequest } from "@corosync/service";
+import { encodeRequest } from "@corosync/engine";
 import { describe, expect, it } from "vitest";
 import * as protocol from "../src/protocol/index.ts";
 import { CfgNode } from "./cfg-node.ts";

@@ -1,4 +1,4 @@
-import { TestConnector } from "@corosync/service/testing";
+import { TestConnector } from "@corosync/engine/testing";
 import { expect, it } from "vitest";
 import { RolloutClient } from "../src/client/rollout-client.ts";
 import {

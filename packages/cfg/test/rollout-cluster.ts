@@ -1,6 +1,6 @@
-import { type Formats, requestHeader, responseHeader, stampRequest } from "@corosync/service";
-import { writeRequestHeader } from "@corosync/service/internal";
-import { type RingMessage, TestClient, TestNode, TestRing } from "@corosync/service/testing";
+import { type Formats, requestHeader, responseHeader, stampRequest } from "@corosync/engine";
+import { writeRequestHeader } from "@corosync/engine/internal";
+import { type RingMessage, TestClient, TestNode, TestRing } from "@corosync/engine/testing";
 import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import {
   decodeJson,

@@ -1,6 +1,6 @@
+import { requestHeader } from "@corosync/engine";
+import { TestClient, TestNode } from "@corosync/engine/testing";
 import { csErrorCode } from "@corosync/ipc/internal";
-import { requestHeader } from "@corosync/service";
-import { TestClient, TestNode } from "@corosync/service/testing";
 import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import { NOT_ACCEPTED } from "../src/rollout/environment.ts";

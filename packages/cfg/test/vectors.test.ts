@@ -1,5 +1,5 @@
-import { encodeRequest, requestHeader, responseHeader } from "@corosync/service";
-import { encodeBareRequest, requireOk } from "@corosync/service/internal";
+import { encodeRequest, requestHeader, responseHeader } from "@corosync/engine";
+import { encodeBareRequest, requireOk } from "@corosync/engine/internal";
 import { describe, expect, it } from "vitest";
 import * as protocol from "../src/protocol/index.ts";
 import { bytesOf, hexOf, ipcMessages, type RecordedMessage, ringMessages } from "./recorded-messages.ts";

@@ -1,5 +1,5 @@
 import { CmapClient } from "@corosync/cmap";
-import type { ServiceConnector } from "@corosync/service";
+import type { ServiceConnector } from "@corosync/engine";
 
 /**
  * The client for the local node's configuration map (cmap), which holds its settings and runtime state as typed keys.

@@ -1,16 +1,16 @@
 import { CfgClient } from "@corosync/cfg";
 import { readServiceStatus } from "@corosync/cmap/internal";
-import { connectStream, serviceAddress } from "@corosync/ipc";
-import { defaultSocketDirectory, START_THE_DAEMON } from "@corosync/ipc/internal";
-import { Quorum } from "@corosync/quorum";
-import type { MembershipRecord } from "@corosync/quorum/internal";
 import {
   abortable,
   type DetailedServiceStatus,
   type ListenOptions,
   type ServiceClient,
-} from "@corosync/service";
-import type { EventOf, EventType } from "@corosync/service/internal";
+} from "@corosync/engine";
+import type { EventOf, EventType } from "@corosync/engine/internal";
+import { connectStream, serviceAddress } from "@corosync/ipc";
+import { defaultSocketDirectory, START_THE_DAEMON } from "@corosync/ipc/internal";
+import { Quorum } from "@corosync/quorum";
+import type { MembershipRecord } from "@corosync/quorum/internal";
 import {
   BOOLEAN,
   checkArgument,

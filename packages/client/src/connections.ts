@@ -1,4 +1,3 @@
-import type { ClientConnection } from "@corosync/ipc";
 import {
   CsError,
   type Disconnected,
@@ -8,8 +7,9 @@ import {
   type SessionHandler,
   SharedConnection,
   whenAborted,
-} from "@corosync/service";
-import { Listeners, pause } from "@corosync/service/internal";
+} from "@corosync/engine";
+import { Listeners, pause } from "@corosync/engine/internal";
+import type { ClientConnection } from "@corosync/ipc";
 import { Waiters } from "@corosync/support";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
 import {

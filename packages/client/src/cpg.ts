@@ -1,6 +1,6 @@
 import { CpgGroup, type CpgGroupOptions, type CpgMember, type GroupName } from "@corosync/cpg";
 import { type GroupEntry, iterateGroups, readLocalNodeId, readMembership } from "@corosync/cpg/internal";
-import type { ServiceConnector } from "@corosync/service";
+import type { ServiceConnector } from "@corosync/engine";
 import { BOOLEAN, checkOptions, SIGNAL, STRING_OR_BYTES } from "@corosync/support";
 
 /** Options of `join`. */

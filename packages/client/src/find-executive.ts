@@ -1,5 +1,5 @@
-import { CsError } from "@corosync/service";
-import { pause } from "@corosync/service/internal";
+import { CsError } from "@corosync/engine";
+import { pause } from "@corosync/engine/internal";
 import { emitWarning } from "@corosync/support/system";
 import type { BackOff } from "./back-off.ts";
 import type { Connections, OpenConnection } from "./connections.ts";

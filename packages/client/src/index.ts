@@ -32,6 +32,25 @@ export type {
   GroupName,
 } from "@corosync/cpg";
 export type { GroupEntry } from "@corosync/cpg/internal";
+export {
+  CsError,
+  type CsErrorName,
+  type DetailedServiceStatus,
+  type Disconnected,
+  type DurationHistogram,
+  type Events,
+  type IterationOptions,
+  type ListenOptions,
+  type OperationStatus,
+  type Reconnected,
+  type RingId,
+  type ServiceClient,
+  type ServiceMemberStatus,
+  type ServiceProblem,
+  type ServiceStatus,
+  type Subscription,
+  type SubscriptionEvent,
+} from "@corosync/engine";
 export type { LoadOptions } from "@corosync/pload/internal";
 export type { Quorum } from "@corosync/quorum";
 export type {
@@ -46,29 +65,7 @@ export type {
   QuorumEvent,
   Reason,
 } from "@corosync/quorum/internal";
-export {
-  CsError,
-  type CsErrorName,
-  type DetailedServiceStatus,
-  type Disconnected,
-  type DurationHistogram,
-  type Events,
-  type IterationOptions,
-  type ListenOptions,
-  NotAppliedError,
-  type OperationStatus,
-  OutcomeUnknownError,
-  type Reconnected,
-  type RingId,
-  type ServiceClient,
-  ServiceError,
-  type ServiceMemberStatus,
-  type ServiceProblem,
-  type ServiceStatus,
-  type Subscription,
-  type SubscriptionEvent,
-  TooLargeError,
-} from "@corosync/service";
+export { NotAppliedError, OutcomeUnknownError, ServiceError, TooLargeError } from "@corosync/service";
 export type {
   MembershipObservation,
   QuarantineEvent,

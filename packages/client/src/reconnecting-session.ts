@@ -1,4 +1,3 @@
-import type { ClientConnection } from "@corosync/ipc";
 import {
   abortable,
   CsError,
@@ -6,7 +5,8 @@ import {
   type Session,
   type SessionHandler,
   whenAborted,
-} from "@corosync/service";
+} from "@corosync/engine";
+import type { ClientConnection } from "@corosync/ipc";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
 
 /** What a session needs from the cluster's connections. */

@@ -1,9 +1,9 @@
 import { connect } from "@corosync/client";
 import type { OpenConnection } from "@corosync/client/internal";
 import { protocol } from "@corosync/cpg/internal";
+import { encodeBareRequest } from "@corosync/engine/internal";
 import { CsError } from "@corosync/ipc";
 import { Errno } from "@corosync/ipc/internal";
-import { encodeBareRequest } from "@corosync/service/internal";
 import { describe, expect, it, vi } from "vitest";
 import { FakeExecutive } from "./fake-executive.ts";
 

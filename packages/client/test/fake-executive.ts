@@ -1,5 +1,7 @@
 import type { OpenConnection } from "@corosync/client/internal";
 import { protocol } from "@corosync/cpg/internal";
+import { responseHeader } from "@corosync/engine";
+import { writeResponseHeader } from "@corosync/engine/internal";
 import {
   type ConnectionHandler,
   CsError,
@@ -8,8 +10,6 @@ import {
   type ServerConnection,
 } from "@corosync/ipc";
 import { ACCEPTED } from "@corosync/ipc/internal";
-import { responseHeader } from "@corosync/service";
-import { writeResponseHeader } from "@corosync/service/internal";
 
 const EVENT_ID = 1;
 const EVENT_BYTES = 28;

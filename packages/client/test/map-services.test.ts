@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { createCmapEngine } from "@corosync/cmap";
+import type { ServiceEngine } from "@corosync/engine";
+import { TestRing } from "@corosync/engine/testing";
 import { createPloadEngine } from "@corosync/pload";
 import { createMonEngine } from "@corosync/resources";
-import type { ServiceEngine } from "@corosync/service";
-import { TestRing } from "@corosync/service/testing";
 import { assert, expect, it } from "vitest";
 import { connect } from "../src/index.ts";
 import { startDaemon } from "./start-daemon.ts";

@@ -1,5 +1,5 @@
-import type { ServiceEngine } from "@corosync/service";
-import { TestRing } from "@corosync/service/testing";
+import type { ServiceEngine } from "@corosync/engine";
+import { TestRing } from "@corosync/engine/testing";
 import { afterEach, describe, expect, it } from "vitest";
 import {
   type Cluster,

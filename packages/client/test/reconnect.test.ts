@@ -1,9 +1,9 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Cluster, CsError, connect, type ServiceClient } from "@corosync/client";
+import { ask, responseHeader, type Subscription, type SubscriptionEvent, subscribe } from "@corosync/engine";
+import { encodeBareRequest } from "@corosync/engine/internal";
 import { Errno } from "@corosync/ipc/internal";
 import { waitFor } from "@corosync/lab-process";
-import { ask, responseHeader, type Subscription, type SubscriptionEvent, subscribe } from "@corosync/service";
-import { encodeBareRequest } from "@corosync/service/internal";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { FakeExecutive } from "./fake-executive.ts";
 

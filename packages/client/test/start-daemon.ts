@@ -1,8 +1,8 @@
 import { createCpgEngine } from "@corosync/cpg";
+import type { ServiceEngine } from "@corosync/engine";
+import { TestConnector, TestNode, type TestRing } from "@corosync/engine/testing";
 import { CsError } from "@corosync/ipc";
 import { createQuorumEngine } from "@corosync/quorum";
-import type { ServiceEngine } from "@corosync/service";
-import { TestConnector, TestNode, type TestRing } from "@corosync/service/testing";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import type { OpenConnection } from "../src/connections.ts";
 

@@ -1,7 +1,7 @@
 import { CmapClient } from "@corosync/cmap";
 import { type CmapTracking, type CmapType, protocol, StatisticsMap } from "@corosync/cmap/internal";
+import { TestConnector } from "@corosync/engine/testing";
 import { bigValue, numberValue, stringValue } from "@corosync/icmap/internal";
-import { TestConnector } from "@corosync/service/testing";
 import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import { CmapNode } from "./cmap-node.ts";

@@ -1,9 +1,9 @@
 import { type CmapEngineOptions, createCmapEngine } from "@corosync/cmap";
 import { protocol } from "@corosync/cmap/internal";
+import { decodeResponse, encodeRequest } from "@corosync/engine";
+import { responseError } from "@corosync/engine/internal";
+import { TestClient, TestNode } from "@corosync/engine/testing";
 import type { IcmapValue } from "@corosync/icmap";
-import { decodeResponse, encodeRequest } from "@corosync/service";
-import { responseError } from "@corosync/service/internal";
-import { TestClient, TestNode } from "@corosync/service/testing";
 
 /** A client with a method for each cmap request. */
 export class CmapTestClient extends TestClient {

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { protocol, StatisticsMap } from "@corosync/cmap/internal";
+import { encodeRequest, requestHeader } from "@corosync/engine";
 import { bigValue, numberValue, stringValue } from "@corosync/icmap/internal";
-import { encodeRequest, requestHeader } from "@corosync/service";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CmapNode, type CmapTestClient } from "./cmap-node.ts";

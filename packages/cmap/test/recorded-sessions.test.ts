@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { protocol, type Statistic, StatisticsMap } from "@corosync/cmap/internal";
+import { requestHeader } from "@corosync/engine";
+import { responseError } from "@corosync/engine/internal";
 import { bigValue, numberValue, stringValue } from "@corosync/icmap/internal";
-import { requestHeader } from "@corosync/service";
-import { responseError } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
 import { CmapNode, type CmapTestClient } from "./cmap-node.ts";
 

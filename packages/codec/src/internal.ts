@@ -1,4 +1,6 @@
 // For the other packages of this project. Any release may change these.
+
+export { concatenate } from "./concatenate.ts";
 export {
   FORMATS,
   type Formats,

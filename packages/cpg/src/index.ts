@@ -1,4 +1,4 @@
-export { CsError, type RingId } from "@corosync/service";
+export { CsError, type RingId } from "@corosync/engine";
 export type {
   ChangeReason,
   CpgChange,

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { C_CPG_BEHAVIOUR, CPG_BEHAVIOUR, type CpgBehaviour, protocol } from "@corosync/cpg/internal";
-import { encodeRequest } from "@corosync/service";
+import { encodeRequest } from "@corosync/engine";
 import { afterAll, describe, expect, it } from "vitest";
 import { CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";
 import { BUSY, NOT_EXIST, OK } from "./result-codes.ts";

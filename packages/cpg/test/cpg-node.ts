@@ -6,8 +6,8 @@ import {
   responseHeader,
   type ServiceEngine,
   type SyncCallbacks,
-} from "@corosync/service";
-import { TestClient, TestNode } from "@corosync/service/testing";
+} from "@corosync/engine";
+import { TestClient, TestNode } from "@corosync/engine/testing";
 
 /** The delivery guarantee `CPG_TYPE_AGREED`. */
 export const AGREED = 2;

@@ -1,5 +1,5 @@
 import { protocol } from "@corosync/cpg/internal";
-import { responseHeader } from "@corosync/service";
+import { responseHeader } from "@corosync/engine";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CpgNode, nameBytes } from "./cpg-node.ts";

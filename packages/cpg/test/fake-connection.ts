@@ -1,8 +1,8 @@
 import { ByteSpan } from "@corosync/codec";
 import { protocol } from "@corosync/cpg/internal";
+import { requestHeader, responseHeader } from "@corosync/engine";
 import type { ClientConnection } from "@corosync/ipc";
 import { CS_OK } from "@corosync/ipc/internal";
-import { requestHeader, responseHeader } from "@corosync/service";
 
 const LOCAL_NODE_ID = 1;
 const REMOTE_NODE_ID = 2;

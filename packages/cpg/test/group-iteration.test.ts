@@ -1,6 +1,6 @@
 import { type GroupIterationOptions, iterateGroups, protocol, readMembership } from "@corosync/cpg/internal";
+import { TestConnector } from "@corosync/engine/testing";
 import type { ClientConnection } from "@corosync/ipc";
-import { TestConnector } from "@corosync/service/testing";
 import { describe, expect, it } from "vitest";
 import { CpgNode } from "./cpg-node.ts";
 

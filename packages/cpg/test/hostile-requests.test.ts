@@ -1,5 +1,5 @@
 import { protocol } from "@corosync/cpg/internal";
-import { encodeRequest, requestHeader } from "@corosync/service";
+import { encodeRequest, requestHeader } from "@corosync/engine";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { AGREED, CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";

@@ -1,7 +1,7 @@
 import { type CpgEvent, CpgGroup } from "@corosync/cpg";
 import { protocol } from "@corosync/cpg/internal";
+import { soleConnection } from "@corosync/engine";
 import { waitFor } from "@corosync/lab-process";
-import { soleConnection } from "@corosync/service";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { CpgNode, nameBytes } from "./cpg-node.ts";
 import { FakeConnection } from "./fake-connection.ts";

@@ -1,5 +1,5 @@
 import { protocol } from "@corosync/cpg/internal";
-import { encodeRequest } from "@corosync/service";
+import { encodeRequest } from "@corosync/engine";
 import { describe, expect, it } from "vitest";
 import { CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";
 import { LIBRARY, NO_SECTIONS, OK } from "./result-codes.ts";

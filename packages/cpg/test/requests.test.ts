@@ -1,6 +1,6 @@
 import { C_CPG_BEHAVIOUR, protocol } from "@corosync/cpg/internal";
-import { requestHeader } from "@corosync/service";
-import { encodeBareRequest } from "@corosync/service/internal";
+import { requestHeader } from "@corosync/engine";
+import { encodeBareRequest } from "@corosync/engine/internal";
 import { describe, expect, it } from "vitest";
 import { CpgNode, nameBytes } from "./cpg-node.ts";
 import { BUSY, EXIST, NAME_TOO_LONG, NOT_EXIST, OK, TRY_AGAIN } from "./result-codes.ts";

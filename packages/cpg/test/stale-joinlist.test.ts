@@ -1,5 +1,5 @@
 import { protocol } from "@corosync/cpg/internal";
-import { encodeRequest } from "@corosync/service";
+import { encodeRequest } from "@corosync/engine";
 import { expect, it } from "vitest";
 import { CpgNode, nameBytes } from "./cpg-node.ts";
 

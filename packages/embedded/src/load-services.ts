@@ -1,7 +1,7 @@
 import { isAbsolute } from "node:path";
 import { pathToFileURL } from "node:url";
-import { CsError, type ServiceEngine, type ServicePackage } from "@corosync/service";
-import { createEngineOf } from "@corosync/service/internal";
+import { CsError, type ServiceEngine, type ServicePackage } from "@corosync/engine";
+import { createEngineOf } from "@corosync/engine/internal";
 import { loadServiceModule } from "@corosync/service/internal/load";
 import { CHECKED_LATER, checkNestedOptions, OBJECT } from "@corosync/support";
 

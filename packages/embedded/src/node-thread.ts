@@ -1,11 +1,11 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { MessageChannel, type Worker } from "node:worker_threads";
 import { CipherSuiteError } from "@corosync/crypto";
+import { abortable } from "@corosync/engine";
 import { ServiceLoadError } from "@corosync/executive/internal/service-load-error";
 import { CsError } from "@corosync/ipc";
 import { connectPort } from "@corosync/ipc/internal";
 import { startStoreThread } from "@corosync/replica/internal";
-import { abortable } from "@corosync/service";
 import { emitWarning, startThread } from "@corosync/support/system";
 import type { Logger } from "@corosync/totem";
 import { RingIdFileError } from "@corosync/totem/internal/ring-id-file-error";

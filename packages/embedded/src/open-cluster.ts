@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
 import { checkSecrets } from "@corosync/crypto/internal";
+import { memoryStorage } from "@corosync/engine/internal";
 import { CsError } from "@corosync/ipc";
 import { storeDirectory, storeSettings } from "@corosync/replica/internal";
-import { memoryStorage } from "@corosync/service/internal";
 import {
   BOOLEAN,
   CHECKED_LATER,

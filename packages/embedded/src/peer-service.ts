@@ -1,7 +1,5 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
 import { isLoopback } from "@corosync/config/internal";
-import type { ClusterNode } from "@corosync/executive/internal";
-import { allVotes, isMajorityOfNodes, type StoreLink } from "@corosync/replica/internal/link";
 import {
   FORMATS,
   messageHandler,
@@ -15,7 +13,9 @@ import {
   type SyncCallbacks,
   type SyncStart,
   sendResponse,
-} from "@corosync/service";
+} from "@corosync/engine";
+import type { ClusterNode } from "@corosync/executive/internal";
+import { allVotes, isMajorityOfNodes, type StoreLink } from "@corosync/replica/internal/link";
 import { invariantViolated } from "@corosync/support";
 import type { PeerDiscovery } from "./peer-discovery.ts";
 import { parsePeer } from "./peer-list.ts";

@@ -7,8 +7,8 @@ import {
   requestHeader,
   responseHeader,
   stampRequest,
-} from "@corosync/service";
-import { writeRequestHeader } from "@corosync/service/internal";
+} from "@corosync/engine";
+import { writeRequestHeader } from "@corosync/engine/internal";
 import {
   type Names,
   PEERS_REQUEST_ID,

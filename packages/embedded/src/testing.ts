@@ -1,9 +1,9 @@
 import { mkdir } from "node:fs/promises";
 import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { memoryStorage } from "@corosync/engine/internal";
 import type { ClusterNode, NodePlatform } from "@corosync/executive/internal";
 import { service as lockService } from "@corosync/lock";
-import { memoryStorage } from "@corosync/service/internal";
 import { CHECKED_LATER, checkOptions, type OptionSchemas, STRING } from "@corosync/support";
 import { createMemoryNetwork, type Member, type TotemSettings } from "@corosync/totem";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";

@@ -1,6 +1,6 @@
+import type { Formats, ServicePackage } from "@corosync/engine";
 import { waitFor } from "@corosync/lab-process";
 import { service as locks } from "@corosync/lock";
-import type { Formats, ServicePackage } from "@corosync/service";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { service as ledger } from "./ledger-service.mjs";
 import { memoryRing } from "./memory-ring.ts";

@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
+import { CsError, requestHeader, responseHeader } from "@corosync/engine";
+import { TestClient, TestNode } from "@corosync/engine/testing";
 import type { MemberState } from "@corosync/replica/internal/link";
-import { CsError, requestHeader, responseHeader } from "@corosync/service";
-import { TestClient, TestNode } from "@corosync/service/testing";
 import { describe, expect, it, vi } from "vitest";
 import { parsePeer } from "../src/peer-list.ts";
 import { PEER_STATUS_ID, PEERS_REQUEST_ID, type PeersRequest, writeJson } from "../src/peer-messages.ts";

@@ -1,5 +1,6 @@
+import type { ServicePackage } from "@corosync/engine";
 import { waitFor } from "@corosync/lab-process";
-import { defineService, type ServicePackage } from "@corosync/service";
+import { defineService } from "@corosync/service";
 import { expect, it } from "vitest";
 import { memoryRing } from "./memory-ring.ts";
 

@@ -1,7 +1,4 @@
 import type { ByteSpan } from "@corosync/codec";
-import { Icmap } from "@corosync/icmap";
-import type { ConnectionHandler, PeerCredentials, TransportServer } from "@corosync/ipc";
-import { ACCEPTED, Errno } from "@corosync/ipc/internal";
 import {
   type DetailedServiceStatus,
   QuorumState,
@@ -9,8 +6,11 @@ import {
   type ServiceHost,
   type ServiceStorage,
   type SyncCallbacks,
-} from "@corosync/service";
-import { isAdministrator, memoryStorage, statusOfEngines } from "@corosync/service/internal";
+} from "@corosync/engine";
+import { isAdministrator, memoryStorage, statusOfEngines } from "@corosync/engine/internal";
+import { Icmap } from "@corosync/icmap";
+import type { ConnectionHandler, PeerCredentials, TransportServer } from "@corosync/ipc";
+import { ACCEPTED, Errno } from "@corosync/ipc/internal";
 import {
   abortable,
   checkOptions,

@@ -1,6 +1,6 @@
 export { ByteSpan } from "@corosync/codec";
+export type { ServiceEngine, ServiceHost } from "@corosync/engine";
 export { AddressInUseError } from "@corosync/ipc";
-export type { ServiceEngine, ServiceHost } from "@corosync/service";
 export { RingError, RingIdFileError } from "@corosync/totem";
 export type { AccessPolicy } from "./access-policy.ts";
 export {

@@ -1,5 +1,5 @@
+import type { ServiceEngine } from "@corosync/engine";
 import { Icmap } from "@corosync/icmap";
-import type { ServiceEngine } from "@corosync/service";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { describe, expect, it } from "vitest";
 import { MemberKeys, ServiceKeys } from "./map-keys.ts";

@@ -1,5 +1,5 @@
+import type { ServiceEngine } from "@corosync/engine";
 import type { Icmap, IcmapCounter } from "@corosync/icmap";
-import type { ServiceEngine } from "@corosync/service";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 
 /** The map keys of one service (spec quorum 5.1): its name, its id, and message counters for each function. */

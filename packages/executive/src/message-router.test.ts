@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
+import type { ServiceEngine } from "@corosync/engine";
+import { STAMP_AT } from "@corosync/engine/internal";
 import { Icmap } from "@corosync/icmap";
-import type { ServiceEngine } from "@corosync/service";
-import { STAMP_AT } from "@corosync/service/internal";
 import type { ProcessGroups } from "@corosync/virtual-synchrony";
 import { expect, it } from "vitest";
 import { MessageRouter } from "./message-router.ts";

@@ -1,8 +1,8 @@
 import type { ByteSpan } from "@corosync/codec";
 import { unreadableFormat, writeStamp } from "@corosync/codec/internal";
+import { messageId, requestHeader, type ServiceEngine } from "@corosync/engine";
+import { functionOf, STAMP_AT, serviceOf } from "@corosync/engine/internal";
 import type { Icmap } from "@corosync/icmap";
-import { messageId, requestHeader, type ServiceEngine } from "@corosync/service";
-import { functionOf, STAMP_AT, serviceOf } from "@corosync/service/internal";
 import type { ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import { ServiceKeys } from "./map-keys.ts";
 import type { RareLog } from "./rare-log.ts";

@@ -1,4 +1,4 @@
-import type { LogLevel } from "@corosync/service";
+import type { LogLevel } from "@corosync/engine";
 import { LogLimiter } from "@corosync/support";
 
 /**

@@ -1,5 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import { unreadableFormat, writeStamp } from "@corosync/codec/internal";
+import { requestHeader, responseHeader, type ServiceEngine } from "@corosync/engine";
+import { answer, reserveResponse, STAMP_AT } from "@corosync/engine/internal";
 import type {
   ConnectionHandler,
   PeerCredentials,
@@ -8,8 +10,6 @@ import type {
   TransportServer,
 } from "@corosync/ipc";
 import { Errno, FlowControl, type FlowControlWord } from "@corosync/ipc/internal";
-import { requestHeader, responseHeader, type ServiceEngine } from "@corosync/service";
-import { answer, reserveResponse, STAMP_AT } from "@corosync/service/internal";
 
 /** Observes the clients of all services, for statistics. */
 export interface ClientObserver {

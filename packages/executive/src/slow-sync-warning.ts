@@ -1,4 +1,4 @@
-import type { ServiceEngine } from "@corosync/service";
+import type { ServiceEngine } from "@corosync/engine";
 import type { ExecutiveLog } from "./rare-log.ts";
 import type { SetTimer } from "./service-timers.ts";
 import { LAST_ROUND_ID, type SyncEngine } from "./sync-engine.ts";

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { ByteSpan } from "@corosync/codec";
-import { requestHeader, type SyncCallbacks } from "@corosync/service";
+import { requestHeader, type SyncCallbacks } from "@corosync/engine";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { describe, expect, it } from "vitest";
 import { SyncEngine } from "./sync-engine.ts";

@@ -1,5 +1,5 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
-import type { SyncCallbacks } from "@corosync/service";
+import type { SyncCallbacks } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { MAX_SERVICES } from "./service-ids.ts";

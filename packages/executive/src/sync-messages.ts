@@ -1,5 +1,5 @@
 import { type ByteSpan, CodecError, i32, list, struct, u32, u64 } from "@corosync/codec";
-import { requestHeader } from "@corosync/service";
+import { requestHeader } from "@corosync/engine";
 import type { RingId } from "@corosync/virtual-synchrony";
 
 // Messages of the group `sync` (spec services-cpg-sam 2.1). Their ids are bare function numbers.

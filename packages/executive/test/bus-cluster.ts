@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { BusNode, type GroupMessage, type OrderedRing, TotalOrderBus } from "@corosync/engine/testing";
 import { createExecutive, type Executive, type ExecutiveOptions } from "@corosync/executive";
 import {
   type ConnectionHandler,
@@ -6,7 +7,6 @@ import {
   type MemoryTransportOptions,
   memoryTransport,
 } from "@corosync/ipc";
-import { BusNode, type GroupMessage, type OrderedRing, TotalOrderBus } from "@corosync/service/testing";
 
 /** The options in which a test's executive differs from one whose log is ignored and whose timers never expire. */
 type NodeOptions = Pick<ExecutiveOptions, "services"> &

@@ -1,7 +1,7 @@
+import { type RequestHandler, responseHeader } from "@corosync/engine";
+import { encodeBareRequest, writeResponseHeader } from "@corosync/engine/internal";
+import type { TotalOrderBus } from "@corosync/engine/testing";
 import type { ServerConnection } from "@corosync/ipc";
-import { type RequestHandler, responseHeader } from "@corosync/service";
-import { encodeBareRequest, writeResponseHeader } from "@corosync/service/internal";
-import type { TotalOrderBus } from "@corosync/service/testing";
 import { expect, it } from "vitest";
 import { BusCluster } from "./bus-cluster.ts";
 import { silentService } from "./cpg-cluster.ts";

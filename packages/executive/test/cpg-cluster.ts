@@ -1,17 +1,17 @@
 import { CpgGroup, type CpgServiceEngine, createCpgEngine, type JoinOptions } from "@corosync/cpg";
 import { type CpgBehaviour, protocol } from "@corosync/cpg/internal";
-import type { Executive } from "@corosync/executive";
-import type { ConnectionHandler, MemoryTransportOptions, TransportServer } from "@corosync/ipc";
-import { FlowControl, type FlowControlWord } from "@corosync/ipc/internal";
 import {
   encodeRequest,
   responseHeader,
   type ServiceEngine,
   type SyncCallbacks,
   soleConnection,
-} from "@corosync/service";
-import { encodeBareRequest, writeRequestHeader } from "@corosync/service/internal";
-import { type BusNode, TestClient } from "@corosync/service/testing";
+} from "@corosync/engine";
+import { encodeBareRequest, writeRequestHeader } from "@corosync/engine/internal";
+import { type BusNode, TestClient } from "@corosync/engine/testing";
+import type { Executive } from "@corosync/executive";
+import type { ConnectionHandler, MemoryTransportOptions, TransportServer } from "@corosync/ipc";
+import { FlowControl, type FlowControlWord } from "@corosync/ipc/internal";
 import { BusCluster } from "./bus-cluster.ts";
 
 const { EVENT_ID, REASON, REQUEST_ID } = protocol;

@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import { requestHeader, type ServiceEngine, type ServiceHost } from "@corosync/service";
+import { requestHeader, type ServiceEngine, type ServiceHost } from "@corosync/engine";
 import { TotemGroups } from "@corosync/totem/internal";
 import { expect, it } from "vitest";
 import { createExecutive } from "../src/executive.ts";

@@ -1,10 +1,10 @@
 import { ByteSpan } from "@corosync/codec";
 import { createCpgEngine } from "@corosync/cpg";
 import { protocol } from "@corosync/cpg/internal";
+import type { ServiceEngine } from "@corosync/engine";
+import { encodeBareRequest } from "@corosync/engine/internal";
 import { accessPolicy } from "@corosync/executive/internal";
 import { ACCEPTED, CS_OK, csErrorCode, Errno, FlowControl } from "@corosync/ipc/internal";
-import type { ServiceEngine } from "@corosync/service";
-import { encodeBareRequest } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
 import { BusCluster } from "./bus-cluster.ts";
 import { CpgCluster, silentService } from "./cpg-cluster.ts";

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type ChangeReason, CpgGroup } from "@corosync/cpg";
+import { soleConnection } from "@corosync/engine";
 import { waitFor } from "@corosync/lab-process";
-import { soleConnection } from "@corosync/service";
 import { assert, describe, expect, it } from "vitest";
 import { CpgCluster } from "./cpg-cluster.ts";
 

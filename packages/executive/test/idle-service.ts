@@ -1,4 +1,4 @@
-import type { ServiceEngine } from "@corosync/service";
+import type { ServiceEngine } from "@corosync/engine";
 
 /** A service that has a round in each synchronization, and does nothing. */
 export function idleService(id: number): ServiceEngine {

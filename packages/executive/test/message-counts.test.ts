@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
+import { requestHeader, type ServiceHost } from "@corosync/engine";
 import { Icmap } from "@corosync/icmap";
-import { requestHeader, type ServiceHost } from "@corosync/service";
 import { expect, it } from "vitest";
 import { BusCluster } from "./bus-cluster.ts";
 import { silentService } from "./cpg-cluster.ts";

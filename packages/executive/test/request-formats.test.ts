@@ -1,13 +1,9 @@
+import type { ServiceEngine } from "@corosync/engine";
+import { encodeBareRequest } from "@corosync/engine/internal";
+import { TestClient } from "@corosync/engine/testing";
 import { csErrorCode } from "@corosync/ipc/internal";
-import { defineService, type ServiceEngine } from "@corosync/service";
-import {
-  DefinedEngine,
-  encodeBareRequest,
-  InlineRunner,
-  outlineOf,
-  StateMachine,
-} from "@corosync/service/internal";
-import { TestClient } from "@corosync/service/testing";
+import { defineService } from "@corosync/service";
+import { DefinedEngine, InlineRunner, outlineOf, StateMachine } from "@corosync/service/internal";
 import { expect, it } from "vitest";
 import { BusCluster } from "./bus-cluster.ts";
 import { idleService } from "./idle-service.ts";

@@ -2,11 +2,11 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { CpgGroup } from "@corosync/cpg";
 import { protocol } from "@corosync/cpg/internal";
+import { encodeRequest, requestHeader, responseHeader } from "@corosync/engine";
+import { functionOf } from "@corosync/engine/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 import { waitFor } from "@corosync/lab-process";
-import { encodeRequest, requestHeader, responseHeader } from "@corosync/service";
-import { functionOf } from "@corosync/service/internal";
 import { assert, describe, expect, it } from "vitest";
 import { AGREED_ORDER, CpgCluster, NO_JOIN_FLAGS } from "./cpg-cluster.ts";
 

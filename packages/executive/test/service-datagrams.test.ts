@@ -1,4 +1,4 @@
-import type { ServiceEngine, ServiceHost } from "@corosync/service";
+import type { ServiceEngine, ServiceHost } from "@corosync/engine";
 import { expect, it } from "vitest";
 import { BusCluster } from "./bus-cluster.ts";
 import { idleService } from "./idle-service.ts";

@@ -1,6 +1,6 @@
 import { protocol } from "@corosync/cpg/internal";
-import { messageId } from "@corosync/service";
-import { encodeBareRequest } from "@corosync/service/internal";
+import { messageId } from "@corosync/engine";
+import { encodeBareRequest } from "@corosync/engine/internal";
 import { describe, expect, it } from "vitest";
 import { CpgCluster, silentService } from "./cpg-cluster.ts";
 

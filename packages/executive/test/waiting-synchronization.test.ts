@@ -1,8 +1,8 @@
 import { ByteSpan } from "@corosync/codec";
+import { requestHeader, type ServiceEngine, type ServiceHost, soleConnection } from "@corosync/engine";
+import { TestNode } from "@corosync/engine/testing";
 import { Icmap } from "@corosync/icmap";
 import { createQuorumEngine } from "@corosync/quorum";
-import { requestHeader, type ServiceEngine, type ServiceHost, soleConnection } from "@corosync/service";
-import { TestNode } from "@corosync/service/testing";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import { QuorumDevice } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";

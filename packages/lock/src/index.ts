@@ -1,5 +1,5 @@
-import { CsError, type ServiceClient, type ServicePackage } from "@corosync/service";
-import { CLUSTER } from "@corosync/service/internal";
+import { CsError, type ServiceClient, type ServicePackage } from "@corosync/engine";
+import { CLUSTER } from "@corosync/engine/internal";
 import { checkArgument, STRING } from "@corosync/support";
 import { LockEngine } from "./lock-engine.ts";
 import { type AcquireOptions, type Lock, Locks } from "./locks.ts";

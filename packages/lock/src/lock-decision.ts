@@ -1,5 +1,5 @@
 // Decides from the members' states whether a ring grants locks, and says why it does not.
-import { describeNodes, FORCE_PREFIX } from "@corosync/service/internal";
+import { describeNodes, FORCE_PREFIX } from "@corosync/engine/internal";
 import type { Majority } from "./lock-majority.ts";
 import type { Message } from "./protocol.ts";
 

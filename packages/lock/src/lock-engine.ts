@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
-import type { RequestResult, ServerConnection, ServiceEngine, ServiceHost } from "@corosync/service";
-import { messageHandler, Outbox, requestHandler } from "@corosync/service";
-import type { ConfigurationChange } from "@corosync/service/internal";
+import type { RequestResult, ServerConnection, ServiceEngine, ServiceHost } from "@corosync/engine";
+import { messageHandler, Outbox, requestHandler } from "@corosync/engine";
+import type { ConfigurationChange } from "@corosync/engine/internal";
 import { FORCE_KEY, type Refusal } from "./lock-decision.ts";
 import { LeaseTable } from "./lock-leases.ts";
 import { Majority } from "./lock-majority.ts";

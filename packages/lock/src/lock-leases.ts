@@ -1,5 +1,5 @@
+import type { OutgoingMessage, ServiceHost } from "@corosync/engine";
 import { nodeKey } from "@corosync/icmap";
-import type { OutgoingMessage, ServiceHost } from "@corosync/service";
 import { OPEN_KEY } from "./lock-majority.ts";
 import { CLAIMS_MAX, MESSAGE, type Message } from "./protocol.ts";
 

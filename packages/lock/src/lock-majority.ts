@@ -14,14 +14,14 @@
  * A former nodelist does not count if all its absent nodes have shut down cleanly and have been removed. No ring is
  * granting locks under such a list. That is the case when `corosync-cluster remove` takes node 1 out of a pair.
  */
-import type { ServiceHost, SyncStart } from "@corosync/service";
+import type { ServiceHost, SyncStart } from "@corosync/engine";
 import {
   type ConfigurationChange,
   isMajority,
   namesAllNodes,
   type Voters,
   votersOf,
-} from "@corosync/service/internal";
+} from "@corosync/engine/internal";
 
 /** The key that a program sets in the configuration map if nodes that are not in the nodelist can join. */
 export const OPEN_KEY = "nodelist.open";

@@ -1,4 +1,4 @@
-import { type RequestResult, type ServerConnection, sendEvent } from "@corosync/service";
+import { type RequestResult, type ServerConnection, sendEvent } from "@corosync/engine";
 import type { LeaseTable } from "./lock-leases.ts";
 import { type Claim, EVENT, type Format, MESSAGE, type Message, REFUSAL } from "./protocol.ts";
 

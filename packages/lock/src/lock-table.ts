@@ -1,7 +1,7 @@
 import { CodecError } from "@corosync/codec";
+import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/engine";
+import { multicastAll, type OutgoingMessage } from "@corosync/engine";
 import { nodeKey } from "@corosync/icmap";
-import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/service";
-import { multicastAll, type OutgoingMessage } from "@corosync/service";
 import { clockSteps, invariantViolated } from "@corosync/support";
 import { ClaimQueue } from "./claim-queue.ts";
 import { type Refusal, refusalOf } from "./lock-decision.ts";

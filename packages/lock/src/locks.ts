@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { ClientConnection, ServiceConnector } from "@corosync/service";
-import { abortable, ask, CsError, SharedConnection, whenAborted } from "@corosync/service";
-import { withAdvice } from "@corosync/service/internal";
+import type { ClientConnection, ServiceConnector } from "@corosync/engine";
+import { abortable, ask, CsError, SharedConnection, whenAborted } from "@corosync/engine";
+import { withAdvice } from "@corosync/engine/internal";
 import {
   checkArgument,
   checkOptions,

@@ -1,8 +1,8 @@
 // The requests, answers, events and ring messages of the lock service. Requests and ring messages have a header of 16
 // bytes, answers and events one of 24. A lock's name follows the fields, in up to 255 bytes of UTF-8.
 import { CodecError, type Field, i32, list, type Struct, struct, u32, u64, u64Bits } from "@corosync/codec";
-import { FORMATS, stampRequest } from "@corosync/service";
-import type { Voters } from "@corosync/service/internal";
+import { FORMATS, stampRequest } from "@corosync/engine";
+import type { Voters } from "@corosync/engine/internal";
 
 /** The limit on claims in a ring, far above normal use. A claim beyond it is lost at once. */
 export const CLAIMS_MAX = 100_000;

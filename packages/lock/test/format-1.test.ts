@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { FORMATS } from "@corosync/service";
+import { FORMATS } from "@corosync/engine";
 import { expect, it } from "vitest";
 import { EVENT, type Format, MESSAGE, REQUEST, STATUS_ANSWER } from "../src/protocol.ts";
 

@@ -1,6 +1,6 @@
+import { TestClient } from "@corosync/engine/testing";
 import { csErrorCode } from "@corosync/ipc/internal";
 import { slowdownAt } from "@corosync/lab-process";
-import { TestClient } from "@corosync/service/testing";
 import { expect, it } from "vitest";
 import { REQUEST } from "../src/protocol.ts";
 import { LockCluster } from "./lock-cluster.ts";

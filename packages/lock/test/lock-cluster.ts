@@ -1,5 +1,5 @@
+import { type RingMessage, TestClient, TestNode, TotalOrder } from "@corosync/engine/testing";
 import { service } from "@corosync/lock";
-import { type RingMessage, TestClient, TestNode, TotalOrder } from "@corosync/service/testing";
 import { EVENT, MESSAGE, type Message, REFUSAL, REQUEST, STATUS_ANSWER } from "../src/protocol.ts";
 
 /** The message with which a member announces that it has sent all of its state. */

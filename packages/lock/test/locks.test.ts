@@ -1,7 +1,7 @@
+import type { ServiceConnector } from "@corosync/engine";
+import { TestClient, TestConnector } from "@corosync/engine/testing";
 import { waitFor } from "@corosync/lab-process";
 import { leader, service } from "@corosync/lock";
-import type { ServiceConnector } from "@corosync/service";
-import { TestClient, TestConnector } from "@corosync/service/testing";
 import { beforeEach, describe, expect, it } from "vitest";
 import { REQUEST } from "../src/protocol.ts";
 import { LockCluster } from "./lock-cluster.ts";

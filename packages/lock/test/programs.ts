@@ -1,9 +1,9 @@
 // Programs with real clients and clocks of their own, on a `LockCluster`. Every step checks that no lock has two holders.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ByteSpan } from "@corosync/codec";
+import type { ServiceConnector } from "@corosync/engine";
+import { TestConnector, TestNode } from "@corosync/engine/testing";
 import { type AcquireOptions, type Clock, type Lock, Locks } from "@corosync/lock";
-import type { ServiceConnector } from "@corosync/service";
-import { TestConnector, TestNode } from "@corosync/service/testing";
 import { expect } from "vitest";
 import type { LockCluster } from "./lock-cluster.ts";
 

@@ -1,5 +1,5 @@
+import { TestClient } from "@corosync/engine/testing";
 import { csErrorCode } from "@corosync/ipc/internal";
-import { TestClient } from "@corosync/service/testing";
 import { beforeEach, describe, expect, it } from "vitest";
 import { EVENT, type Format, MESSAGE, REQUEST } from "../src/protocol.ts";
 import { LEASE_MS, LockCluster, type LockNode, stateMessage } from "./lock-cluster.ts";

@@ -5,7 +5,7 @@ import {
   Outbox,
   type ServiceEngine,
   type ServiceHost,
-} from "@corosync/service";
+} from "@corosync/engine";
 import { COUNT_KEY, SIZE_KEY, START_KEY, START_WORDS } from "./start-load.ts";
 
 /** The id of the service (spec services-cpg-sam 9). */

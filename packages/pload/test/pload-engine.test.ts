@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
+import { TestNode, TestRing } from "@corosync/engine/testing";
 import { createPloadEngine } from "@corosync/pload";
 import { startLoad } from "@corosync/pload/internal";
-import { TestNode, TestRing } from "@corosync/service/testing";
 import { beforeEach, describe, expect, it } from "vitest";
 import { startMessage } from "../src/pload-engine.ts";
 

@@ -1,5 +1,5 @@
+import { TestConnector } from "@corosync/engine/testing";
 import { Quorum } from "@corosync/quorum";
-import { TestConnector } from "@corosync/service/testing";
 import type { MembershipReason } from "@corosync/virtual-synchrony";
 import { describe, expect, it } from "vitest";
 import { QuorumNode } from "./quorum-node.ts";

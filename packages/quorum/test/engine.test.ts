@@ -1,5 +1,5 @@
+import type { ServiceEngine } from "@corosync/engine";
 import type { QuorumEngineOptions, QuorumProvider } from "@corosync/quorum";
-import type { ServiceEngine } from "@corosync/service";
 import { describe, expect, it } from "vitest";
 import { QuorumNode } from "./quorum-node.ts";
 

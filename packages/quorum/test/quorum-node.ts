@@ -1,8 +1,8 @@
 import type { ByteSpan } from "@corosync/codec";
+import { encodeRequest, responseHeader } from "@corosync/engine";
+import { TestClient, TestNode } from "@corosync/engine/testing";
 import { createQuorumEngine, type QuorumEngineOptions } from "@corosync/quorum";
 import { protocol } from "@corosync/quorum/internal";
-import { encodeRequest, responseHeader } from "@corosync/service";
-import { TestClient, TestNode } from "@corosync/service/testing";
 import type { MembershipReason } from "@corosync/virtual-synchrony";
 
 interface Written {

@@ -1,5 +1,5 @@
-import type { CsError } from "@corosync/service";
-import { type OrderedNode, type OrderedRing, TotalOrder } from "@corosync/service/testing";
+import type { CsError } from "@corosync/engine";
+import { type OrderedNode, type OrderedRing, TotalOrder } from "@corosync/engine/testing";
 import type { ConfigurationChange } from "@corosync/totem/internal";
 import type { ReplicaEvent } from "../src/index.ts";
 import {

@@ -1,4 +1,4 @@
-import type { ServiceEngine, ServiceHost } from "@corosync/service";
+import type { ServiceEngine, ServiceHost } from "@corosync/engine";
 import { type Measure, Resource } from "./resource.ts";
 
 /** The total and free memory of a machine in bytes, including swap. */

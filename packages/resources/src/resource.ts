@@ -1,5 +1,5 @@
+import type { ServiceHost } from "@corosync/engine";
 import type { IcmapChange } from "@corosync/icmap";
-import type { ServiceHost } from "@corosync/service";
 import { RESOURCE_DEFAULTS } from "@corosync/support/defaults";
 
 const MIN_PERIOD_MS = 500;

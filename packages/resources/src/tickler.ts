@@ -1,4 +1,4 @@
-import type { ServiceHost } from "@corosync/service";
+import type { ServiceHost } from "@corosync/engine";
 import { strerror } from "@corosync/support";
 import { RESOURCE_DEFAULTS } from "@corosync/support/defaults";
 

@@ -1,5 +1,5 @@
+import type { ServiceHost } from "@corosync/engine";
 import type { IcmapChange } from "@corosync/icmap";
-import type { ServiceHost } from "@corosync/service";
 
 const DEFAULT_PERIOD_MS = 6000;
 const MIN_PERIOD_MS = 500;

@@ -1,4 +1,4 @@
-import type { ServiceEngine, ServiceHost } from "@corosync/service";
+import type { ServiceEngine, ServiceHost } from "@corosync/engine";
 import { Tickler, type WdEnvironment } from "./tickler.ts";
 import { WatchedResource } from "./watched-resource.ts";
 

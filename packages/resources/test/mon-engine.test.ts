@@ -1,6 +1,6 @@
+import type { ServiceEngine } from "@corosync/engine";
+import { TestNode } from "@corosync/engine/testing";
 import { createMonEngine, type MemoryUse } from "@corosync/resources";
-import type { ServiceEngine } from "@corosync/service";
-import { TestNode } from "@corosync/service/testing";
 import { beforeEach, describe, expect, it } from "vitest";
 
 const MEMORY = "resources.system.memory_used.";

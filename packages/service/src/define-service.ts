@@ -1,12 +1,12 @@
+import type { ServiceClient, ServicePackage } from "@corosync/engine";
+import type { TypedEvent } from "@corosync/engine/internal";
 import { checkArgument, checkWellFormed, OBJECT } from "@corosync/support";
 import { createDefinedClient, type DefinedClient } from "./client/defined-client.ts";
-import type { TypedEvent } from "./client/listeners.ts";
 import { DefinedEngine } from "./defined/defined-engine.ts";
 import { outlineOf, type Schemas, type ServiceDefinition, type Unreserved } from "./defined/definition.ts";
 import { StateMachine } from "./defined/state-machine.ts";
 import { InlineRunner } from "./defined/tasks.ts";
 import type { NewShapes, StateOf } from "./defined/upgrade-types.ts";
-import type { ServiceClient, ServicePackage } from "./service-package.ts";
 
 /**
  * A service created by `defineService`. Export it from your module under the name `service`, so that a node can load

@@ -1,9 +1,10 @@
+import { responseHeader } from "@corosync/engine";
+import { responseError } from "@corosync/engine/internal";
+import type { TestClient } from "@corosync/engine/testing";
 import { encodeCall } from "../src/client/call-codec.ts";
 import { ADMIN_REQUEST } from "../src/defined/admin/admin-protocol.ts";
 import { decodeText } from "../src/defined/protocol.ts";
-import { responseHeader } from "../src/index.ts";
-import { type Backup, readBackup, responseError } from "../src/internal.ts";
-import type { TestClient } from "../src/testing/index.ts";
+import { type Backup, readBackup } from "../src/internal.ts";
 import { JournalRing, journal } from "./journal-ring.ts";
 
 export async function fileOf(ring: JournalRing, nodeId: number, isLocal = false): Promise<Buffer> {

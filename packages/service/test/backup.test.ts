@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { TestClient } from "@corosync/engine/testing";
 import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { readBackup } from "../src/internal.ts";
-import { TestClient } from "../src/testing/index.ts";
 import { backUp, fileOf, lastAnswer, send } from "./backup-steps.ts";
 import { JournalRing } from "./journal-ring.ts";
 import { expectLines, KINDS, sendLine } from "./recovery-steps.ts";

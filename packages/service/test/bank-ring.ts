@@ -1,10 +1,10 @@
 /** A bank on the in-memory ring, for the tests of transactions, idempotency keys, schemas and linearizable queries. */
 import { randomUUID } from "node:crypto";
+import { TestConnector } from "@corosync/engine/testing";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { onTestFinished } from "vitest";
 import { defineService, type ServiceDefinition } from "../src/index.ts";
 import { createDefinedClient } from "../src/internal.ts";
-import { TestConnector } from "../src/testing/index.ts";
 import { JournalRing, type journal } from "./journal-ring.ts";
 
 /** The time after which a node restarts the process of a service that has hung. */

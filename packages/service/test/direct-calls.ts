@@ -1,8 +1,9 @@
 /** Calls a service without promises, so that a test can tell at any point whether an answer has arrived. */
+
+import { TestClient } from "@corosync/engine/testing";
 import { encodeCall, responseText } from "../src/client/call-codec.ts";
 import { formatRequest, REQUEST, type RequestOptions } from "../src/defined/protocol.ts";
 import { deserialize, serialize } from "../src/defined/state-slices.ts";
-import { TestClient } from "../src/testing/index.ts";
 import type { JournalRing } from "./journal-ring.ts";
 
 export const UNANSWERED = Symbol("unanswered");

@@ -1,3 +1,4 @@
+import { requestHeader } from "@corosync/engine";
 import { csErrorCode } from "@corosync/ipc/internal";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { encodeCall, responseText } from "../src/client/call-codec.ts";
@@ -6,7 +7,6 @@ import { MAX_BYTES, REQUEST } from "../src/defined/protocol.ts";
 import { SEED_DIGITS } from "../src/defined/seed.ts";
 import { deserialize, serialize } from "../src/defined/state-slices.ts";
 import { TaskQueue } from "../src/defined/task-queue.ts";
-import { requestHeader } from "../src/index.ts";
 import { command, connect, countEvents, MEGABYTE, POSTPONED, resumeDisk } from "./direct-calls.ts";
 import { JournalRing, journal } from "./journal-ring.ts";
 

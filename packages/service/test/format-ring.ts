@@ -3,6 +3,8 @@
  * behaviour of its functions must not change.
  */
 import { randomUUID } from "node:crypto";
+import { type MemoryJournalFile, memoryStorage } from "@corosync/engine/internal";
+import { TestClient, TestConnector, TestNode, TestRing } from "@corosync/engine/testing";
 import { nodeKey } from "@corosync/icmap";
 import { expect, onTestFinished } from "vitest";
 import { encodeCall } from "../src/client/call-codec.ts";
@@ -12,13 +14,10 @@ import {
   createDefinedClient,
   DefinedEngine,
   InlineRunner,
-  type MemoryJournalFile,
-  memoryStorage,
   outlineOf,
   StateMachine,
   serialize,
 } from "../src/internal.ts";
-import { TestClient, TestConnector, TestNode, TestRing } from "../src/testing/index.ts";
 
 const NODE_IDS = [1, 2, 3];
 

@@ -1,3 +1,4 @@
+import { responseError } from "@corosync/engine/internal";
 import { csErrorCode } from "@corosync/ipc/internal";
 import { describe, expect, it } from "vitest";
 import { encodeCall } from "../src/client/call-codec.ts";
@@ -11,7 +12,6 @@ import {
 import { serialize } from "../src/defined/state-slices.ts";
 import { OutcomeUnknownError } from "../src/index.ts";
 import type { Activity } from "../src/internal.ts";
-import { responseError } from "../src/message-header.ts";
 import { BankRing, onAllNodes, outcomeOf, RESTART_MS, turns, unite, watch } from "./bank-ring.ts";
 import { connect } from "./direct-calls.ts";
 

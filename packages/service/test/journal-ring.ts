@@ -1,10 +1,18 @@
 import { ByteSpan } from "@corosync/codec";
+import type { ServiceHost } from "@corosync/engine";
+import {
+  type OrderedRing,
+  type RingMessage,
+  TestConnector,
+  TestNode,
+  TestRing,
+} from "@corosync/engine/testing";
 import { nodeKey } from "@corosync/icmap";
 import { waitFor } from "@corosync/lab-process";
 import { onTestFinished } from "vitest";
 import { decodeMessage, encodeMessage, type Message, type ProtocolMessage } from "../src/defined/messages.ts";
 import type { RunnerListener, Suspect } from "../src/defined/tasks.ts";
-import type { ServiceDefinition, ServiceHost } from "../src/index.ts";
+import type { ServiceDefinition } from "../src/index.ts";
 import {
   type Activity,
   AdminClient,
@@ -16,13 +24,6 @@ import {
   StateMachine,
   type Task,
 } from "../src/internal.ts";
-import {
-  type OrderedRing,
-  type RingMessage,
-  TestConnector,
-  TestNode,
-  TestRing,
-} from "../src/testing/index.ts";
 import { Transaction } from "../src/transaction/transaction.ts";
 import { type Client, type Journal, type JournalService, journal } from "./journal-service.ts";
 import { TestDisk } from "./test-disk.ts";

@@ -1,4 +1,6 @@
 /** Fails if a message, a file or a request of a defined service changes while its format number stays the same. */
+
+import { TestClient } from "@corosync/engine/testing";
 import { describeSchemas, LAYOUT_ADVICE, pinnedLayout } from "@corosync/lab-process";
 import { expect, it, vi } from "vitest";
 import { decompress } from "../src/compression.ts";
@@ -36,7 +38,6 @@ import {
 } from "../src/defined/snapshot.ts";
 import type { Entry } from "../src/defined/tasks.ts";
 import { invalid } from "../src/defined/validators.ts";
-import { TestClient } from "../src/testing/index.ts";
 import { FormatRing, writeFiles } from "./format-ring.ts";
 
 const TAG = { ring: 0x0102_0304, round: 5 };

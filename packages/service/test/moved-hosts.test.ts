@@ -1,5 +1,5 @@
+import type { OtherFile } from "@corosync/engine";
 import { describe, expect, it } from "vitest";
-import type { OtherFile } from "../src/index.ts";
 import { JournalRing, journal } from "./journal-ring.ts";
 import { diskWith, force, KINDS, movedDisk, startAgain } from "./recovery-steps.ts";
 

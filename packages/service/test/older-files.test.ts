@@ -2,11 +2,12 @@
  * Upgrades clusters from format 3, which wrote a record in each round and a snapshot at a clean stop. The files are
  * built here, so that any combination can be tested.
  */
+
+import type { ServiceEngine } from "@corosync/engine";
+import { TestNode } from "@corosync/engine/testing";
 import { describe, expect, it, vi } from "vitest";
 import { piecesOf, type Snapshot, writeLines } from "../src/defined/snapshot.ts";
-import type { ServiceEngine } from "../src/index.ts";
 import { outlineOf } from "../src/internal.ts";
-import { TestNode } from "../src/testing/index.ts";
 import { epochOf, votersOf } from "./announcements.ts";
 import { JournalRing, journal } from "./journal-ring.ts";
 import {

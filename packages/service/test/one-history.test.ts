@@ -1,7 +1,7 @@
+import { memoryStorage } from "@corosync/engine/internal";
 import { waitFor } from "@corosync/lab-process";
 import { assert, describe, expect, it } from "vitest";
 import { OutcomeUnknownError } from "../src/index.ts";
-import { memoryStorage } from "../src/internal.ts";
 import { eventsOf, JournalRing, journal } from "./journal-ring.ts";
 import { expectLines, force } from "./recovery-steps.ts";
 

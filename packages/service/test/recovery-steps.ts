@@ -1,10 +1,11 @@
+import type { OtherFile, ServiceStorage } from "@corosync/engine";
+import { memoryStorage } from "@corosync/engine/internal";
+import { TestClient } from "@corosync/engine/testing";
 import { expect } from "vitest";
 import { encodeCall } from "../src/client/call-codec.ts";
 import { REQUEST } from "../src/defined/protocol.ts";
 import { LOSS_NOTICE } from "../src/defined/round-facts.ts";
-import type { OtherFile, ServiceStorage } from "../src/index.ts";
-import { memoryStorage, serialize } from "../src/internal.ts";
-import { TestClient } from "../src/testing/index.ts";
+import { serialize } from "../src/internal.ts";
 import { concatenate, type JournalRing, journal } from "./journal-ring.ts";
 
 export const KINDS = [

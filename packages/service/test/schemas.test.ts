@@ -1,3 +1,4 @@
+import { stampRequest } from "@corosync/engine";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
@@ -6,7 +7,6 @@ import { OutcomeUnknownError } from "../src/client/call-errors.ts";
 import { KEY_LIFETIME_MS, REQUEST } from "../src/defined/protocol.ts";
 import { deserialize, serialize } from "../src/defined/state-slices.ts";
 import { DEFAULT_COMMAND_TIMEOUT_MS } from "../src/defined/tasks.ts";
-import { stampRequest } from "../src/message-header.ts";
 import {
   type BankOptions,
   BankRing,

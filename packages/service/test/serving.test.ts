@@ -1,3 +1,4 @@
+import { TestClient } from "@corosync/engine/testing";
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, vi } from "vitest";
 import { encodeCall } from "../src/client/call-codec.ts";
@@ -6,7 +7,6 @@ import { REQUEST } from "../src/defined/protocol.ts";
 import { serialize } from "../src/defined/state-slices.ts";
 import { OutcomeUnknownError } from "../src/index.ts";
 import { DefinedEngine } from "../src/internal.ts";
-import { TestClient } from "../src/testing/index.ts";
 import { concatenate, eventsOf, JournalRing, journal } from "./journal-ring.ts";
 
 const sendersOf = (ring: JournalRing, type: "tick" | "compare" | "callerLeft") =>

@@ -1,6 +1,6 @@
+import { TestConnector } from "@corosync/engine/testing";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createDefinedClient } from "../src/internal.ts";
-import { TestConnector } from "../src/testing/index.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 
 const statusOn = (ring: JournalRing, nodeId: number) => ring.node(nodeId).engines[0]!.status!();

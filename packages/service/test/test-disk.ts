@@ -1,5 +1,5 @@
-import type { JournalFile, ServiceStorage } from "../src/index.ts";
-import { type MemoryJournalFile, memoryStorage } from "../src/internal.ts";
+import type { JournalFile, ServiceStorage } from "@corosync/engine";
+import { type MemoryJournalFile, memoryStorage } from "@corosync/engine/internal";
 
 /** The files of the service "journal" on one node. A test can stall the disk, fill it, and damage or copy its files. */
 export class TestDisk {

@@ -1,7 +1,7 @@
 import { ConfigError } from "@corosync/config";
 import { knetLinks } from "@corosync/config/internal";
+import type { ServiceEngine } from "@corosync/engine";
 import { TICK_MS } from "@corosync/knet/internal";
-import type { ServiceEngine } from "@corosync/service";
 import type { TotemConfig } from "@corosync/totem";
 import type { ClusterChecks } from "./checkers/cluster-checks.ts";
 import { SentMessages } from "./checkers/sent-messages.ts";

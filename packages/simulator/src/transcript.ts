@@ -1,5 +1,5 @@
 import { CpgGroup } from "@corosync/cpg";
-import { soleConnection } from "@corosync/service";
+import { soleConnection } from "@corosync/engine";
 import { ClusterChecks } from "./checkers/cluster-checks.ts";
 import { Cluster } from "./cluster.ts";
 import { Network } from "./network/network.ts";

@@ -1,6 +1,6 @@
 // @module-tag slow
 import { CfgClient } from "@corosync/cfg";
-import { soleConnection } from "@corosync/service";
+import { soleConnection } from "@corosync/engine";
 import { assert, expect, it, vi } from "vitest";
 import { formed } from "../src/checkers/liveness-checker.ts";
 import type { Cluster } from "../src/cluster.ts";

@@ -1,5 +1,5 @@
 import { CfgClient } from "@corosync/cfg";
-import { soleConnection } from "@corosync/service";
+import { soleConnection } from "@corosync/engine";
 import { expect, it } from "vitest";
 import type { Cluster } from "../src/cluster.ts";
 import { PROFILES, runSimulation } from "../src/internal.ts";

@@ -1,4 +1,4 @@
-import { soleConnection } from "@corosync/service";
+import { soleConnection } from "@corosync/engine";
 import { QuorumDevice } from "@corosync/votequorum/internal";
 import { expect, it } from "vitest";
 import type { Cluster } from "../src/cluster.ts";

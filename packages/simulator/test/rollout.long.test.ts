@@ -1,7 +1,7 @@
 import { RolloutClient, type RolloutOutcome } from "@corosync/cfg/internal";
 import { MemoryDisk, MemoryStore } from "@corosync/cfg/testing";
+import { CsError, soleConnection } from "@corosync/engine";
 import type { RolloutPlatform } from "@corosync/executive/internal";
-import { CsError, soleConnection } from "@corosync/service";
 import { expect, it } from "vitest";
 import type { Cluster } from "../src/cluster.ts";
 import { PROFILES, runSimulation } from "../src/internal.ts";

@@ -1,4 +1,5 @@
-import { CsError, type DefinedService, type ServiceHost } from "@corosync/service";
+import { CsError, type ServiceHost } from "@corosync/engine";
+import type { DefinedService } from "@corosync/service";
 import { type Activity, InlineRunner, type Machine, type Task } from "@corosync/service/internal";
 import type { Cluster } from "../src/cluster.ts";
 import { FaultInjector } from "../src/faults/fault-injector.ts";

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { defineService, soleConnection } from "@corosync/service";
+import { soleConnection } from "@corosync/engine";
+import { defineService } from "@corosync/service";
 import { QuorumDevice } from "@corosync/votequorum/internal";
 import { afterAll, expect, it } from "vitest";
 import { formed } from "../src/checkers/liveness-checker.ts";

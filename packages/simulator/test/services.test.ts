@@ -1,6 +1,6 @@
 import { CmapClient } from "@corosync/cmap";
+import { soleConnection } from "@corosync/engine";
 import { startLoad } from "@corosync/pload/internal";
-import { soleConnection } from "@corosync/service";
 import { expect, it } from "vitest";
 import { PROFILES, runSimulation, type SimulationOptions } from "../src/internal.ts";
 

@@ -1,3 +1,5 @@
+import { concatenate } from "@corosync/codec/internal";
+
 /**
  * The kinds of datagram on the out-of-band channel. `code` is the first byte of the datagram (spec totem 2.11).
  * - `isAnswered`: the receiver replies to a datagram of this kind, so the rate of these datagrams is limited
@@ -313,14 +315,4 @@ function firstMissing({ chunks }: Transfer): number {
   let index = 0;
   while (chunks[index] !== undefined) index++;
   return index;
-}
-
-function concatenate(chunks: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
-  let offset = 0;
-  for (const chunk of chunks) {
-    whole.set(chunk, offset);
-    offset += chunk.length;
-  }
-  return whole;
 }

@@ -1,5 +1,5 @@
-import type { SyncStart } from "@corosync/service";
-import type { RingMessage } from "@corosync/service/testing";
+import type { SyncStart } from "@corosync/engine";
+import type { RingMessage } from "@corosync/engine/testing";
 import { protocol } from "@corosync/votequorum/internal";
 import type { QuorumKeys } from "./vote-node.ts";
 

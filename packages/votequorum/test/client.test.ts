@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
+import { responseHeader } from "@corosync/engine";
+import { TestConnector } from "@corosync/engine/testing";
 import type { ServerConnection } from "@corosync/ipc";
-import { responseHeader } from "@corosync/service";
-import { TestConnector } from "@corosync/service/testing";
 import { Votequorum } from "@corosync/votequorum";
 import { QuorumDevice } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";

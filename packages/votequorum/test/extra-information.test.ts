@@ -1,6 +1,6 @@
-import { encodeRequest, responseHeader } from "@corosync/service";
-import { answer } from "@corosync/service/internal";
-import { TestConnector } from "@corosync/service/testing";
+import { encodeRequest, responseHeader } from "@corosync/engine";
+import { answer } from "@corosync/engine/internal";
+import { TestConnector } from "@corosync/engine/testing";
 import { Votequorum, type VotequorumEngineOptions } from "@corosync/votequorum";
 import { protocol } from "@corosync/votequorum/internal";
 import * as fc from "fast-check";

@@ -1,8 +1,9 @@
 // @module-tag slow
+
+import { encodeRequest } from "@corosync/engine";
+import { TestRing } from "@corosync/engine/testing";
 import type { IcmapValue } from "@corosync/icmap";
 import { numberValue, stringValue } from "@corosync/icmap/internal";
-import { encodeRequest } from "@corosync/service";
-import { TestRing } from "@corosync/service/testing";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { voteInformation } from "../src/client/vote-information.ts";

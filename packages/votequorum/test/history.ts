@@ -1,5 +1,5 @@
+import { encodeRequest, type RingId } from "@corosync/engine";
 import type { Icmap } from "@corosync/icmap";
-import { encodeRequest, type RingId } from "@corosync/service";
 import { type ExpectedVotesStore, protocol, VOTEQUORUM_BEHAVIOUR } from "@corosync/votequorum/internal";
 import { CNode, type VoteFile } from "./c-rule.ts";
 import { configuration, type QuorumKeys, VoteNode } from "./vote-node.ts";

@@ -1,4 +1,4 @@
-import type { RingMessage } from "@corosync/service/testing";
+import type { RingMessage } from "@corosync/engine/testing";
 import { protocol } from "@corosync/votequorum/internal";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";

@@ -1,4 +1,4 @@
-import { encodeRequest } from "@corosync/service";
+import { encodeRequest } from "@corosync/engine";
 import { C_VOTEQUORUM_BEHAVIOUR, protocol } from "@corosync/votequorum/internal";
 import { describe, expect, it, vi } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";

@@ -1,5 +1,5 @@
-import { encodeRequest, responseHeader } from "@corosync/service";
-import { encodeBareRequest } from "@corosync/service/internal";
+import { encodeRequest, responseHeader } from "@corosync/engine";
+import { encodeBareRequest } from "@corosync/engine/internal";
 import { protocol } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";

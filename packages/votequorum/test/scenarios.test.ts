@@ -1,4 +1,4 @@
-import { encodeRequest, responseHeader } from "@corosync/service";
+import { encodeRequest, responseHeader } from "@corosync/engine";
 import { protocol } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";
 import type { Action, RecordedSettings } from "./added-actions.ts";

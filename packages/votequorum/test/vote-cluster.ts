@@ -1,4 +1,4 @@
-import { TestRing } from "@corosync/service/testing";
+import { TestRing } from "@corosync/engine/testing";
 import type { VotequorumEngineOptions } from "@corosync/votequorum";
 import { configuration, type QuorumKeys, VoteNode, type WriteKeys } from "./vote-node.ts";
 

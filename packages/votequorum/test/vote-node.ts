@@ -1,6 +1,6 @@
+import { decodeResponse, encodeRequest } from "@corosync/engine";
+import { TestClient, TestNode } from "@corosync/engine/testing";
 import type { Icmap } from "@corosync/icmap";
-import { decodeResponse, encodeRequest } from "@corosync/service";
-import { TestClient, TestNode } from "@corosync/service/testing";
 import { createVotequorumEngine, type VotequorumEngineOptions } from "@corosync/votequorum";
 import { protocol, type VotequorumServiceEngine } from "@corosync/votequorum/internal";
 

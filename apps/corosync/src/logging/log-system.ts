@@ -1,7 +1,7 @@
 import { FlightRecorder } from "@corosync/blackbox";
 import type { LogSettings } from "@corosync/config";
+import type { LogLevel } from "@corosync/engine";
 import type { ExecutiveLog } from "@corosync/executive";
-import type { LogLevel } from "@corosync/service";
 import { LOGGING_DEFAULTS } from "@corosync/support/defaults";
 import { subsystemLogs } from "@corosync/totem/internal";
 import { type DestinationStream, type Logger, pino } from "pino";

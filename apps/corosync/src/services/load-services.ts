@@ -1,7 +1,8 @@
 import { pathToFileURL } from "node:url";
 import type { ServiceSection } from "@corosync/config";
-import { type ServiceEngine, whenAborted } from "@corosync/service";
-import { createEngineOf, DefinedEngine } from "@corosync/service/internal";
+import { type ServiceEngine, whenAborted } from "@corosync/engine";
+import { createEngineOf } from "@corosync/engine/internal";
+import { DefinedEngine } from "@corosync/service/internal";
 import { loadServiceModule } from "@corosync/service/internal/load";
 import { setUsesThreadPool } from "@corosync/support/system";
 import { DaemonExit, EXIT } from "../exit.ts";

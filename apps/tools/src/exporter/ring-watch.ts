@@ -9,7 +9,7 @@ import {
   type SubscriptionEvent,
 } from "@corosync/client";
 import { readNodelist, withNodelists } from "@corosync/client/internal";
-import { abortable } from "@corosync/service";
+import { abortable } from "@corosync/engine";
 import type { RecordedNodelist } from "@corosync/virtual-synchrony";
 import { clusterRemark, hostOf, isSameHost, namesAsRecorded } from "@corosync/virtual-synchrony/internal";
 import { ringIdText } from "../quorumtool/report.ts";

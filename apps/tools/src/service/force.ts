@@ -1,5 +1,6 @@
 import { CsError } from "@corosync/client";
-import { describeNodes, type Forecast } from "@corosync/service/internal";
+import { describeNodes } from "@corosync/engine/internal";
+import type { Forecast } from "@corosync/service/internal";
 import { confirm } from "../confirm.ts";
 import { jsonLine, ToolFailure } from "../tool-failure.ts";
 import { administer, isoTime } from "./administer.ts";

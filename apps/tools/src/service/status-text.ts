@@ -1,6 +1,6 @@
 /** The readable reports of `list` and `status`. */
 import type { DetailedServiceStatus, OperationStatus } from "@corosync/client";
-import { describeNodes } from "@corosync/service/internal";
+import { describeNodes } from "@corosync/engine/internal";
 import { escapeControls } from "@corosync/support";
 import { duration } from "../doctor/wording.ts";
 import { unavailability } from "./local-node.ts";

@@ -1,4 +1,3 @@
-import type { ClientConnection } from "@corosync/ipc";
 import {
   ask,
   decodeResponse,
@@ -7,8 +6,9 @@ import {
   type Subscription,
   type SubscriptionEvent,
   subscribe,
-} from "@corosync/service";
-import { encodeBareRequest } from "@corosync/service/internal";
+} from "@corosync/engine";
+import { encodeBareRequest } from "@corosync/engine/internal";
+import type { ClientConnection } from "@corosync/ipc";
 import { REQUEST_ID, SHUTDOWN_FLAGS } from "../protocol/message-ids.ts";
 import { decodeNodeAddresses } from "../protocol/node-addresses.ts";
 import { type CfgNodeStatus, decodeNodeStatus, NODE_STATUS_VERSION } from "../protocol/node-status.ts";

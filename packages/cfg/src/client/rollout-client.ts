@@ -6,8 +6,8 @@ import {
   type ServiceClient,
   type ServiceConnector,
   stampRequest,
-} from "@corosync/service";
-import { encodeBareRequest, writeRequestHeader } from "@corosync/service/internal";
+} from "@corosync/engine";
+import { encodeBareRequest, writeRequestHeader } from "@corosync/engine/internal";
 import {
   decodeJson,
   encodeJson,

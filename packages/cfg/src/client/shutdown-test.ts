@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import { responseHeader } from "@corosync/service";
+import { responseHeader } from "@corosync/engine";
 import { EVENT_ID, SHUTDOWN_FLAGS } from "../protocol/message-ids.ts";
 import { testShutdownEvent } from "../protocol/requests.ts";
 

@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import { tryDecode } from "@corosync/codec/internal";
+import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/engine";
 import type { ServerConnection } from "@corosync/ipc";
-import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
 import { escapeControls } from "@corosync/support";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { CFG_SERVICE_ID, CRYPTO_PHASE, RING_FN } from "../protocol/message-ids.ts";

@@ -1,8 +1,8 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
 import { tryDecode } from "@corosync/codec/internal";
+import type { RequestHandler, ServiceHost } from "@corosync/engine";
+import { answer, answerWith, reserveResponse, writeResponseHeader } from "@corosync/engine/internal";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
-import type { RequestHandler, ServiceHost } from "@corosync/service";
-import { answer, answerWith, reserveResponse, writeResponseHeader } from "@corosync/service/internal";
 import { RESPONSE_ID, RING_FN, SHUTDOWN_FLAGS } from "../protocol/message-ids.ts";
 import {
   NO_ADDRESSES_RESPONSE_BYTES,

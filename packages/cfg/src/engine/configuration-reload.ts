@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
+import type { ServiceHost } from "@corosync/engine";
+import { answer } from "@corosync/engine/internal";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
-import type { ServiceHost } from "@corosync/service";
-import { answer } from "@corosync/service/internal";
 import { RESPONSE_ID, RING_FN } from "../protocol/message-ids.ts";
 import { reloadConfigMessage } from "../protocol/ring-messages.ts";
 import type { CryptoChange } from "./crypto-change.ts";

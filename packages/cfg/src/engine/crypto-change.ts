@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import type { ServiceHost } from "@corosync/service";
+import type { ServiceHost } from "@corosync/engine";
 import { CRYPTO_PHASE, RING_FN } from "../protocol/message-ids.ts";
 import { cryptoStep } from "../protocol/ring-messages.ts";
 import type { CfgEnvironment } from "./environment.ts";

@@ -1,4 +1,4 @@
-import type { CsErrorName } from "@corosync/service";
+import type { CsErrorName } from "@corosync/engine";
 import type { NodeAddresses } from "../protocol/node-addresses.ts";
 import type { CfgNodeStatus } from "../protocol/node-status.ts";
 import type { RingStatusEntry } from "../protocol/ring-status.ts";

@@ -1,6 +1,6 @@
+import type { CsErrorName, ServiceHost } from "@corosync/engine";
+import { answer, writeResponseHeader } from "@corosync/engine/internal";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
-import type { CsErrorName, ServiceHost } from "@corosync/service";
-import { answer, writeResponseHeader } from "@corosync/service/internal";
 import { EVENT_ID, RESPONSE_ID, SHUTDOWN_FLAGS } from "../protocol/message-ids.ts";
 import { testShutdownEvent } from "../protocol/requests.ts";
 

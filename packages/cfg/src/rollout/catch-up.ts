@@ -1,5 +1,5 @@
 import { CodecError } from "@corosync/codec";
-import type { ServiceHost } from "@corosync/service";
+import type { ServiceHost } from "@corosync/engine";
 import type { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import { NOT_ACCEPTED, type RolloutEnvironment, refusalToTransfer, type StampedFile } from "./environment.ts";
 import {

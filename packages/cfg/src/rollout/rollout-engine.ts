@@ -11,8 +11,8 @@ import {
   type ServiceHost,
   type SyncCallbacks,
   sendResponse,
-} from "@corosync/service";
-import { STAMP_AT } from "@corosync/service/internal";
+} from "@corosync/engine";
+import { STAMP_AT } from "@corosync/engine/internal";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { CatchUp } from "./catch-up.ts";
 import type { RolloutEnvironment } from "./environment.ts";

@@ -1,4 +1,4 @@
-import type { ServiceHost } from "@corosync/service";
+import type { ServiceHost } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { NOT_ACCEPTED, type RolloutEnvironment, refusalToTransfer } from "./environment.ts";

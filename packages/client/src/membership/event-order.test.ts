@@ -1,6 +1,6 @@
 import type { CpgEvent, CpgGroup } from "@corosync/cpg";
+import { CsError, type SubscriptionEvent } from "@corosync/engine";
 import type { QuorumEvent } from "@corosync/quorum/internal";
-import { CsError, type SubscriptionEvent } from "@corosync/service";
 import type { VotequorumEvent } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";
 import type { PositionedEvent } from "./event-order.ts";

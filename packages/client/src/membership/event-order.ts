@@ -1,6 +1,6 @@
 import type { CpgEvent, CpgGroup } from "@corosync/cpg";
+import type { Disconnected, Reconnected, SubscriptionEvent } from "@corosync/engine";
 import type { QuorumEvent } from "@corosync/quorum/internal";
-import type { Disconnected, Reconnected, SubscriptionEvent } from "@corosync/service";
 import type { VotequorumEvent } from "@corosync/votequorum/internal";
 
 /** The event type `E` without the connection events `disconnected` and `reconnected`. */

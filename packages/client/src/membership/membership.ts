@@ -1,8 +1,8 @@
 import type { CpgGroup } from "@corosync/cpg";
+import { abortable, type Events, type Subscription, type SubscriptionEvent } from "@corosync/engine";
+import { EventStream } from "@corosync/engine/internal";
 import type { Quorum } from "@corosync/quorum";
 import type { QuorumEvent } from "@corosync/quorum/internal";
-import { abortable, type Events, type Subscription, type SubscriptionEvent } from "@corosync/service";
-import { EventStream } from "@corosync/service/internal";
 import { checkOptions, expecting, SIGNAL } from "@corosync/support";
 import type { Votequorum } from "@corosync/votequorum";
 import type { VotequorumEvent } from "@corosync/votequorum/internal";

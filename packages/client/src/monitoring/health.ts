@@ -1,5 +1,5 @@
-import { abortable, type ServiceStatus, whenAborted } from "@corosync/service";
-import { summaryOf } from "@corosync/service/internal";
+import { abortable, type ServiceStatus, whenAborted } from "@corosync/engine";
+import { summaryOf } from "@corosync/engine/internal";
 import { checkOptions, NOT_NEGATIVE } from "@corosync/support";
 import {
   type CheckedServices,

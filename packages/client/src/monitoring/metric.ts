@@ -1,5 +1,5 @@
 import type { NodeStatus } from "@corosync/cmap/internal";
-import type { DetailedServiceStatus } from "@corosync/service";
+import type { DetailedServiceStatus } from "@corosync/engine";
 
 export const MS_PER_SECOND = 1000;
 

@@ -1,5 +1,5 @@
 /** The questions that a health check asks of the node: about its quorum, its ring and its quarantines. */
-import { abortable } from "@corosync/service";
+import { abortable } from "@corosync/engine";
 import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
 import type { Cpg } from "../cpg.ts";
 import type { OptionalServices } from "./optional-services.ts";

@@ -8,8 +8,6 @@ import {
   STATUS_KEYS,
   statusFromMaps,
 } from "@corosync/cmap/internal";
-import type { Quorum } from "@corosync/quorum";
-import type { QuorumChange, QuorumEvent } from "@corosync/quorum/internal";
 import {
   abortable,
   CsError,
@@ -17,7 +15,9 @@ import {
   type ServiceStatus,
   type Subscription,
   type SubscriptionEvent,
-} from "@corosync/service";
+} from "@corosync/engine";
+import type { Quorum } from "@corosync/quorum";
+import type { QuorumChange, QuorumEvent } from "@corosync/quorum/internal";
 import type { QuarantineReport } from "@corosync/virtual-synchrony";
 import type { Votequorum } from "@corosync/votequorum";
 import type { Cmap } from "../cmap.ts";

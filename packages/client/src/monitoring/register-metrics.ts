@@ -1,5 +1,5 @@
 import type { NodeStatus } from "@corosync/cmap/internal";
-import { abortable, type DetailedServiceStatus } from "@corosync/service";
+import { abortable, type DetailedServiceStatus } from "@corosync/engine";
 import type { Cluster } from "../connect.ts";
 import type { MetricDefinition } from "./metric.ts";
 import { CLUSTER_METRICS } from "./metrics.ts";

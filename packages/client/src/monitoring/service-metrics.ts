@@ -1,6 +1,6 @@
 /** The metrics of the services that were made with `defineService`. */
-import type { DetailedServiceStatus, DurationHistogram, OperationStatus } from "@corosync/service";
-import { SERVICE_STATES } from "@corosync/service/internal";
+import type { DetailedServiceStatus, DurationHistogram, OperationStatus } from "@corosync/engine";
+import { SERVICE_STATES } from "@corosync/engine/internal";
 import { type Labels, type Metric, type MetricSample, MS_PER_SECOND, sample } from "./metric.ts";
 
 type Value = number | DurationHistogram;

@@ -1,9 +1,9 @@
 import type { Struct } from "@corosync/codec";
+import { abortable, ask, CsError, encodeRequest, type ServiceConnector } from "@corosync/engine";
+import { type ErrorAdvice, responseError, withAdvice } from "@corosync/engine/internal";
 import { MAX_VALUE_BYTES } from "@corosync/icmap/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { csErrorCode } from "@corosync/ipc/internal";
-import { abortable, ask, CsError, encodeRequest, type ServiceConnector } from "@corosync/service";
-import { type ErrorAdvice, responseError, withAdvice } from "@corosync/service/internal";
 import { signalOf } from "@corosync/support";
 import { MAP_BOUNDS } from "../protocol/map-bounds.ts";
 import { KEY_MAX_BYTES } from "../protocol/mar-name.ts";

@@ -1,3 +1,4 @@
+import { CsError } from "@corosync/engine";
 import type { IcmapType, IcmapValue } from "@corosync/icmap";
 import type { IcmapBigType, IcmapNumberType } from "@corosync/icmap/internal";
 import {
@@ -9,7 +10,6 @@ import {
   sizeOfType,
   textOf,
 } from "@corosync/icmap/internal";
-import { CsError } from "@corosync/service";
 import { exactUtf8, overLimit } from "@corosync/support";
 
 /**

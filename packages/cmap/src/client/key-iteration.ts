@@ -1,5 +1,5 @@
+import { abortable, ask, CsError, decodeResponse, encodeRequest } from "@corosync/engine";
 import type { ClientConnection } from "@corosync/ipc";
-import { abortable, ask, CsError, decodeResponse, encodeRequest } from "@corosync/service";
 import { abortableOpening } from "@corosync/support";
 import { REQUEST_ID, valueType } from "../protocol/message-ids.ts";
 import { handleRequest, iterInitRequest } from "../protocol/requests.ts";

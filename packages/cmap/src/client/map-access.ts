@@ -1,5 +1,5 @@
+import { ask, CsError, encodeRequest, type ServiceConnector, SharedConnection } from "@corosync/engine";
 import type { ClientConnection } from "@corosync/ipc";
-import { ask, CsError, encodeRequest, type ServiceConnector, SharedConnection } from "@corosync/service";
 import { checkArgument, overLimit, STRING } from "@corosync/support";
 import { KEY_MAX_BYTES } from "../protocol/mar-name.ts";
 import { MAP_NUMBER, REQUEST_ID } from "../protocol/message-ids.ts";

@@ -1,5 +1,4 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
-import type { ClientConnection } from "@corosync/ipc";
 import {
   abortable,
   ask,
@@ -8,8 +7,9 @@ import {
   type Subscription,
   type SubscriptionEvent,
   subscribe,
-} from "@corosync/service";
-import { withAdvice } from "@corosync/service/internal";
+} from "@corosync/engine";
+import { withAdvice } from "@corosync/engine/internal";
+import type { ClientConnection } from "@corosync/ipc";
 import { BOOLEAN, checkOptions, expecting, type OptionSchemas, SIGNAL } from "@corosync/support";
 import { decodeNotification } from "../protocol/events.ts";
 import { MAX_TRACKERS } from "../protocol/map-bounds.ts";

@@ -1,5 +1,5 @@
+import type { CsErrorName } from "@corosync/engine";
 import type { IcmapChange, IcmapType, IcmapValue } from "@corosync/icmap";
-import type { CsErrorName } from "@corosync/service";
 
 /** The type and length of a key's value, as they are reported to a client that lists keys. */
 export interface KeyShape {

@@ -1,14 +1,14 @@
 import type { ByteSpan, Struct } from "@corosync/codec";
 import { tryDecode } from "@corosync/codec/internal";
-import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import {
   type CsErrorName,
   type RequestHandler,
   requestHeader,
   responseHeader,
   type ServiceHost,
-} from "@corosync/service";
-import { answer, answerWith, FORCE_PREFIX, reserveResponse } from "@corosync/service/internal";
+} from "@corosync/engine";
+import { answer, answerWith, FORCE_PREFIX, reserveResponse } from "@corosync/engine/internal";
+import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import { MAP_NUMBER, RESPONSE_ID, typeNumber, valueType } from "../protocol/message-ids.ts";
 import {
   adjustRequest,

@@ -1,6 +1,6 @@
+import type { ServiceHost } from "@corosync/engine";
 import type { IcmapValue } from "@corosync/icmap";
 import { stringBytes, stringValue, textOf } from "@corosync/icmap/internal";
-import type { ServiceHost } from "@corosync/service";
 import type { MapItem } from "../protocol/ring-messages.ts";
 
 const KEY = "totem.cluster_name";

@@ -1,5 +1,5 @@
+import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/engine";
 import type { ServerConnection } from "@corosync/ipc";
-import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { CMAP_SERVICE_ID } from "../protocol/message-ids.ts";
 import { StatisticsMap } from "../statistics/statistics-map.ts";

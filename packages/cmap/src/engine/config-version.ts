@@ -1,7 +1,7 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
+import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/engine";
 import type { IcmapValue } from "@corosync/icmap";
 import { bigOf } from "@corosync/icmap/internal";
-import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/service";
 import { RING_FN, VERSION_REASON } from "../protocol/message-ids.ts";
 import { decodeMapMessage, encodeMapMessage, type MapItem } from "../protocol/ring-messages.ts";
 import { clusterNameItem, compareClusterName } from "./cluster-name.ts";

@@ -1,5 +1,5 @@
+import type { CsErrorName } from "@corosync/engine";
 import { type Icmap, type IcmapChange, IcmapError, type IcmapValue } from "@corosync/icmap";
-import type { CsErrorName } from "@corosync/service";
 import { MAP_BOUNDS, type MapBounds } from "../protocol/map-bounds.ts";
 import { TRACK, TRACK_BITS } from "../protocol/message-ids.ts";
 import type { ClientMap, KeyShape } from "./client-map.ts";

@@ -1,7 +1,7 @@
+import type { CsErrorName } from "@corosync/engine";
+import { writeResponseHeader } from "@corosync/engine/internal";
 import type { IcmapChange } from "@corosync/icmap";
 import type { ServerConnection } from "@corosync/ipc";
-import type { CsErrorName } from "@corosync/service";
-import { writeResponseHeader } from "@corosync/service/internal";
 import { notificationLength, writeNotification } from "../protocol/events.ts";
 import { MAX_TRACKERS } from "../protocol/map-bounds.ts";
 import { EVENT_ID, TRACK } from "../protocol/message-ids.ts";

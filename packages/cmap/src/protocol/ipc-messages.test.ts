@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import type { Struct } from "@corosync/codec";
-import { decodeResponse, encodeRequest, requestHeader, responseHeader } from "@corosync/service";
-import { requireOk } from "@corosync/service/internal";
+import { decodeResponse, encodeRequest, requestHeader, responseHeader } from "@corosync/engine";
+import { requireOk } from "@corosync/engine/internal";
 import { describe, expect, it } from "vitest";
 import { decodeNotification, notificationLength, writeNotification } from "./events.ts";
 import { EVENT_ID, REQUEST_ID, RESPONSE_ID, receivedValue, typeNumber } from "./message-ids.ts";

@@ -1,6 +1,6 @@
 import { i32, struct, u8, u64, u64Bits } from "@corosync/codec";
+import { writeRequestHeader } from "@corosync/engine/internal";
 import type { IcmapValue } from "@corosync/icmap";
-import { writeRequestHeader } from "@corosync/service/internal";
 import { keyName, optionalKeyName } from "./mar-name.ts";
 import { REQUEST_ID, typeNumber } from "./message-ids.ts";
 

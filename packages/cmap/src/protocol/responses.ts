@@ -1,6 +1,6 @@
 import { CodecError, struct, u8, u64, u64Bits } from "@corosync/codec";
+import { decodeResponse } from "@corosync/engine";
 import type { IcmapValue } from "@corosync/icmap";
-import { decodeResponse } from "@corosync/service";
 import { keyName } from "./mar-name.ts";
 import { receivedValue } from "./message-ids.ts";
 

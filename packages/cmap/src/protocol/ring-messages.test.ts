@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
+import { messageId, requestHeader } from "@corosync/engine";
 import { bigValue, numberValue } from "@corosync/icmap/internal";
-import { messageId, requestHeader } from "@corosync/service";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CMAP_SERVICE_ID, RING_FN, receivedValue } from "./message-ids.ts";

@@ -1,6 +1,6 @@
+import type { CsErrorName } from "@corosync/engine";
 import type { IcmapChange, IcmapType, IcmapValue } from "@corosync/icmap";
 import { bigValue, numberValue, SortedMap, TrackerIndex } from "@corosync/icmap/internal";
-import type { CsErrorName } from "@corosync/service";
 import type { ClientMap, KeyShape } from "../engine/client-map.ts";
 import { TRACK } from "../protocol/message-ids.ts";
 

@@ -1,4 +1,4 @@
-import type { ServiceStatus } from "@corosync/service";
+import type { ServiceStatus } from "@corosync/engine";
 import type { RecordedHost, RecordedNodelist } from "@corosync/virtual-synchrony";
 import { describeExit, maybeSameHost, type PreviousExit } from "@corosync/virtual-synchrony/internal";
 import * as v from "valibot";

@@ -1,5 +1,5 @@
-import { answer } from "@corosync/service/internal";
-import { TestConnector, TestNode } from "@corosync/service/testing";
+import { answer } from "@corosync/engine/internal";
+import { TestConnector, TestNode } from "@corosync/engine/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { createCmapEngine } from "../engine/cmap-engine.ts";
 import { REQUEST_ID } from "../protocol/message-ids.ts";

@@ -1,5 +1,5 @@
 /** The request for the status of a node's defined services. Its response is a header, followed by a list in JSON. */
-import type { ServerConnection } from "@corosync/ipc";
+
 import {
   ask,
   CsError,
@@ -7,8 +7,9 @@ import {
   responseHeader,
   type ServiceConnector,
   type ServiceProblem,
-} from "@corosync/service";
-import { answer, encodeBareRequest, reserveResponse, SERVICE_STATES } from "@corosync/service/internal";
+} from "@corosync/engine";
+import { answer, encodeBareRequest, reserveResponse, SERVICE_STATES } from "@corosync/engine/internal";
+import type { ServerConnection } from "@corosync/ipc";
 import { escapeControls } from "@corosync/support";
 import * as v from "valibot";
 import { REQUEST_ID, RESPONSE_ID } from "../protocol/message-ids.ts";

@@ -1,4 +1,4 @@
-import type { Disconnected, Reconnected, RingId } from "@corosync/service";
+import type { Disconnected, Reconnected, RingId } from "@corosync/engine";
 import type { ProcessAddress } from "../protocol/address-entry.ts";
 import { REASON } from "../protocol/message-ids.ts";
 

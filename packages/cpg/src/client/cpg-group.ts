@@ -1,7 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ByteSpan } from "@corosync/codec";
-import type { ClientConnection } from "@corosync/ipc";
-import { FlowControl } from "@corosync/ipc/internal";
 import {
   abortable,
   ask,
@@ -12,14 +10,16 @@ import {
   type ListenOptions,
   type ServiceConnector,
   type Session,
-} from "@corosync/service";
+} from "@corosync/engine";
 import {
   EVENT_BYTES,
   type EventOf,
   EventStream,
   type EventType,
   encodeBareRequest,
-} from "@corosync/service/internal";
+} from "@corosync/engine/internal";
+import type { ClientConnection } from "@corosync/ipc";
+import { FlowControl } from "@corosync/ipc/internal";
 import {
   BOOLEAN,
   checkOptions,

@@ -1,4 +1,4 @@
-import type { EventStream } from "@corosync/service/internal";
+import type { EventStream } from "@corosync/engine/internal";
 import { emitWarning } from "@corosync/support/system";
 import { groupText } from "../protocol/cpg-name.ts";
 import type { CpgEvent, CpgMissed } from "./cpg-event.ts";

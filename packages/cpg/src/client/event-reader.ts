@@ -1,5 +1,5 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
-import { responseHeader } from "@corosync/service";
+import { responseHeader } from "@corosync/engine";
 import {
   decodeConfchg,
   decodeTotemConfchg,

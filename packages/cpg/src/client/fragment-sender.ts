@@ -1,6 +1,6 @@
+import { ask, CsError } from "@corosync/engine";
+import { pause } from "@corosync/engine/internal";
 import type { ClientConnection } from "@corosync/ipc";
-import { ask, CsError } from "@corosync/service";
-import { pause } from "@corosync/service/internal";
 import { GUARANTEE_AGREED, MAX_ATOMIC_MESSAGE_BYTES, PARTIAL_TYPE } from "../protocol/message-ids.ts";
 import { encodePartialMcastRequest } from "../protocol/requests.ts";
 

@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { CsError } from "@corosync/service";
+import type { CsError } from "@corosync/engine";
 import type { CpgConfiguration, CpgMembership, CpgMissed } from "./cpg-event.ts";
 
 /**

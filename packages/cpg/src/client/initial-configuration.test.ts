@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
+import { responseHeader } from "@corosync/engine";
 import { CS_OK } from "@corosync/ipc/internal";
-import { responseHeader } from "@corosync/service";
 import { describe, expect, it } from "vitest";
 import { encodeConfchg, totemConfchgLength, writeTotemConfchg } from "../protocol/events.ts";
 import { EVENT_ID, REASON } from "../protocol/message-ids.ts";

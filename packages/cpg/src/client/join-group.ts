@@ -1,6 +1,6 @@
+import { abortable, soleConnection } from "@corosync/engine";
 import { connectStream, serviceAddress } from "@corosync/ipc";
 import { defaultSocketDirectory, START_THE_DAEMON } from "@corosync/ipc/internal";
-import { abortable, soleConnection } from "@corosync/service";
 import { checkOptions, STRING } from "@corosync/support";
 import { CpgGroup, JOIN_OPTIONS } from "./cpg-group.ts";
 import type { JoinOptions } from "./group-options.ts";

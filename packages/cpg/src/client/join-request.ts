@@ -1,6 +1,6 @@
+import { ask, CsError, encodeRequest } from "@corosync/engine";
+import { pause } from "@corosync/engine/internal";
 import type { ClientConnection } from "@corosync/ipc";
-import { ask, CsError, encodeRequest } from "@corosync/service";
-import { pause } from "@corosync/service/internal";
 import { DELIVER_INITIAL_TOTEM_CONF, REQUEST_ID } from "../protocol/message-ids.ts";
 import { joinRequest } from "../protocol/requests.ts";
 

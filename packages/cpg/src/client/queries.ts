@@ -1,6 +1,6 @@
+import { abortable, ask, CsError, decodeResponse, encodeRequest } from "@corosync/engine";
+import { encodeBareRequest, requireOk, withAdvice } from "@corosync/engine/internal";
 import type { ClientConnection } from "@corosync/ipc";
-import { abortable, ask, CsError, decodeResponse, encodeRequest } from "@corosync/service";
-import { encodeBareRequest, requireOk, withAdvice } from "@corosync/service/internal";
 import { abortableOpening, checkArgument, exactUtf8, overLimit, STRING_OR_BYTES } from "@corosync/support";
 import { CPG_NAME_MAX_BYTES } from "../protocol/cpg-name.ts";
 import { ITERATION_TYPE, REQUEST_ID } from "../protocol/message-ids.ts";

@@ -1,5 +1,5 @@
+import { abortable, CsError, requestHeader } from "@corosync/engine";
 import type { ClientConnection } from "@corosync/ipc";
-import { abortable, CsError, requestHeader } from "@corosync/service";
 import { overLimit, signalOf } from "@corosync/support";
 import { TimeSlice } from "@corosync/support/system";
 import {

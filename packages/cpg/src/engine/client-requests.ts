@@ -1,8 +1,8 @@
 import { ByteSpan, type Struct } from "@corosync/codec";
 import { tryDecode } from "@corosync/codec/internal";
+import type { CsErrorName, RequestHandler } from "@corosync/engine";
+import { answer, answerWith, reserveResponse } from "@corosync/engine/internal";
 import type { PeerCredentials, RequestOutcome, ServerConnection } from "@corosync/ipc";
-import type { CsErrorName, RequestHandler } from "@corosync/service";
-import { answer, answerWith, reserveResponse } from "@corosync/service/internal";
 import { compareNames } from "../protocol/cpg-name.ts";
 import {
   DELIVER_INITIAL_TOTEM_CONF,

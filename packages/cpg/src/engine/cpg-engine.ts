@@ -1,6 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
+import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/engine";
 import type { PeerCredentials, ServerConnection } from "@corosync/ipc";
-import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
 import { CPG_BEHAVIOUR, type CpgBehaviour } from "../cpg-behaviour.ts";
 import { CPG_SERVICE_ID, REASON, RING_FN } from "../protocol/message-ids.ts";
 import { procChange } from "../protocol/ring-messages.ts";

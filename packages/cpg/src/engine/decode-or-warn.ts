@@ -1,5 +1,5 @@
 import { CodecError } from "@corosync/codec";
-import type { ServiceHost } from "@corosync/service";
+import type { ServiceHost } from "@corosync/engine";
 
 /**
  * Decodes a message from another node. If it is malformed, logs a warning and returns null.

@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import { responseHeader } from "@corosync/service";
+import { responseHeader } from "@corosync/engine";
 import { expect, it } from "vitest";
 import { cpgName, groupText } from "../protocol/cpg-name.ts";
 import { encodeJoinlist, joinlistEntryAt } from "../protocol/ring-messages.ts";

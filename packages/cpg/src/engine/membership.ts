@@ -1,6 +1,6 @@
+import type { RingId, ServiceHost } from "@corosync/engine";
+import { writeResponseHeader } from "@corosync/engine/internal";
 import type { ServerConnection } from "@corosync/ipc";
-import type { RingId, ServiceHost } from "@corosync/service";
-import { writeResponseHeader } from "@corosync/service/internal";
 import type { CpgBehaviour } from "../cpg-behaviour.ts";
 import type { ProcessAddress } from "../protocol/address-entry.ts";
 import { compareNames, groupText } from "../protocol/cpg-name.ts";

@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
+import { type CsErrorName, responseHeader } from "@corosync/engine";
 import type { RequestOutcome } from "@corosync/ipc";
 import { CS_OK } from "@corosync/ipc/internal";
-import { type CsErrorName, responseHeader } from "@corosync/service";
 import { CPG_NAME_MAX_BYTES } from "../protocol/cpg-name.ts";
 import { deliverHeader, partialDeliverHeader } from "../protocol/events.ts";
 import {

@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import { multicastAll, type OutgoingMessage, type SyncCallbacks, type SyncStart } from "@corosync/service";
+import { multicastAll, type OutgoingMessage, type SyncCallbacks, type SyncStart } from "@corosync/engine";
 import { REASON, RING_FN } from "../protocol/message-ids.ts";
 import {
   decodeDownlist,

@@ -1,5 +1,5 @@
 import { ByteSpan, CodecError, list, struct, u32, u64 } from "@corosync/codec";
-import { type RingId, responseHeader } from "@corosync/service";
+import { type RingId, responseHeader } from "@corosync/engine";
 import { addressEntry, type ProcessAddress } from "./address-entry.ts";
 import { cpgName } from "./cpg-name.ts";
 

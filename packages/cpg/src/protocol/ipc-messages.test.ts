@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { ByteSpan } from "@corosync/codec";
+import { decodeResponse, encodeRequest, requestHeader, responseHeader } from "@corosync/engine";
+import { encodeBareRequest } from "@corosync/engine/internal";
 import { CS_OK } from "@corosync/ipc/internal";
-import { decodeResponse, encodeRequest, requestHeader, responseHeader } from "@corosync/service";
-import { encodeBareRequest } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
 import {
   confchgHeader,

@@ -1,5 +1,5 @@
 import { bytes, struct, u32, u64Bits } from "@corosync/codec";
-import { requestHeader } from "@corosync/service";
+import { requestHeader } from "@corosync/engine";
 import { cpgName } from "./cpg-name.ts";
 import { REQUEST_ID } from "./message-ids.ts";
 

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { ByteSpan, u32 } from "@corosync/codec";
-import { messageId, requestHeader } from "@corosync/service";
+import { messageId, requestHeader } from "@corosync/engine";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CPG_NAME_DATA_AT } from "./cpg-name.ts";

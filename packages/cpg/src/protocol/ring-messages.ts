@@ -1,5 +1,5 @@
 import { type ByteSpan, CodecError, list, struct, u32 } from "@corosync/codec";
-import { messageId, responseHeader } from "@corosync/service";
+import { messageId, responseHeader } from "@corosync/engine";
 import { CPG_NAME_MAX_BYTES, cpgName } from "./cpg-name.ts";
 import { CPG_SERVICE_ID, MAX_NODES, RING_FN } from "./message-ids.ts";
 

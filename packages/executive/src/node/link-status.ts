@@ -1,7 +1,7 @@
 import type { CfgNodeStatus, NodeAddresses, NodeLinkStatus, RingStatusEntry } from "@corosync/cfg/internal";
 import type { Configuration } from "@corosync/config";
 import { parseIpAddress } from "@corosync/config/internal";
-import type { CsErrorName } from "@corosync/service";
+import type { CsErrorName } from "@corosync/engine";
 import type { TotemDriver } from "@corosync/totem/internal";
 import { isKnet, LOOPBACK_MTU_BYTES } from "./knet-control.ts";
 

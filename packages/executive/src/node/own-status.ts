@@ -1,8 +1,8 @@
 import { type NodeStatus, STATUS_KEYS, type StatisticsMap, statusFromMaps } from "@corosync/cmap/internal";
 import type { Configuration } from "@corosync/config";
+import { summaryOf } from "@corosync/engine/internal";
 import type { Icmap } from "@corosync/icmap";
 import { plainValue } from "@corosync/icmap/internal";
-import { summaryOf } from "@corosync/service/internal";
 import type { TotemDriver } from "@corosync/totem/internal";
 import type { MembershipReason } from "@corosync/virtual-synchrony";
 import type { Executive } from "../executive.ts";

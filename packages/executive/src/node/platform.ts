@@ -3,9 +3,9 @@ import type { NodeStatus } from "@corosync/cmap/internal";
 import type { AuthkeyFile, ConfigMap, Configuration, LogSettings } from "@corosync/config";
 import type { ConfigEnvironment, ConfigurationReading, ReloadPreview } from "@corosync/config/internal";
 import type { EnvelopeOptions, PacketEnvelope } from "@corosync/crypto";
+import type { ServiceEngine, ServiceStorage } from "@corosync/engine";
 import type { PeerCredentials } from "@corosync/ipc";
 import type { MonEnvironment, WdEnvironment } from "@corosync/resources";
-import type { ServiceEngine, ServiceStorage } from "@corosync/service";
 import type {
   EventLoop,
   ProcessGroups,

@@ -7,11 +7,11 @@ import {
   parseIpAddress,
   storeConfiguration,
 } from "@corosync/config/internal";
+import { encodeRequest, messageId, requestHeader } from "@corosync/engine";
+import { TestConnector, TestNode } from "@corosync/engine/testing";
 import type { Icmap } from "@corosync/icmap";
 import { createQuorumEngine } from "@corosync/quorum";
 import { createMonEngine, createWdEngine } from "@corosync/resources";
-import { encodeRequest, messageId, requestHeader } from "@corosync/service";
-import { TestConnector, TestNode } from "@corosync/service/testing";
 import { createVotequorumEngine, Votequorum } from "@corosync/votequorum";
 import { type ExpectedVotesStore, protocol as voting } from "@corosync/votequorum/internal";
 import * as fc from "fast-check";

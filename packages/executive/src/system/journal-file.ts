@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { constants } from "node:fs";
 import { basename, dirname } from "node:path";
-import type { JournalFile } from "@corosync/service";
+import type { JournalFile } from "@corosync/engine";
 import { files, type OpenFile, syncDirectory, writeNewFile } from "@corosync/support/system";
 import type { StateDirectory } from "./state-directory.ts";
 

@@ -7,7 +7,7 @@
  * look exactly like two production hosts next to one from staging.
  */
 import { createHash } from "node:crypto";
-import type { OtherFile } from "@corosync/service";
+import type { OtherFile } from "@corosync/engine";
 
 export const JOURNAL_SUFFIX = ".journal";
 export const SNAPSHOT_SUFFIX = ".snapshot";

@@ -1,9 +1,9 @@
 import { clusterIdentitiesOf } from "@corosync/config/internal";
+import type { ServiceStorage } from "@corosync/engine";
+import { memoryStorage } from "@corosync/engine/internal";
 import { Icmap, nodeKey } from "@corosync/icmap";
 import { listenStream, serviceAddress } from "@corosync/ipc";
 import { defaultSocketDirectory } from "@corosync/ipc/internal";
-import type { ServiceStorage } from "@corosync/service";
-import { memoryStorage } from "@corosync/service/internal";
 import {
   abortable,
   CHECKED_LATER,

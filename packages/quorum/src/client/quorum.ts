@@ -8,8 +8,8 @@ import {
   type Subscription,
   type SubscriptionEvent,
   subscribe,
-} from "@corosync/service";
-import { encodeBareRequest, signalOf } from "@corosync/service/internal";
+} from "@corosync/engine";
+import { encodeBareRequest, signalOf } from "@corosync/engine/internal";
 import type { MembershipReason, RingId } from "@corosync/virtual-synchrony";
 import { decodeModelOne, decodeNodeList } from "../protocol/events.ts";
 import {

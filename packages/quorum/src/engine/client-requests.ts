@@ -1,8 +1,8 @@
 import type { ByteSpan } from "@corosync/codec";
 import { tryDecode } from "@corosync/codec/internal";
+import type { CsErrorName, RequestHandler } from "@corosync/engine";
+import { answer, answerWith } from "@corosync/engine/internal";
 import type { ServerConnection } from "@corosync/ipc";
-import type { CsErrorName, RequestHandler } from "@corosync/service";
-import { answer, answerWith } from "@corosync/service/internal";
 import type { NodeListNotification, QuorumNotification } from "../protocol/events.ts";
 import {
   getQuorateResponse,

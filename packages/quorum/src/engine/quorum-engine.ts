@@ -1,5 +1,5 @@
+import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/engine";
 import type { ServerConnection } from "@corosync/ipc";
-import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import type { QuorumNotification } from "../protocol/events.ts";
 import { QUORUM_SERVICE_ID, QUORUM_TYPE } from "../protocol/messages.ts";

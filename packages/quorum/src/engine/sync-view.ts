@@ -1,4 +1,4 @@
-import type { SyncCallbacks, SyncStart } from "@corosync/service";
+import type { SyncCallbacks, SyncStart } from "@corosync/engine";
 import type { MembershipReason, NodesReason } from "@corosync/virtual-synchrony";
 import type { NodeListNotification } from "../protocol/events.ts";
 

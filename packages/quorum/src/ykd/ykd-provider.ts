@@ -1,5 +1,5 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
-import type { LogLevel, ServiceHost } from "@corosync/service";
+import type { LogLevel, ServiceHost } from "@corosync/engine";
 import type { ConfigurationChange, ProcessGroups, RingId, TotemGroup } from "@corosync/virtual-synchrony";
 import {
   ATTEMPT_MESSAGE,

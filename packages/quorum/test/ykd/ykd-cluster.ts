@@ -1,6 +1,6 @@
+import { QuorumState } from "@corosync/engine";
+import { BusNode, TotalOrderBus } from "@corosync/engine/testing";
 import { startYkd } from "@corosync/quorum/internal";
-import { QuorumState } from "@corosync/service";
-import { BusNode, TotalOrderBus } from "@corosync/service/testing";
 
 /** A node that runs the ykd provider. */
 export class YkdNode extends BusNode {

@@ -1,5 +1,5 @@
-import { abortable, CsError, type ListenOptions, whenAborted } from "@corosync/service";
-import { type EventOf, type EventType, Listeners } from "@corosync/service/internal";
+import { abortable, CsError, type ListenOptions, whenAborted } from "@corosync/engine";
+import { type EventOf, type EventType, Listeners } from "@corosync/engine/internal";
 import { checkArgument, checkOptions } from "@corosync/support";
 import { emitWarning } from "@corosync/support/system";
 import type { ReplicaEvent } from "../protocol/host.ts";

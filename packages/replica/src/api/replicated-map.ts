@@ -1,6 +1,7 @@
 import type { Cluster } from "@corosync/client";
-import type { CsError } from "@corosync/service";
-import { CLUSTER, EventStream, VALUES } from "@corosync/service/internal";
+import type { CsError } from "@corosync/engine";
+import { CLUSTER, EventStream } from "@corosync/engine/internal";
+import { VALUES } from "@corosync/service/internal";
 import { BOOLEAN, checkArgument, checkOptions, type OptionSchemas, SIGNAL, STRING } from "@corosync/support";
 import * as v from "valibot";
 import { decodeKey, dumpLines, type Entry, encodeKey, hasExpired } from "../store/entry.ts";

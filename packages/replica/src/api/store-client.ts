@@ -1,7 +1,7 @@
 import { join, resolve } from "node:path";
 import { MessageChannel, type MessagePort } from "node:worker_threads";
 import type { Cluster, Unready } from "@corosync/client";
-import { CsError, whenAborted } from "@corosync/service";
+import { CsError, whenAborted } from "@corosync/engine";
 import { emitWarning } from "@corosync/support/system";
 import type { ReplicaEvent } from "../protocol/host.ts";
 import { because, describe, type ReadOnlyReason } from "../protocol/read-only-reason.ts";

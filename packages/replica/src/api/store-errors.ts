@@ -1,5 +1,5 @@
 /** One class for each thing that a caller does differently. With all but `OutcomeUnknownError`, a write has had no effect. */
-import { CsError } from "@corosync/service";
+import { CsError } from "@corosync/engine";
 import { brandError } from "@corosync/support";
 
 export { NotAppliedError, OutcomeUnknownError, TooLargeError } from "@corosync/service";

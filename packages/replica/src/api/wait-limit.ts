@@ -1,4 +1,4 @@
-import { whenAborted } from "@corosync/service";
+import { whenAborted } from "@corosync/engine";
 import { type OptionSchemas, POSITIVE, SIGNAL } from "@corosync/support";
 import type { Clock } from "../store/clock.ts";
 

@@ -1,4 +1,4 @@
-import type { CsError } from "@corosync/service";
+import type { CsError } from "@corosync/engine";
 import type { Offer, Status } from "./messages.ts";
 import type { ReadOnlyCause, ReadOnlyReason } from "./read-only-reason.ts";
 

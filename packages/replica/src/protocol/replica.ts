@@ -1,5 +1,5 @@
 import type { Formats } from "@corosync/codec/internal";
-import { CsError } from "@corosync/service";
+import { CsError } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
 import { Availability } from "./availability.ts";
 import { Progress } from "./commit.ts";

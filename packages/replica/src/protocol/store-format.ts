@@ -1,5 +1,5 @@
 import { type Formats, unreadableFormat } from "@corosync/codec/internal";
-import { CsError } from "@corosync/service";
+import { CsError } from "@corosync/engine";
 
 export const STORE_FORMATS: Formats = { oldest: 2, newest: 2 };
 

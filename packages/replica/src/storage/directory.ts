@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
-import { CsError } from "@corosync/service";
+import { CsError } from "@corosync/engine";
 import { MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
 import {
   type FileIdentity,

@@ -1,6 +1,6 @@
 /** The store's side of a `StoreLink`. */
 import type { MessagePort } from "node:worker_threads";
-import { CsError, whenAborted } from "@corosync/service";
+import { CsError, whenAborted } from "@corosync/engine";
 import type { Proposal } from "../protocol/proposals.ts";
 import { StoreDirectory, storageError } from "../storage/directory.ts";
 import { type Clock, SYSTEM_CLOCK } from "./clock.ts";

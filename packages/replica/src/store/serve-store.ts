@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import type { MessagePort } from "node:worker_threads";
-import { CsError, whenAborted } from "@corosync/service";
+import { CsError, whenAborted } from "@corosync/engine";
 import type { ReplicaEvent } from "../protocol/host.ts";
 import type { Proposal } from "../protocol/proposals.ts";
 import type { Replica } from "../protocol/replica.ts";

@@ -5,8 +5,8 @@
  */
 import type { MessagePort } from "node:worker_threads";
 import type { Cluster, CpgGroup } from "@corosync/client";
-import { CsError } from "@corosync/service";
-import { pause } from "@corosync/service/internal";
+import { CsError } from "@corosync/engine";
+import { pause } from "@corosync/engine/internal";
 import { invariantViolated } from "@corosync/support";
 import { followNodeList, type NodeList, ringAddress } from "./node-list.ts";
 import {

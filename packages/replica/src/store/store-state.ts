@@ -1,5 +1,5 @@
 /** The state machine of a store: maps of keys and values, with expiry, a size limit and eviction. */
-import { CsError } from "@corosync/service";
+import { CsError } from "@corosync/engine";
 import { VALUES } from "@corosync/service/internal";
 import * as v from "valibot";
 import type { Application } from "../protocol/copy.ts";

@@ -1,5 +1,5 @@
 import { randomInt } from "node:crypto";
-import type { CsError } from "@corosync/service";
+import type { CsError } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
 import { joinFields } from "../protocol/fields.ts";
 import type { Process, ReplicaEvent, ReplicaHost } from "../protocol/host.ts";

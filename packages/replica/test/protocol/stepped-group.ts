@@ -1,4 +1,4 @@
-import type { CsError } from "@corosync/service";
+import type { CsError } from "@corosync/engine";
 import type { ReplicaEvent, ReplicaHost } from "../../src/protocol/host.ts";
 import type { Mode } from "../../src/protocol/log.ts";
 import { decodeMessage, encodeMessage, type Message } from "../../src/protocol/messages.ts";

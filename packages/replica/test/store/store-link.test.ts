@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Cluster } from "@corosync/client";
-import { CsError } from "@corosync/service";
+import { CsError } from "@corosync/engine";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { linkStore, StoreLink } from "../../src/store/store-link.ts";
 import type { FromStore, ToStore } from "../../src/store/store-messages.ts";

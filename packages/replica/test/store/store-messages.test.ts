@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { CsError } from "@corosync/service";
-import { EVENT_BYTES } from "@corosync/service/internal";
+import { CsError } from "@corosync/engine";
+import { EVENT_BYTES } from "@corosync/engine/internal";
 import { expect, it, vi } from "vitest";
 import { Outbox, restoreError, saveError, sizeOfChange } from "../../src/store/store-messages.ts";
 import { errorWith } from "../coded-errors.ts";

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { CsError } from "@corosync/service";
+import { CsError } from "@corosync/engine";
 import { vi } from "vitest";
 import type { ReplicaEvent } from "../../src/protocol/host.ts";
 import type { Outcome } from "../../src/protocol/proposals.ts";

@@ -1,3 +1,5 @@
+import type { ServiceConnector } from "@corosync/engine";
+import { responseError } from "@corosync/engine/internal";
 import { CsError } from "@corosync/ipc";
 import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 import * as v from "valibot";
@@ -17,10 +19,8 @@ import { type Backup, writeBackup } from "../defined/admin/backup-file.ts";
 import type { Head } from "../defined/messages.ts";
 import { piecesOf } from "../defined/snapshot.ts";
 import { SliceReader } from "../defined/state-slices.ts";
-import { responseError } from "../message-header.ts";
 import { STRING_CHARACTERS_MAX } from "../node-library.ts";
 import { encodeCall, textOf } from "./call-codec.ts";
-import type { ServiceConnector } from "./service-connector.ts";
 
 const OPERATION = "corosync-service";
 const OLD_NODE = "The node runs a release that does not know this request. Upgrade the node.";

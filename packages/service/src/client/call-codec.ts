@@ -1,4 +1,7 @@
 /** Encodes the requests of a defined service's client, and decodes the responses. */
+
+import { requestHeader, responseHeader, stampRequest } from "@corosync/engine";
+import { responseError, writeRequestHeader } from "@corosync/engine/internal";
 import { CsError } from "@corosync/ipc";
 import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 import {
@@ -10,13 +13,6 @@ import {
   type ThrownError,
 } from "../defined/protocol.ts";
 import { deserialize } from "../defined/state-slices.ts";
-import {
-  requestHeader,
-  responseError,
-  responseHeader,
-  stampRequest,
-  writeRequestHeader,
-} from "../message-header.ts";
 import { NotAppliedError, OutcomeUnknownError, ServiceError, TooLargeError } from "./call-errors.ts";
 
 const WRITTEN_FORMAT = { oldest: REQUEST_FORMATS.newest, newest: REQUEST_FORMATS.newest };

@@ -1,12 +1,12 @@
+import type { ServiceConnector } from "@corosync/engine";
+import { responseError } from "@corosync/engine/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { csErrorCode } from "@corosync/ipc/internal";
 import { whenAborted } from "@corosync/support";
 import { formatRequest, REPLY_CODES, REQUEST, RETRY_WINDOW_MS, type Request } from "../defined/protocol.ts";
 import { deserialize } from "../defined/state-slices.ts";
-import { responseError } from "../message-header.ts";
 import { encodeCall, responseText, textOf } from "./call-codec.ts";
 import { NotAppliedError, OutcomeUnknownError } from "./call-errors.ts";
-import type { ServiceConnector } from "./service-connector.ts";
 
 /** Calls `expired` once after `ms`. */
 export type SetTimer = (ms: number, expired: () => void) => unknown;

@@ -1,3 +1,7 @@
+import type { ServiceConnector } from "@corosync/engine";
+import { responseHeader, type Subscription, type SubscriptionEvent, subscribe } from "@corosync/engine";
+import type { TypedEvent } from "@corosync/engine/internal";
+import { EVENT_BYTES } from "@corosync/engine/internal";
 import { CsError } from "@corosync/ipc";
 import { abortable, BOOLEAN, CHECKED_LATER, checkOptions, SIGNAL, signalOf } from "@corosync/support";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
@@ -16,14 +20,9 @@ import {
   type RequestOptions,
 } from "../defined/protocol.ts";
 import { deserialize, serialize } from "../defined/state-slices.ts";
-import { responseHeader } from "../message-header.ts";
 import { encodeCall, responseText } from "./call-codec.ts";
 import { CallQueue, type SetTimer } from "./call-queue.ts";
-import { EVENT_BYTES } from "./event-stream.ts";
-import type { TypedEvent } from "./listeners.ts";
 import { LossTracker } from "./loss-tracker.ts";
-import type { ServiceConnector } from "./service-connector.ts";
-import { type Subscription, type SubscriptionEvent, subscribe } from "./subscription.ts";
 
 /** Options for calling a command or query of a service. */
 export interface CallOptions {

@@ -8,7 +8,9 @@
  * Example: a state's time is 12:00:00, and the clocks of three nodes show 12:00:05, 12:00:06 and 15:00:00. The round
  * starts at 12:00:06, the latest time that a majority has reached. The wrong clock has no effect.
  */
-import type { Announcement, Voters } from "./messages.ts";
+
+import type { Voters } from "@corosync/engine/internal";
+import type { Announcement } from "./messages.ts";
 
 type Clocks = Pick<Announcement, "nowMs" | "timeOfDayMs">;
 

@@ -1,4 +1,4 @@
-import type { ServiceHost } from "../engine.ts";
+import type { ServiceHost } from "@corosync/engine";
 
 const FIRST_DELAY_MS = 250;
 /**

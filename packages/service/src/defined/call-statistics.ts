@@ -1,4 +1,4 @@
-import type { DetailedServiceStatus, OperationStatus } from "../status.ts";
+import type { DetailedServiceStatus, OperationStatus } from "@corosync/engine";
 import type { ServiceOutline } from "./definition.ts";
 import { Histogram } from "./histogram.ts";
 import { operationOf, type Reply } from "./protocol.ts";

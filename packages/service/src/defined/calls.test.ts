@@ -1,7 +1,7 @@
+import { responseHeader } from "@corosync/engine";
 import { csErrorCode } from "@corosync/ipc/internal";
 import { describe, expect, it } from "vitest";
 import { idleHost } from "../../test/idle-host.ts";
-import { responseHeader } from "../message-header.ts";
 import { Calls, NOT_REPEATED, refusalOf } from "./calls.ts";
 import { decodeText, REPLY_CODES, REQUEST } from "./protocol.ts";
 

@@ -1,8 +1,8 @@
 import type { ByteSpan } from "@corosync/codec";
+import { responseHeader } from "@corosync/engine";
+import { writeResponseHeader } from "@corosync/engine/internal";
 import type { ServerConnection } from "@corosync/ipc";
 import { invariantViolated } from "@corosync/support";
-import { responseHeader } from "../message-header.ts";
-import { writeResponseHeader } from "../responses.ts";
 import type { OperationCounter } from "./call-statistics.ts";
 import { encodeText, operationOf, REPLY_CODES, REQUEST, type Reply, type Request } from "./protocol.ts";
 import type { Availability } from "./service-status.ts";

@@ -1,7 +1,7 @@
+import { isMajority } from "@corosync/engine/internal";
 import { encodeDatagram } from "./messages.ts";
 import type { Plan } from "./plan.ts";
 import type { Round } from "./round.ts";
-import { isMajority } from "./voters.ts";
 
 /** The position of the entry that starts a round. A member that has stored this entry has the round's state on disk. */
 export const START_POSITION = 1;

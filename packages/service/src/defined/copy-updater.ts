@@ -1,10 +1,10 @@
+import { namesAllNodes } from "@corosync/engine/internal";
 import type { Member } from "./caller.ts";
 import { dropEarlierStates, noteCommand } from "./history.ts";
 import type { Copy } from "./messages.ts";
 import type { Plan } from "./plan.ts";
 import type { Round } from "./round.ts";
 import type { Effects, Entry } from "./tasks.ts";
-import { namesAllNodes } from "./voters.ts";
 
 /** Keeps the description of this node's copy up to date while a round is serving. The next round compares these. */
 export class CopyUpdater {

@@ -13,7 +13,7 @@
  * timer. The next round cancels the timer, and serves.
  */
 
-import type { ServiceHost } from "../engine.ts";
+import type { ServiceHost } from "@corosync/engine";
 import { isDeepStrictEqual } from "../node-library.ts";
 import type { Culprit } from "./messages.ts";
 import type { Suspect } from "./tasks.ts";

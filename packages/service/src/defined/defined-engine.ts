@@ -1,12 +1,18 @@
+import type {
+  DetailedServiceStatus,
+  MessageHandler,
+  RequestHandler,
+  ServiceEngine,
+  ServiceHost,
+  SyncCallbacks,
+} from "@corosync/engine";
+import { FORCE_PREFIX } from "@corosync/engine/internal";
 import { NODE_PREFIX } from "@corosync/icmap/internal";
 import type { ServerConnection } from "@corosync/ipc";
 import { invariantViolated } from "@corosync/support";
-import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost, SyncCallbacks } from "../engine.ts";
-import type { DetailedServiceStatus } from "../status.ts";
 import { ADMIN_REQUEST } from "./admin/admin-protocol.ts";
 import type { ServiceOutline } from "./definition.ts";
 import { MESSAGE } from "./messages.ts";
-import { FORCE_PREFIX } from "./newest-copy.ts";
 import { REQUEST, REQUEST_FORMATS, SERVICE_FORMATS } from "./protocol.ts";
 import { ServiceMember } from "./service-member.ts";
 import type { Runner } from "./tasks.ts";

@@ -1,6 +1,6 @@
+import type { ServiceSettings } from "@corosync/engine";
+import type { TypedEvent } from "@corosync/engine/internal";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import type { TypedEvent } from "../client/listeners.ts";
-import type { ServiceSettings } from "../service-package.ts";
 import type { NewShapes, Upgrades } from "./upgrade-types.ts";
 
 /** The version of the state that `initial` returns. */

@@ -1,4 +1,4 @@
-import type { DetailedServiceStatus } from "../status.ts";
+import type { DetailedServiceStatus } from "@corosync/engine";
 import type { Phase } from "./phase.ts";
 import type { ServiceParts } from "./round.ts";
 import { STATE_BYTES_MAX } from "./size-watch.ts";

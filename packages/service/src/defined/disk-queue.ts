@@ -1,4 +1,4 @@
-import type { ServiceHost } from "../engine.ts";
+import type { ServiceHost } from "@corosync/engine";
 import { BackOff } from "./back-off.ts";
 
 /** How long an operation may make no progress before the disk counts as stalled. */

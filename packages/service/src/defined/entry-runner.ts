@@ -1,4 +1,4 @@
-import type { TypedEvent } from "../client/listeners.ts";
+import type { TypedEvent } from "@corosync/engine/internal";
 import { crc32 } from "../node-library.ts";
 import { type Agreed, runIn } from "../transaction/determinism.ts";
 import { SeededRandom } from "../transaction/seeded-random.ts";

@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
+import { memoryStorage } from "@corosync/engine/internal";
 import { describe, expect, it } from "vitest";
 import { sampleCopy } from "../../test/sample-copy.ts";
-import { memoryStorage } from "../service-storage.ts";
 import { hasFormat3, readSnapshot, upgradeRecord } from "./format-3.ts";
 import { type EpochRecord, stateIdOf } from "./messages.ts";
 

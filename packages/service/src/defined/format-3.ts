@@ -5,8 +5,9 @@
  * The snapshot is converted to a journal at startup. The record keeps its format, and the snapshot its name, until the
  * node stores its first round. Until then the older release can still use the files.
  */
+
+import type { ServiceStorage } from "@corosync/engine";
 import * as v from "valibot";
-import type { ServiceStorage } from "../service-storage.ts";
 import { type EpochRecord, type Head, headSchema } from "./messages.ts";
 import { linesOf } from "./snapshot.ts";
 

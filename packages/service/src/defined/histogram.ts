@@ -1,4 +1,4 @@
-import type { DurationHistogram } from "../status.ts";
+import type { DurationHistogram } from "@corosync/engine";
 
 /** The upper bounds of the buckets. They range from a local query to the default of `command_timeout`. */
 const BOUNDS_MS = [0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 1000, 2500, 10_000];

@@ -7,7 +7,7 @@
  *
  * All entries that finish while the disk is busy share the next write. journal-format.ts has the file's layout.
  */
-import type { ServiceHost } from "../engine.ts";
+import type { ServiceHost } from "@corosync/engine";
 import { type DiskOperation, DiskQueue } from "./disk-queue.ts";
 import { Histogram } from "./histogram.ts";
 import { FORMAT_LINE, JournalEnd, JournalParser } from "./journal-format.ts";

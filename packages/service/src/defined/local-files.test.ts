@@ -1,10 +1,10 @@
 import { Readable } from "node:stream";
+import type { OtherFile } from "@corosync/engine";
 import { describe, expect, it, vi } from "vitest";
 import { recordOf } from "../../test/announcements.ts";
 import { idleRound, ignore, type RoundOptions } from "../../test/idle-round.ts";
 import { sampleCopy } from "../../test/sample-copy.ts";
 import { TestDisk } from "../../test/test-disk.ts";
-import type { OtherFile } from "../service-storage.ts";
 import { LocalFiles } from "./local-files.ts";
 import type { Copy } from "./messages.ts";
 

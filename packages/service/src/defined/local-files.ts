@@ -1,5 +1,6 @@
+import type { OtherFile } from "@corosync/engine";
+import { votersOf } from "@corosync/engine/internal";
 import { shellOperand } from "@corosync/support";
-import type { OtherFile } from "../service-storage.ts";
 import { hasFormat3, readSnapshot } from "./format-3.ts";
 import { ReadError } from "./journal.ts";
 import { coversRecord, type Head } from "./messages.ts";
@@ -7,7 +8,6 @@ import { describeThrown } from "./protocol.ts";
 import type { ServiceParts } from "./round.ts";
 import type { Announced } from "./round-facts.ts";
 import { piecesOf } from "./snapshot.ts";
-import { votersOf } from "./voters.ts";
 
 const KEEPS_FILE = "The node keeps the file, and takes the state from the other nodes if they have it.";
 

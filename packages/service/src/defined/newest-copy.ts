@@ -25,10 +25,12 @@
  * id, which binds nobody.
  */
 
+import type { Voters } from "@corosync/engine/internal";
+import { describeNodes, isMajority } from "@corosync/engine/internal";
 import { shellOperand } from "@corosync/support";
 import { formatTime } from "../node-library.ts";
 import { hasFormat3 } from "./format-3.ts";
-import { type Copy, compareEpochs, coversRecord, type Voters } from "./messages.ts";
+import { type Copy, compareEpochs, coversRecord } from "./messages.ts";
 import {
   type Announced,
   absentOf,
@@ -41,13 +43,7 @@ import {
   recordedVoters,
   votersFor,
 } from "./round-facts.ts";
-import { describeNodes, isMajority } from "./voters.ts";
 
-/**
- * The prefix of a key in the configuration map, followed by a service's name. An administrator sets that key to "yes"
- * to force a waiting service to continue without the absent nodes.
- */
-export const FORCE_PREFIX = "runtime.force_service.";
 export const NO_QUORUM = "The cluster is not quorate on this node.";
 
 const AGE_UNITS = [

@@ -1,5 +1,5 @@
 /** Turns what a service's functions return, throw and emit into the effects that the ring's thread receives. */
-import type { TypedEvent } from "../client/listeners.ts";
+import type { TypedEvent } from "@corosync/engine/internal";
 import { RESERVED_EVENT_TYPES } from "./definition.ts";
 import { describeThrown, MAX_BYTES, type Reply, type ThrownError, withStack } from "./protocol.ts";
 import { serialize } from "./state-slices.ts";

@@ -1,7 +1,9 @@
 /** What the members of a round have announced, and the questions about it that all rules of plan.ts share. */
+
+import type { Voters } from "@corosync/engine/internal";
 import { invariantViolated } from "@corosync/support";
 import type { ServiceOutline } from "./definition.ts";
-import { type Announcement, type Copy, compareEpochs, type Epoch, type Voters } from "./messages.ts";
+import { type Announcement, type Copy, compareEpochs, type Epoch } from "./messages.ts";
 
 /** The first words of every report of a state loss, so that administrators can search their logs for one text. */
 export const LOSS_NOTICE = "The newest state may be lost";

@@ -1,4 +1,4 @@
-import type { ServiceHost } from "../engine.ts";
+import type { ServiceHost } from "@corosync/engine";
 import type { Member } from "./caller.ts";
 import type { Calls } from "./calls.ts";
 import type { ServiceOutline } from "./definition.ts";

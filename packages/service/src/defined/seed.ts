@@ -1,4 +1,4 @@
-import type { ServiceHost } from "../engine.ts";
+import type { ServiceHost } from "@corosync/engine";
 
 /** The length of a seed in hexadecimal digits. */
 export const SEED_DIGITS = 32;

@@ -1,7 +1,6 @@
+import type { ServiceHost, ServiceProblem, ServiceStatus as Summary } from "@corosync/engine";
 import type { LogLevel } from "@corosync/support";
 import { escapeControls } from "@corosync/support";
-import type { ServiceHost } from "../engine.ts";
-import type { ServiceProblem, ServiceStatus as Summary } from "../status.ts";
 import { CallStatistics } from "./call-statistics.ts";
 import type { ServiceOutline } from "./definition.ts";
 

@@ -1,3 +1,4 @@
+import { namesAllNodes } from "@corosync/engine/internal";
 import { invariantViolated } from "@corosync/support";
 import { callerOf, isCallerOn, type Member } from "./caller.ts";
 import { type Call, type Client, NOT_REPEATED, type SentCommand } from "./calls.ts";
@@ -24,7 +25,6 @@ import type { Effects, Entry } from "./tasks.ts";
 import { Ticker } from "./ticker.ts";
 import { ValidationQueue } from "./validation-queue.ts";
 import { TOO_LARGE_ARGUMENT } from "./validators.ts";
-import { namesAllNodes } from "./voters.ts";
 
 /** How long after a write the record is brought up to date, so that the record reveals a journal that has lost its end. */
 const RECORD_DELAY_MS = 2000;

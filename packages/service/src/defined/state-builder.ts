@@ -1,4 +1,4 @@
-import type { ServiceSettings } from "../service-package.ts";
+import type { ServiceSettings } from "@corosync/engine";
 import { guardedCopyOf, plainCopyOf } from "../transaction/copy.ts";
 import { runIn } from "../transaction/determinism.ts";
 import { SeededRandom } from "../transaction/seeded-random.ts";

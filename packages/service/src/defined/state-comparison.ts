@@ -1,5 +1,5 @@
+import { describeNodes } from "@corosync/engine/internal";
 import type { Round } from "./round.ts";
-import { describeNodes } from "./voters.ts";
 
 /** The pause between two complete passes (walks) over the state, when the members compare their copies. */
 const WALK_PAUSE_MS = 1000;

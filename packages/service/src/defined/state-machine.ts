@@ -1,5 +1,5 @@
+import type { ServiceSettings } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
-import type { ServiceSettings } from "../service-package.ts";
 import { leaveWorld, runIn } from "../transaction/determinism.ts";
 import { endReading, readOnly } from "../transaction/transaction.ts";
 import { valueAt } from "./admin/state-path.ts";

@@ -1,9 +1,9 @@
+import { responseHeader } from "@corosync/engine";
+import type { TestClient } from "@corosync/engine/testing";
 import { slowdownAt } from "@corosync/lab-process";
 import { expect, it } from "vitest";
 import { idleHost, OUTLINE } from "../../test/idle-host.ts";
 import { responseText } from "../client/call-codec.ts";
-import { responseHeader } from "../message-header.ts";
-import type { TestClient } from "../testing/index.ts";
 import { decodeText } from "./protocol.ts";
 import { ServiceStatus } from "./service-status.ts";
 import { deserialize } from "./state-slices.ts";

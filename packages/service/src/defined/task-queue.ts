@@ -1,5 +1,5 @@
+import type { ServiceHost } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
-import type { ServiceHost } from "../engine.ts";
 import type { Runner, Task, TaskResult } from "./tasks.ts";
 
 /**

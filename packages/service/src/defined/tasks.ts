@@ -2,7 +2,7 @@
  * The tasks that the ring's thread sends to a service's state machine, and their results. Both are JSON values, because
  * the state machine usually runs in another process.
  */
-import type { ServiceHost } from "../engine.ts";
+import type { ServiceHost } from "@corosync/engine";
 import type { Member } from "./caller.ts";
 import type { Caller } from "./definition.ts";
 import type { Culprit, Piece } from "./messages.ts";

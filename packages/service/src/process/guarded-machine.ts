@@ -1,11 +1,11 @@
 import { createContext, Script } from "node:vm";
+import type { ServiceSettings } from "@corosync/engine";
 import type { ServiceDefinition } from "../defined/definition.ts";
 import { failureOf, replyOf } from "../defined/outcomes.ts";
 import { operationOf } from "../defined/protocol.ts";
 import { StateMachine } from "../defined/state-machine.ts";
 import type { Activity, Task, TaskResult } from "../defined/tasks.ts";
 import { invalid } from "../defined/validators.ts";
-import type { ServiceSettings } from "../service-package.ts";
 import { BATCH_MS, timeoutMsOf } from "./process-messages.ts";
 
 const script = new Script("work()");

@@ -1,7 +1,8 @@
 // For the other packages of this project. It is an entry of its own, because clients must not bundle the process.
+
+import type { ServicePackage, ServiceSettings } from "@corosync/engine";
 import { abortable, whenAborted } from "@corosync/support";
 import { DefinedEngine } from "../defined/defined-engine.ts";
-import type { ServicePackage, ServiceSettings } from "../service-package.ts";
 import { ProcessRunner } from "./process-runner.ts";
 
 /**

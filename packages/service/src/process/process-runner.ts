@@ -1,3 +1,4 @@
+import type { ServiceHost, ServiceSettings } from "@corosync/engine";
 import type { ServiceOutline } from "../defined/definition.ts";
 import { describeThrown, operationOf } from "../defined/protocol.ts";
 import {
@@ -8,8 +9,6 @@ import {
   type Suspect,
   type Task,
 } from "../defined/tasks.ts";
-import type { ServiceHost } from "../engine.ts";
-import type { ServiceSettings } from "../service-package.ts";
 import { BATCH_MS, isLongTask, type Load, type Report, timeoutMsOf } from "./process-messages.ts";
 import { ServiceProcess } from "./service-process.ts";
 

@@ -1,4 +1,5 @@
-import type { ServiceDefinition, ServiceSettings } from "@corosync/service";
+import type { ServiceSettings } from "@corosync/engine";
+import type { ServiceDefinition } from "@corosync/service";
 import {
   type Activity,
   comparedPartOf,

@@ -1,5 +1,5 @@
+import { soleConnection } from "@corosync/engine";
 import { CsError } from "@corosync/ipc";
-import { soleConnection } from "@corosync/service";
 import { QuorumDevice } from "@corosync/votequorum/internal";
 import type { Cluster } from "../cluster.ts";
 import type { SimulatedNode } from "../node/simulated-node.ts";

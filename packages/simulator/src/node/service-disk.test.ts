@@ -1,4 +1,4 @@
-import type { ServiceStorage } from "@corosync/service";
+import type { ServiceStorage } from "@corosync/engine";
 import { expect, it } from "vitest";
 import { SeededRandom } from "../runtime/seeded-random.ts";
 import { ServiceDisk } from "./service-disk.ts";

@@ -5,8 +5,8 @@
  * has not been synced may also be undone, at that crash or at a later crash. A later crash imitates a daemon that is
  * killed and restarts, reads its last write from the kernel's cache, and then loses power.
  */
-import type { JournalFile, ServiceStorage } from "@corosync/service";
-import { MemoryJournalFile, memoryStorage } from "@corosync/service/internal";
+import type { JournalFile, ServiceStorage } from "@corosync/engine";
+import { MemoryJournalFile, memoryStorage } from "@corosync/engine/internal";
 import type { SeededRandom } from "../runtime/seeded-random.ts";
 
 const SECTOR_BYTES = 512;

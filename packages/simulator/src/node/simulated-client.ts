@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import { CpgGroup } from "@corosync/cpg";
+import { soleConnection } from "@corosync/engine";
 import type { ClientConnection } from "@corosync/ipc";
-import { soleConnection } from "@corosync/service";
 import { type GroupChecker, GroupLog } from "../checkers/group-checker.ts";
 import type { RingChecks } from "../checkers/ring-checks.ts";
 import type { SendingProcess, SentMessages } from "../checkers/sent-messages.ts";

@@ -2,6 +2,7 @@ import type { Configuration } from "@corosync/config";
 import { C_CPG_BEHAVIOUR, CPG_BEHAVIOUR } from "@corosync/cpg/internal";
 import type { PacketEnvelope } from "@corosync/crypto";
 import { withoutLabels } from "@corosync/crypto/internal";
+import type { CsError, LogLevel, QuorumState, ServiceEngine, ServiceStorage } from "@corosync/engine";
 import type { Executive } from "@corosync/executive";
 import {
   type ClusterNode,
@@ -11,7 +12,6 @@ import {
   type StopReason,
 } from "@corosync/executive/internal";
 import { type ClientConnection, type MemoryTransport, memoryTransport } from "@corosync/ipc";
-import type { CsError, LogLevel, QuorumState, ServiceEngine, ServiceStorage } from "@corosync/service";
 import {
   C_TOTEM_BEHAVIOUR,
   type EventLoop,

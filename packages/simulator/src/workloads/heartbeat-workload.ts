@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import { requestHeader, type ServiceEngine, type ServiceHost } from "@corosync/service";
+import { requestHeader, type ServiceEngine, type ServiceHost } from "@corosync/engine";
 import { SeededRandom } from "../runtime/seeded-random.ts";
 import type { Workload } from "./workload.ts";
 

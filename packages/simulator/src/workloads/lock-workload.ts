@@ -1,6 +1,6 @@
+import { CsError, type ServiceEngine, soleConnection } from "@corosync/engine";
 import type { ClientConnection } from "@corosync/ipc";
 import { type Clock, type Lock, Locks, service } from "@corosync/lock";
-import { CsError, type ServiceEngine, soleConnection } from "@corosync/service";
 import { LockChecker, type LockRequest, NOTIFICATION_MS } from "../checkers/lock-checker.ts";
 import { Violation } from "../checkers/violation.ts";
 import type { Cluster } from "../cluster.ts";

@@ -1,5 +1,5 @@
 import { CfgClient } from "@corosync/cfg";
-import { CsError, type ServiceEngine, soleConnection } from "@corosync/service";
+import { CsError, type ServiceEngine, soleConnection } from "@corosync/engine";
 import { formed } from "../checkers/liveness-checker.ts";
 import { differences, nodeState } from "../checkers/node-state.ts";
 import { Violation } from "../checkers/violation.ts";

@@ -1,4 +1,5 @@
 import { CpgGroup } from "@corosync/cpg";
+import { type CsError, soleConnection } from "@corosync/engine";
 import type { ClientConnection } from "@corosync/ipc";
 import type { ReplicaEvent } from "@corosync/replica";
 import type { SimulatedDisk } from "@corosync/replica/internal/engine";
@@ -16,7 +17,6 @@ import {
   splitFields,
   TICK_MS,
 } from "@corosync/replica/internal/engine";
-import { type CsError, soleConnection } from "@corosync/service";
 import type { ReplicaView } from "../checkers/replica-checker.ts";
 import { Violation } from "../checkers/violation.ts";
 import type { SimulatedNode } from "../node/simulated-node.ts";

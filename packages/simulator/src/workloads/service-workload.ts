@@ -1,12 +1,11 @@
 import {
   type ClientConnection,
   CsError,
-  type DefinedService,
   type ServiceConnector,
   type ServiceEngine,
-  ServiceError,
   soleConnection,
-} from "@corosync/service";
+} from "@corosync/engine";
+import { type DefinedService, ServiceError } from "@corosync/service";
 import {
   type Activity,
   createDefinedClient,

@@ -1,5 +1,5 @@
+import type { ServiceEngine } from "@corosync/engine";
 import type { RolloutPlatform } from "@corosync/executive/internal";
-import type { ServiceEngine } from "@corosync/service";
 import type { Cluster } from "../cluster.ts";
 import type { SimulatedNode } from "../node/simulated-node.ts";
 

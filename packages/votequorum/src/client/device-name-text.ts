@@ -1,4 +1,4 @@
-import { CsError } from "@corosync/service";
+import { CsError } from "@corosync/engine";
 import { exactUtf8, overLimit } from "@corosync/support";
 import { DEVICE_NAME_MAX_BYTES } from "../protocol/device-name.ts";
 

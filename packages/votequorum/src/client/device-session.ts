@@ -1,6 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { ClientConnection } from "@corosync/ipc";
-import type { RingId } from "@corosync/service";
+import type { RingId } from "@corosync/engine";
 import {
   abortable,
   ask,
@@ -10,7 +9,8 @@ import {
   type Subscription,
   type SubscriptionEvent,
   subscribe,
-} from "@corosync/service";
+} from "@corosync/engine";
+import type { ClientConnection } from "@corosync/ipc";
 import { Waiters } from "@corosync/support";
 import { REQUEST_ID } from "../protocol/message-ids.ts";
 import {

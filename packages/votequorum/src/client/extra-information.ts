@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
+import { ask, CsError, encodeRequest, responseHeader } from "@corosync/engine";
+import { writeRequestHeader } from "@corosync/engine/internal";
 import type { ClientConnection } from "@corosync/ipc";
-import { ask, CsError, encodeRequest, responseHeader } from "@corosync/service";
-import { writeRequestHeader } from "@corosync/service/internal";
 import {
   EXTRA_INFORMATION_MAX_BYTES,
   extraInformationEvent,

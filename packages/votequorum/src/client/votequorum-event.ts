@@ -1,6 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
+import { ask, encodeRequest, type RingId, responseHeader } from "@corosync/engine";
 import type { ClientConnection } from "@corosync/ipc";
-import { ask, encodeRequest, type RingId, responseHeader } from "@corosync/service";
 import { decodeExpectedVotesEvent, decodeNodeListEvent, decodeQuorumEvent } from "../protocol/events.ts";
 import { EVENT_ID, NODE_STATE, REQUEST_ID, TRACK } from "../protocol/message-ids.ts";
 import { trackStartRequest } from "../protocol/requests.ts";

@@ -7,7 +7,7 @@ import {
   type Subscription,
   type SubscriptionEvent,
   subscribe,
-} from "@corosync/service";
+} from "@corosync/engine";
 import { signalOf } from "@corosync/support";
 import { REQUEST_ID } from "../protocol/message-ids.ts";
 import {

@@ -1,9 +1,9 @@
 import type { ByteSpan, Struct } from "@corosync/codec";
 import { tryDecode } from "@corosync/codec/internal";
+import type { CsErrorName, RequestHandler } from "@corosync/engine";
+import { responseHeader } from "@corosync/engine";
+import { answer, answerWith, reserveResponse } from "@corosync/engine/internal";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
-import type { CsErrorName, RequestHandler } from "@corosync/service";
-import { responseHeader } from "@corosync/service";
-import { answer, answerWith, reserveResponse } from "@corosync/service/internal";
 import {
   extraInformationResponse,
   getExtraInformationRequest,

@@ -1,5 +1,5 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
-import type { MessageHandler } from "@corosync/service";
+import type { MessageHandler } from "@corosync/engine";
 import { extraInformationMessage } from "../protocol/extra-information.ts";
 import {
   DEVICE_FLAGS,

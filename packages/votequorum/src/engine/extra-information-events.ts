@@ -7,9 +7,10 @@
  * event only if it has made a request about extra information, or if the platform finds that its library is new enough.
  * The platform is asked when the first event is due, so a cluster without extra information never asks.
  */
+
+import { responseHeader } from "@corosync/engine";
+import { reserveEvent } from "@corosync/engine/internal";
 import type { PeerCredentials, ServerConnection } from "@corosync/ipc";
-import { responseHeader } from "@corosync/service";
-import { reserveEvent } from "@corosync/service/internal";
 import { extraInformationEvent } from "../protocol/extra-information.ts";
 import { EVENT_ID } from "../protocol/message-ids.ts";
 

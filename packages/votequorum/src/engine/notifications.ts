@@ -1,5 +1,5 @@
+import { reserveEvent } from "@corosync/engine/internal";
 import type { ServerConnection } from "@corosync/ipc";
-import { reserveEvent } from "@corosync/service/internal";
 import {
   EXPECTED_VOTES_EVENT_BYTES,
   nodeListEventLength,

@@ -1,5 +1,5 @@
+import type { CsErrorName } from "@corosync/engine";
 import type { ServerConnection } from "@corosync/ipc";
-import type { CsErrorName } from "@corosync/service";
 import { DEVICE_OPERATION, NODE_FLAG } from "../protocol/message-ids.ts";
 import type { RingSender } from "./ring-sender.ts";
 import type { VoteState } from "./vote-state.ts";

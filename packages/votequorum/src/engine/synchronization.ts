@@ -1,4 +1,4 @@
-import type { SyncCallbacks, SyncStart } from "@corosync/service";
+import type { SyncCallbacks, SyncStart } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
 import { DEVICE_OPERATION, NODE_FLAG, NODE_STATE } from "../protocol/message-ids.ts";
 import type { Decision } from "./decision.ts";

@@ -1,4 +1,4 @@
-import type { ServiceHost } from "@corosync/service";
+import type { ServiceHost } from "@corosync/engine";
 import { NODE_FLAG, NODE_STATE } from "../protocol/message-ids.ts";
 import { VoteOptions } from "./vote-options.ts";
 import { VoterRecord } from "./voter-record.ts";

@@ -1,4 +1,4 @@
-import type { ServiceHost } from "@corosync/service";
+import type { ServiceHost } from "@corosync/engine";
 import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
 import { NODE_FLAG } from "../protocol/message-ids.ts";
 import { FormingRing } from "./forming-ring.ts";

@@ -1,5 +1,5 @@
+import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/engine";
 import type { PeerCredentials, ServerConnection } from "@corosync/ipc";
-import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
 import type { ConfigurationChange, Proposal } from "@corosync/virtual-synchrony";
 import { NODE_FLAG, VOTEQUORUM_SERVICE_ID } from "../protocol/message-ids.ts";
 import { VOTEQUORUM_BEHAVIOUR, type VotequorumBehaviour } from "../votequorum-behaviour.ts";

@@ -1,5 +1,5 @@
 import { bytes, CodecError, type Struct, struct, u32, u64 } from "@corosync/codec";
-import type { RingId } from "@corosync/service";
+import type { RingId } from "@corosync/engine";
 
 // Events (spec services-quorum-cmap-cfg 3.11), 24-byte header included in the size. Encoders write all but the
 // header; the context is the client's own 8 bytes.

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import type { Struct } from "@corosync/codec";
-import { decodeResponse, encodeRequest, requestHeader, responseHeader } from "@corosync/service";
-import { encodeBareRequest } from "@corosync/service/internal";
+import { decodeResponse, encodeRequest, requestHeader, responseHeader } from "@corosync/engine";
+import { encodeBareRequest } from "@corosync/engine/internal";
 import { describe, expect, it } from "vitest";
 import {
   decodeExpectedVotesEvent,

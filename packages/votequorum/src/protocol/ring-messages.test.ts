@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import type { Struct } from "@corosync/codec";
-import { messageId, requestHeader } from "@corosync/service";
+import { messageId, requestHeader } from "@corosync/engine";
 import { describe, expect, it } from "vitest";
 import { RING_FN, VOTEQUORUM_SERVICE_ID } from "./message-ids.ts";
 import { deviceReconfigure, deviceRegistration, nodeInfo, reconfigure } from "./ring-messages.ts";

@@ -1,5 +1,5 @@
 import { protocol } from "@corosync/cpg/internal";
-import { encodeRequest, messageId, requestHeader } from "@corosync/service";
+import { encodeRequest, messageId, requestHeader } from "@corosync/engine";
 import { capturedCpgMessages, type RingMessage, recordedRequests } from "./recorded-messages.ts";
 
 const { CPG_SERVICE_ID, PARTIAL_TYPE, REQUEST_ID, RING_FN } = protocol;

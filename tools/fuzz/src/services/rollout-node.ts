@@ -1,10 +1,10 @@
 import { createRolloutEngine, type RolloutServiceEngine, type RolloutState } from "@corosync/cfg/internal";
 import { MemoryDisk, MemoryStore } from "@corosync/cfg/testing";
 import { CodecError } from "@corosync/codec";
+import { requestHeader, responseHeader } from "@corosync/engine";
+import { writeRequestHeader } from "@corosync/engine/internal";
+import { TestClient, TestNode } from "@corosync/engine/testing";
 import { csErrorCode } from "@corosync/ipc/internal";
-import { requestHeader, responseHeader } from "@corosync/service";
-import { writeRequestHeader } from "@corosync/service/internal";
-import { TestClient, TestNode } from "@corosync/service/testing";
 import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import { rolloutMessages } from "../internals.ts";
 

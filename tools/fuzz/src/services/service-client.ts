@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
+import { requestHeader, responseHeader } from "@corosync/engine";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
-import { requestHeader, responseHeader } from "@corosync/service";
 import { check } from "../target.ts";
 import type { ServiceProtocol } from "./service-protocol.ts";
 

@@ -1,7 +1,7 @@
+import { requestHeader, type ServiceEngine } from "@corosync/engine";
 import { createExecutive, type Executive } from "@corosync/executive";
 import { Icmap } from "@corosync/icmap";
 import type { ServerConnection } from "@corosync/ipc";
-import { requestHeader, type ServiceEngine } from "@corosync/service";
 import { ServiceEndpoint } from "../internals.ts";
 import { check } from "../target.ts";
 import { ServiceClient, type ServiceHandler } from "./service-client.ts";

@@ -1,4 +1,4 @@
-import { BusNode, type GroupMessage, TotalOrderBus } from "@corosync/service/testing";
+import { BusNode, type GroupMessage, TotalOrderBus } from "@corosync/engine/testing";
 import { check } from "../target.ts";
 
 /** The capacity of the send queue. It is small, so that a few requests fill it. */

@@ -2,12 +2,12 @@ import { createCfgEngine } from "@corosync/cfg";
 import { createCmapEngine } from "@corosync/cmap";
 import { createCpgEngine } from "@corosync/cpg";
 import { C_CPG_BEHAVIOUR, type CpgSizes } from "@corosync/cpg/internal";
+import type { ServiceEngine } from "@corosync/engine";
 import type { Icmap, IcmapValue } from "@corosync/icmap";
 import { bigValue, numberValue, stringValue } from "@corosync/icmap/internal";
 import { service as lock } from "@corosync/lock";
 import { createPloadEngine } from "@corosync/pload";
 import { createQuorumEngine } from "@corosync/quorum";
-import type { ServiceEngine } from "@corosync/service";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import { protocol as votequorum } from "@corosync/votequorum/internal";
 import { lockProtocol } from "../internals.ts";
@@ -178,8 +178,8 @@ export const SERVICES: readonly ServiceFixture[] = [
     engine: "corosync_lock",
     covers: [
       "packages/lock/dist/lock-",
-      "packages/service/dist/outbox.js",
-      "packages/service/dist/handlers.js",
+      "packages/engine/dist/outbox.js",
+      "packages/engine/dist/handlers.js",
     ],
     requests: [
       [

@@ -1,6 +1,6 @@
 import type { PeerOptions } from "@corosync/embedded";
-import { requestHeader } from "@corosync/service";
-import { TestNode } from "@corosync/service/testing";
+import { requestHeader } from "@corosync/engine";
+import { TestNode } from "@corosync/engine/testing";
 import type { SeededRandom } from "@corosync/simulator/seeded-random";
 import type { Member } from "@corosync/totem";
 import { embedded } from "../internals.ts";

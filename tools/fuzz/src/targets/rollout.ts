@@ -1,4 +1,4 @@
-import { responseHeader } from "@corosync/service";
+import { responseHeader } from "@corosync/engine";
 import type { SeededRandom } from "@corosync/simulator/seeded-random";
 import { rolloutMessages } from "../internals.ts";
 import { FuzzedRollout, OFFER, storeWith } from "../services/rollout-node.ts";

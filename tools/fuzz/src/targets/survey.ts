@@ -1,4 +1,4 @@
-import { TestNode } from "@corosync/service/testing";
+import { TestNode } from "@corosync/engine/testing";
 import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import { survey } from "../internals.ts";
 import { decodeSteps, encodeSteps, mutateSteps, packetStep, StepKind, step, stepFields } from "../steps.ts";

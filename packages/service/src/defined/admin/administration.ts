@@ -1,8 +1,8 @@
 import { unreadableFormat } from "@corosync/codec/internal";
+import { responseHeader } from "@corosync/engine";
+import { describeNodes, writeResponseHeader } from "@corosync/engine/internal";
 import type { ServerConnection } from "@corosync/ipc";
 import * as v from "valibot";
-import { responseHeader } from "../../message-header.ts";
-import { writeResponseHeader } from "../../responses.ts";
 import type { Copy, Piece } from "../messages.ts";
 import type { Phase } from "../phase.ts";
 import { encodeText } from "../protocol.ts";
@@ -10,7 +10,6 @@ import type { Round, ServiceParts } from "../round.ts";
 import { absentOf } from "../round-facts.ts";
 import type { Availability } from "../service-status.ts";
 import { PIECE_CHARACTERS } from "../snapshot.ts";
-import { describeNodes } from "../voters.ts";
 import {
   ADMIN_CODES,
   ADMIN_FORMATS,

@@ -1,6 +1,14 @@
 import { type Icmap, nodeKey } from "@corosync/icmap";
 import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
-import type { Voters } from "./messages.ts";
+
+/** The nodes of a nodelist, with their votes. */
+export type Voters = { nodeId: number; votes: number }[];
+
+/**
+ * The prefix of a key in the configuration map, followed by a service's name. An administrator sets that key to "yes"
+ * to force a waiting service to continue without the absent nodes.
+ */
+export const FORCE_PREFIX = "runtime.force_service.";
 
 /** The placeholder id of a node that the configuration counts, but whose id the configuration does not give. */
 const UNKNOWN_NODE = 0;

@@ -1,4 +1,4 @@
-import { concatenate } from "./node-library.ts";
+import { concatenate } from "@corosync/codec/internal";
 
 /**
  * A file to which a service appends, and which the service replaces from time to time. Each method reports its result

@@ -5,8 +5,8 @@ import type { PeerCredentials, RequestOutcome, ServerConnection } from "@corosyn
 import type { LogLevel } from "@corosync/support";
 import type { ConfigurationChange, Proposal, RingId } from "@corosync/virtual-synchrony";
 import type { QuorumState } from "./quorum-state.ts";
-import type { ServiceStorage } from "./service-storage.ts";
 import type { DetailedServiceStatus } from "./status.ts";
+import type { ServiceStorage } from "./storage/service-storage.ts";
 
 /** Handles one type of client request in a service engine. The bytes of the request are valid only during the call. */
 export interface RequestHandler {

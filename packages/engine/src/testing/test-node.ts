@@ -5,7 +5,7 @@ import { isAdministrator } from "../administrator.ts";
 import { type ServiceEngine, type ServiceHost, statusOfEngines } from "../engine.ts";
 import { messageId, writeRequestHeader } from "../message-header.ts";
 import { QuorumState } from "../quorum-state.ts";
-import { memoryStorage } from "../service-storage.ts";
+import { memoryStorage } from "../storage/service-storage.ts";
 import type { OrderedNode, OrderedRing } from "./total-order.ts";
 
 /** Messages start at an odd offset of their buffer, to catch code that assumes 0 or an alignment. */
