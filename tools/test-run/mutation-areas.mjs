@@ -108,22 +108,28 @@ export const AREAS = {
   "service-plan": {
     files: [
       "packages/engine/src/voters.ts",
-      "packages/service/src/defined/{plan,newest-copy,round-facts,history,agreed-time}.ts",
+      "packages/service/src/plan/{plan,round-facts,history,agreed-time}.ts",
+      "packages/service/src/rules/newest-copy.ts",
     ],
     tests: [
       "packages/engine/src/voters.test.ts",
-      "packages/service/src/defined/{plan,newest-copy,history,agreed-time}.test.ts",
+      "packages/service/src/plan/{plan,history,agreed-time}.test.ts",
+      "packages/service/src/rules/newest-copy.test.ts",
       "packages/service/test/{power-cut,replaced-disks,cluster-id,older-files,recovery,moved-hosts,status}.test.ts",
     ],
     maxTurns: 1000,
   },
   "service-machine": {
     files: [
-      "packages/service/src/defined/{state-machine,entry-runner,state-builder,outcomes,walk,snapshot,definition,caller}.ts",
-      "packages/service/src/defined/{timer-queue,timer-changes,idempotency,validators}.ts",
+      "packages/service/src/machine/{state-machine,entry-runner,state-builder,outcomes,walk,snapshot}.ts",
+      "packages/service/src/definition/definition.ts",
+      "packages/service/src/protocol/caller.ts",
+      "packages/service/src/machine/{timer-queue,timer-changes,idempotency,validators}.ts",
     ],
     tests: [
-      "packages/service/src/defined/{state-machine*,snapshot,messages,definition,caller,timer-queue,idempotency,validators}.test.ts",
+      "packages/service/src/machine/{state-machine*,snapshot,timer-queue,idempotency,validators}.test.ts",
+      "packages/service/src/protocol/{messages,caller}.test.ts",
+      "packages/service/src/definition/definition.test.ts",
       "packages/service/test/{transactions,idempotency-keys,renamed-timers,schemas,recorded-files,backup,restore}.test.ts",
     ],
     maxTurns: 1000,
@@ -131,46 +137,71 @@ export const AREAS = {
   "service-transaction": {
     // The two excluded files install their wrappers once in each process, so a mutant of them would never be installed.
     files: [
-      "packages/service/src/transaction/*.ts",
-      "!packages/service/src/transaction/{determinism,guarded-date}.ts",
+      "packages/service/src/machine/transaction/*.ts",
+      "packages/service/src/values/guards/*.ts",
+      "!packages/service/src/machine/transaction/determinism.ts",
+      "!packages/service/src/values/guards/guarded-date.ts",
     ],
     tests: [
-      "packages/service/src/transaction/*.test.ts",
+      "packages/service/src/machine/transaction/*.test.ts",
+      "packages/service/src/values/guards/*.test.ts",
       "packages/service/test/{rollback,transactions,recorded-files}.test.ts",
     ],
     maxTurns: 1000,
   },
   "service-formats": {
-    files: ["packages/service/src/defined/{state-slices,state-digest,value-kinds,messages,protocol}.ts"],
-    tests: ["packages/service/src/defined/{state-slices,state-digest,messages,protocol}.test.ts"],
+    files: [
+      "packages/service/src/values/{state-slices,value-kinds}.ts",
+      "packages/service/src/machine/state-digest.ts",
+      "packages/service/src/protocol/{messages,requests}.ts",
+    ],
+    tests: [
+      "packages/service/src/values/state-slices.test.ts",
+      "packages/service/src/machine/state-digest.test.ts",
+      "packages/service/src/protocol/{messages,requests}.test.ts",
+    ],
   },
   "service-parts": {
     files: [
-      "packages/service/src/defined/{local-replica,task-queue,calls,subscribers,back-off,service-status,tasks}.ts",
+      "packages/service/src/journal/local-replica.ts",
+      "packages/service/src/process/{task-queue,tasks}.ts",
+      "packages/service/src/serving/{calls,subscribers}.ts",
+      "packages/service/src/back-off.ts",
+      "packages/service/src/status/service-status.ts",
     ],
     tests: [
-      "packages/service/src/defined/{local-replica,task-queue,calls,subscribers,back-off,service-status,tasks}.test.ts",
+      "packages/service/src/journal/local-replica.test.ts",
+      "packages/service/src/process/{task-queue,tasks}.test.ts",
+      "packages/service/src/serving/{calls,subscribers}.test.ts",
+      "packages/service/src/back-off.test.ts",
+      "packages/service/src/status/service-status.test.ts",
       "packages/service/test/status.test.ts",
     ],
     maxTurns: 1000,
   },
   "service-rounds": {
     files: [
-      "packages/service/src/defined/{state-exchange,part-sender,serving,copy-updater,commit,state-comparison}.ts",
-      "packages/service/src/defined/{confirmations,ticker,validation-queue,seed}.ts",
+      "packages/service/src/rounds/{state-exchange,part-sender}.ts",
+      "packages/service/src/serving/{serving,copy-updater,commit,state-comparison}.ts",
+      "packages/service/src/serving/{confirmations,ticker,validation-queue}.ts",
+      "packages/service/src/protocol/seed.ts",
     ],
     tests: [
-      "packages/service/src/defined/{state-exchange,part-sender,serving,copy-updater,commit,state-comparison}.test.ts",
-      "packages/service/src/defined/{confirmations,validation-queue,seed}.test.ts",
+      "packages/service/src/rounds/{state-exchange,part-sender}.test.ts",
+      "packages/service/src/serving/{serving,copy-updater,commit,state-comparison}.test.ts",
+      "packages/service/src/serving/{confirmations,validation-queue}.test.ts",
+      "packages/service/src/protocol/seed.test.ts",
       "packages/service/test/!(*.long).test.ts",
     ],
     maxTurns: 1000,
   },
   "service-member": {
     files: [
-      "packages/service/src/defined/{service-member,announcement,phase,ring-view,local-files,defined-engine}.ts",
+      "packages/service/src/member/{service-member,phase,defined-engine}.ts",
+      "packages/service/src/rounds/{announcement,ring-view}.ts",
+      "packages/service/src/journal/local-files.ts",
     ],
-    tests: ["packages/service/src/defined/local-files.test.ts", "packages/service/test/!(*.long).test.ts"],
+    tests: ["packages/service/src/journal/local-files.test.ts", "packages/service/test/!(*.long).test.ts"],
     maxTurns: 1000,
   },
   "failure-detector": {

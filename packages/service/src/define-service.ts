@@ -2,11 +2,11 @@ import type { ServiceClient, ServicePackage } from "@corosync/engine";
 import type { TypedEvent } from "@corosync/engine/internal";
 import { checkArgument, checkWellFormed, OBJECT } from "@corosync/support";
 import { createDefinedClient, type DefinedClient } from "./client/defined-client.ts";
-import { DefinedEngine } from "./defined/defined-engine.ts";
-import { outlineOf, type Schemas, type ServiceDefinition, type Unreserved } from "./defined/definition.ts";
-import { StateMachine } from "./defined/state-machine.ts";
-import { InlineRunner } from "./defined/tasks.ts";
-import type { NewShapes, StateOf } from "./defined/upgrade-types.ts";
+import { outlineOf, type Schemas, type ServiceDefinition, type Unreserved } from "./definition/definition.ts";
+import type { NewShapes, StateOf } from "./definition/upgrade-types.ts";
+import { StateMachine } from "./machine/state-machine.ts";
+import { DefinedEngine } from "./member/defined-engine.ts";
+import { InlineRunner } from "./process/tasks.ts";
 
 /**
  * A service created by `defineService`. Export it from your module under the name `service`, so that a node can load

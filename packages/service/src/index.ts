@@ -23,4 +23,4 @@ export type {
   Synchronized,
   Timers,
   Unavailable,
-} from "./defined/definition.ts";
+} from "./definition/definition.ts";

@@ -1,17 +1,17 @@
 // For the other packages of this project. Any release may change these.
 
 export { AdminClient } from "./client/admin-client.ts";
+export { type Backup, readBackup } from "./client/backup-file.ts";
 export { createDefinedClient } from "./client/defined-client.ts";
-export type { Forecast } from "./defined/admin/admin-protocol.ts";
-export { type Backup, readBackup } from "./defined/admin/backup-file.ts";
-export { DefinedEngine } from "./defined/defined-engine.ts";
-export { outlineOf } from "./defined/definition.ts";
-export { KEY_CHARACTERS_MAX } from "./defined/protocol.ts";
-export { LOSS_NOTICE } from "./defined/round-facts.ts";
-export { comparedPartOf } from "./defined/snapshot.ts";
-export { digestOf } from "./defined/state-digest.ts";
-export { StateMachine } from "./defined/state-machine.ts";
-export { deserialize, serialize } from "./defined/state-slices.ts";
-export { type Activity, InlineRunner, type Machine, type Task, type TaskResult } from "./defined/tasks.ts";
-export { VALUES } from "./serializer.ts";
-export { plainCopyOf } from "./transaction/copy.ts";
+export { outlineOf } from "./definition/definition.ts";
+export { comparedPartOf } from "./machine/snapshot.ts";
+export { digestOf } from "./machine/state-digest.ts";
+export { StateMachine } from "./machine/state-machine.ts";
+export { plainCopyOf } from "./machine/transaction/copy.ts";
+export { DefinedEngine } from "./member/defined-engine.ts";
+export { LOSS_NOTICE } from "./plan/round-facts.ts";
+export { type Activity, InlineRunner, type Machine, type Task, type TaskResult } from "./process/tasks.ts";
+export type { Forecast } from "./protocol/admin-requests.ts";
+export { KEY_CHARACTERS_MAX } from "./protocol/requests.ts";
+export { VALUES } from "./values/serializer.ts";
+export { deserialize, serialize } from "./values/state-slices.ts";

@@ -4,10 +4,10 @@ import { writeFile } from "node:fs/promises";
 import { getPriority, setPriority } from "node:os";
 import { Worker } from "node:worker_threads";
 import { disableDebugSignal } from "@corosync/support/system";
-import { outlineOf, type ServiceDefinition } from "./defined/definition.ts";
-import { describeThrown, describeWithStack } from "./defined/protocol.ts";
-import type { Activity, Task, TaskResult } from "./defined/tasks.ts";
-import { GuardedMachine } from "./process/guarded-machine.ts";
+import { outlineOf, type ServiceDefinition } from "./definition/definition.ts";
+import { GuardedMachine } from "./machine/guarded-machine.ts";
+import { reportsOf } from "./machine/reports.ts";
+import { installWrappers } from "./machine/transaction/determinism.ts";
 import {
   ACTIVITY_FD,
   BATCH_MS,
@@ -17,8 +17,8 @@ import {
   type Load,
   type ToProcess,
 } from "./process/process-messages.ts";
-import { reportsOf } from "./process/reports.ts";
-import { installWrappers } from "./transaction/determinism.ts";
+import type { Activity, Task, TaskResult } from "./process/tasks.ts";
+import { describeThrown, describeWithStack } from "./protocol/requests.ts";
 
 disableDebugSignal();
 // In a bundle this file has the name of the tool corosync-service, so `ps` and `pkill -f` would confuse the two.

@@ -1,8 +1,8 @@
 /** Builds the announcements of a round, for the tests of `decide`. */
 import { assert, expect } from "vitest";
-import type { Copy, EpochRecord } from "../src/defined/messages.ts";
-import { decide, type Plan } from "../src/defined/plan.ts";
-import type { Announced, RoundFacts } from "../src/defined/round-facts.ts";
+import { decide, type Plan } from "../src/plan/plan.ts";
+import type { Announced, RoundFacts } from "../src/plan/round-facts.ts";
+import type { Copy, EpochRecord } from "../src/protocol/messages.ts";
 import { OUTLINE as outline } from "./idle-host.ts";
 
 export const MERGING = { outline: { ...outline, requireQuorum: false } };

@@ -2,9 +2,9 @@ import { responseHeader } from "@corosync/engine";
 import { responseError } from "@corosync/engine/internal";
 import type { TestClient } from "@corosync/engine/testing";
 import { encodeCall } from "../src/client/call-codec.ts";
-import { ADMIN_REQUEST } from "../src/defined/admin/admin-protocol.ts";
-import { decodeText } from "../src/defined/protocol.ts";
 import { type Backup, readBackup } from "../src/internal.ts";
+import { ADMIN_REQUEST } from "../src/protocol/admin-requests.ts";
+import { decodeText } from "../src/protocol/requests.ts";
 import { JournalRing, journal } from "./journal-ring.ts";
 
 export async function fileOf(ring: JournalRing, nodeId: number, isLocal = false): Promise<Buffer> {

@@ -2,8 +2,8 @@ import { requestHeader } from "@corosync/engine";
 import { waitFor } from "@corosync/lab-process";
 import * as v from "valibot";
 import { describe, expect, expectTypeOf, it } from "vitest";
-import { MESSAGE } from "../src/defined/messages.ts";
 import { NotAppliedError, OutcomeUnknownError, ServiceError, TooLargeError } from "../src/index.ts";
+import { MESSAGE } from "../src/protocol/messages.ts";
 import { type Client, concatenate, JournalRing, journal } from "./journal-ring.ts";
 
 describe("commands and queries", () => {

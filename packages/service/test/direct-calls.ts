@@ -2,8 +2,8 @@
 
 import { TestClient } from "@corosync/engine/testing";
 import { encodeCall, responseText } from "../src/client/call-codec.ts";
-import { formatRequest, REQUEST, type RequestOptions } from "../src/defined/protocol.ts";
-import { deserialize, serialize } from "../src/defined/state-slices.ts";
+import { formatRequest, REQUEST, type RequestOptions } from "../src/protocol/requests.ts";
+import { deserialize, serialize } from "../src/values/state-slices.ts";
 import type { JournalRing } from "./journal-ring.ts";
 
 export const UNANSWERED = Symbol("unanswered");

@@ -1,9 +1,9 @@
 import { ByteSpan } from "@corosync/codec";
 import { type RingMessage, TestNode, TestRing } from "@corosync/engine/testing";
 import { describe, expect, it } from "vitest";
-import { decodeMessage } from "../src/defined/messages.ts";
-import type { RunnerListener } from "../src/defined/tasks.ts";
 import { DefinedEngine } from "../src/internal.ts";
+import type { RunnerListener } from "../src/process/tasks.ts";
+import { decodeMessage } from "../src/protocol/messages.ts";
 import { command, resumeDisk } from "./direct-calls.ts";
 import { OUTLINE } from "./idle-host.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";

@@ -2,11 +2,11 @@ import { requestHeader } from "@corosync/engine";
 import { csErrorCode } from "@corosync/ipc/internal";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { encodeCall, responseText } from "../src/client/call-codec.ts";
-import { encodeCommandHeader, MESSAGE } from "../src/defined/messages.ts";
-import { MAX_BYTES, REQUEST } from "../src/defined/protocol.ts";
-import { SEED_DIGITS } from "../src/defined/seed.ts";
-import { deserialize, serialize } from "../src/defined/state-slices.ts";
-import { TaskQueue } from "../src/defined/task-queue.ts";
+import { TaskQueue } from "../src/process/task-queue.ts";
+import { encodeCommandHeader, MESSAGE } from "../src/protocol/messages.ts";
+import { MAX_BYTES, REQUEST } from "../src/protocol/requests.ts";
+import { SEED_DIGITS } from "../src/protocol/seed.ts";
+import { deserialize, serialize } from "../src/values/state-slices.ts";
 import { command, connect, countEvents, MEGABYTE, POSTPONED, resumeDisk } from "./direct-calls.ts";
 import { JournalRing, journal } from "./journal-ring.ts";
 

@@ -8,7 +8,6 @@ import { TestClient, TestConnector, TestNode, TestRing } from "@corosync/engine/
 import { nodeKey } from "@corosync/icmap";
 import { expect, onTestFinished } from "vitest";
 import { encodeCall } from "../src/client/call-codec.ts";
-import { formatRequest, REQUEST } from "../src/defined/protocol.ts";
 import { defineService, type ServiceDefinition } from "../src/index.ts";
 import {
   createDefinedClient,
@@ -18,6 +17,7 @@ import {
   StateMachine,
   serialize,
 } from "../src/internal.ts";
+import { formatRequest, REQUEST } from "../src/protocol/requests.ts";
 
 const NODE_IDS = [1, 2, 3];
 

@@ -1,7 +1,7 @@
 // Runs functions as transactions on a guarded state, without a service around them.
 import { expect } from "vitest";
-import { guardedCopyOf } from "../src/transaction/copy.ts";
-import { Transaction } from "../src/transaction/transaction.ts";
+import { guardedCopyOf } from "../src/machine/transaction/copy.ts";
+import { Transaction } from "../src/machine/transaction/transaction.ts";
 
 export function guarded<T extends object>(state: T): { state: T } {
   return { state: guardedCopyOf(state) as T };

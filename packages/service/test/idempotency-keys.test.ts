@@ -2,16 +2,16 @@ import { responseError } from "@corosync/engine/internal";
 import { csErrorCode } from "@corosync/ipc/internal";
 import { describe, expect, it } from "vitest";
 import { encodeCall } from "../src/client/call-codec.ts";
+import { OutcomeUnknownError } from "../src/index.ts";
+import type { Activity } from "../src/internal.ts";
 import {
   formatRequest,
   KEY_LIFETIME_MS,
   REPLY_CODES,
   REQUEST,
   RETRY_WINDOW_MS,
-} from "../src/defined/protocol.ts";
-import { serialize } from "../src/defined/state-slices.ts";
-import { OutcomeUnknownError } from "../src/index.ts";
-import type { Activity } from "../src/internal.ts";
+} from "../src/protocol/requests.ts";
+import { serialize } from "../src/values/state-slices.ts";
 import { BankRing, onAllNodes, outcomeOf, RESTART_MS, turns, unite, watch } from "./bank-ring.ts";
 import { connect } from "./direct-calls.ts";
 

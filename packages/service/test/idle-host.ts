@@ -1,6 +1,6 @@
 import type { ServiceEngine, ServiceHost } from "@corosync/engine";
 import { TestClient, TestNode } from "@corosync/engine/testing";
-import type { ServiceOutline } from "../src/defined/definition.ts";
+import type { ServiceOutline } from "../src/definition/definition.ts";
 
 export const OUTLINE: ServiceOutline = {
   name: "jobs",

@@ -1,14 +1,15 @@
 /** A round on node 1 alone, for the tests of one component. The test plays the other members and the state machine. */
-import { Calls } from "../src/defined/calls.ts";
-import type { ServiceOutline } from "../src/defined/definition.ts";
-import { LocalReplica } from "../src/defined/local-replica.ts";
-import type { ProtocolMessage } from "../src/defined/messages.ts";
-import type { Plan } from "../src/defined/plan.ts";
-import type { Round } from "../src/defined/round.ts";
-import { ServiceStatus } from "../src/defined/service-status.ts";
-import { Subscribers } from "../src/defined/subscribers.ts";
-import { TaskQueue } from "../src/defined/task-queue.ts";
-import type { Runner, Task, TaskResult } from "../src/defined/tasks.ts";
+
+import type { ServiceOutline } from "../src/definition/definition.ts";
+import { LocalReplica } from "../src/journal/local-replica.ts";
+import type { Plan } from "../src/plan/plan.ts";
+import { TaskQueue } from "../src/process/task-queue.ts";
+import type { Runner, Task, TaskResult } from "../src/process/tasks.ts";
+import type { ProtocolMessage } from "../src/protocol/messages.ts";
+import type { Round } from "../src/protocol/round.ts";
+import { Calls } from "../src/serving/calls.ts";
+import { Subscribers } from "../src/serving/subscribers.ts";
+import { ServiceStatus } from "../src/status/service-status.ts";
 import { votersOf } from "./announcements.ts";
 import { idleHost, OUTLINE } from "./idle-host.ts";
 import { sampleCopy } from "./sample-copy.ts";

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
-import { BACKLOG_BYTES } from "../src/defined/task-queue.ts";
 import { defineService } from "../src/index.ts";
+import { BACKLOG_BYTES } from "../src/process/task-queue.ts";
 import { command, MEGABYTE, POSTPONED, query, resumeDisk, UNANSWERED } from "./direct-calls.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 

@@ -10,8 +10,6 @@ import {
 import { nodeKey } from "@corosync/icmap";
 import { waitFor } from "@corosync/lab-process";
 import { onTestFinished } from "vitest";
-import { decodeMessage, encodeMessage, type Message, type ProtocolMessage } from "../src/defined/messages.ts";
-import type { RunnerListener, Suspect } from "../src/defined/tasks.ts";
 import type { ServiceDefinition } from "../src/index.ts";
 import {
   type Activity,
@@ -24,7 +22,14 @@ import {
   StateMachine,
   type Task,
 } from "../src/internal.ts";
-import { Transaction } from "../src/transaction/transaction.ts";
+import { Transaction } from "../src/machine/transaction/transaction.ts";
+import type { RunnerListener, Suspect } from "../src/process/tasks.ts";
+import {
+  decodeMessage,
+  encodeMessage,
+  type Message,
+  type ProtocolMessage,
+} from "../src/protocol/messages.ts";
 import { type Client, type Journal, type JournalService, journal } from "./journal-service.ts";
 import { TestDisk } from "./test-disk.ts";
 

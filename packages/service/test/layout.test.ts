@@ -3,10 +3,21 @@
 import { TestClient } from "@corosync/engine/testing";
 import { describeSchemas, LAYOUT_ADVICE, pinnedLayout } from "@corosync/lab-process";
 import { expect, it, vi } from "vitest";
-import { decompress } from "../src/compression.ts";
-import * as admin from "../src/defined/admin/admin-protocol.ts";
-import { encodeReply } from "../src/defined/calls.ts";
-import { FORMAT_LINE, JournalEnd, JournalParser } from "../src/defined/journal-format.ts";
+import { FORMAT_LINE, JournalEnd, JournalParser } from "../src/journal/journal-format.ts";
+import { failureOf } from "../src/machine/outcomes.ts";
+import {
+  type Batch,
+  LAST_PIECE,
+  PieceReader,
+  packBatches,
+  piecesOf,
+  type Snapshot,
+  writeLines,
+} from "../src/machine/snapshot.ts";
+import { invalid } from "../src/machine/validators.ts";
+import type { Entry } from "../src/process/tasks.ts";
+import * as admin from "../src/protocol/admin-requests.ts";
+import { decompress } from "../src/protocol/compression.ts";
 import {
   controlSchema,
   encodeCommandHeader,
@@ -15,8 +26,7 @@ import {
   headSchema,
   MESSAGE,
   recordSchema,
-} from "../src/defined/messages.ts";
-import { failureOf } from "../src/defined/outcomes.ts";
+} from "../src/protocol/messages.ts";
 import {
   callOptionsSchema,
   formatRequest,
@@ -26,18 +36,8 @@ import {
   REQUEST_FORMATS,
   type Reply,
   SERVICE_FORMATS,
-} from "../src/defined/protocol.ts";
-import {
-  type Batch,
-  LAST_PIECE,
-  PieceReader,
-  packBatches,
-  piecesOf,
-  type Snapshot,
-  writeLines,
-} from "../src/defined/snapshot.ts";
-import type { Entry } from "../src/defined/tasks.ts";
-import { invalid } from "../src/defined/validators.ts";
+} from "../src/protocol/requests.ts";
+import { encodeReply } from "../src/serving/calls.ts";
 import { FormatRing, writeFiles } from "./format-ring.ts";
 
 const TAG = { ring: 0x0102_0304, round: 5 };

@@ -1,10 +1,10 @@
 import { expect } from "vitest";
-import { type CommandContext, outlineOf, type ServiceDefinition } from "../src/defined/definition.ts";
-import type { Culprit, Piece } from "../src/defined/messages.ts";
-import { piecesOf } from "../src/defined/snapshot.ts";
-import { StateMachine } from "../src/defined/state-machine.ts";
-import { serialize } from "../src/defined/state-slices.ts";
-import type { Effects, Prepare, Task, TaskResult } from "../src/defined/tasks.ts";
+import { type CommandContext, outlineOf, type ServiceDefinition } from "../src/definition/definition.ts";
+import { piecesOf } from "../src/machine/snapshot.ts";
+import { StateMachine } from "../src/machine/state-machine.ts";
+import type { Effects, Prepare, Task, TaskResult } from "../src/process/tasks.ts";
+import type { Culprit, Piece } from "../src/protocol/messages.ts";
+import { serialize } from "../src/values/state-slices.ts";
 
 export type Lines = unknown[];
 export type Context = CommandContext<{ type: string; text?: unknown }>;

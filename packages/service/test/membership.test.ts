@@ -1,10 +1,10 @@
 import { TestClient } from "@corosync/engine/testing";
 import { describe, expect, it } from "vitest";
 import { encodeCall } from "../src/client/call-codec.ts";
-import { encodeMessage, type ProtocolMessage } from "../src/defined/messages.ts";
-import { REQUEST } from "../src/defined/protocol.ts";
-import { serialize } from "../src/defined/state-slices.ts";
 import { OutcomeUnknownError } from "../src/index.ts";
+import { encodeMessage, type ProtocolMessage } from "../src/protocol/messages.ts";
+import { REQUEST } from "../src/protocol/requests.ts";
+import { serialize } from "../src/values/state-slices.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 
 const FIRST_DELAY_MS = 250;

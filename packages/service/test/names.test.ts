@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { deserialize, serialize } from "../src/defined/state-slices.ts";
 import { defineService } from "../src/index.ts";
+import { deserialize, serialize } from "../src/values/state-slices.ts";
 import { BankRing } from "./bank-ring.ts";
 
 /** Names that a conversion to UTF-8 or to a C string, or a decoder that drops a byte order mark, would confuse. */

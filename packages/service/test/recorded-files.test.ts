@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { JournalEnd } from "../src/defined/journal-format.ts";
+import { JournalEnd } from "../src/journal/journal-format.ts";
 import { type Files, FormatRing } from "./format-ring.ts";
 
 function recorded(folder: string): Files {

@@ -3,9 +3,9 @@ import { memoryStorage } from "@corosync/engine/internal";
 import { TestClient } from "@corosync/engine/testing";
 import { expect } from "vitest";
 import { encodeCall } from "../src/client/call-codec.ts";
-import { REQUEST } from "../src/defined/protocol.ts";
-import { LOSS_NOTICE } from "../src/defined/round-facts.ts";
 import { serialize } from "../src/internal.ts";
+import { LOSS_NOTICE } from "../src/plan/round-facts.ts";
+import { REQUEST } from "../src/protocol/requests.ts";
 import { concatenate, type JournalRing, journal } from "./journal-ring.ts";
 
 export const KINDS = [

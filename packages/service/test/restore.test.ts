@@ -2,9 +2,9 @@ import { TestClient } from "@corosync/engine/testing";
 import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { piecesOf } from "../src/defined/snapshot.ts";
 import { defineService } from "../src/index.ts";
 import { type Backup, readBackup } from "../src/internal.ts";
+import { piecesOf } from "../src/machine/snapshot.ts";
 import { backUp, backupWith, lastAnswer, send } from "./backup-steps.ts";
 import { concatenate, JournalRing, type JournalService, journal } from "./journal-ring.ts";
 import {

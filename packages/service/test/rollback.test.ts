@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { deserialize, serialize } from "../src/defined/state-slices.ts";
-import { guardedCopyOf } from "../src/transaction/copy.ts";
-import { readOnly, Transaction } from "../src/transaction/transaction.ts";
+import { guardedCopyOf } from "../src/machine/transaction/copy.ts";
+import { readOnly, Transaction } from "../src/machine/transaction/transaction.ts";
+import { deserialize, serialize } from "../src/values/state-slices.ts";
 import { applySteps, sampleState, steps } from "./random-changes.ts";
 
 // The serialized form shows the order of keys, holes, frozen objects, and shared and cyclic references.

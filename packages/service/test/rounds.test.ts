@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, it, vi } from "vitest";
-import { encodeMessage, MESSAGE } from "../src/defined/messages.ts";
 import { OutcomeUnknownError, type SetupContext } from "../src/index.ts";
+import { encodeMessage, MESSAGE } from "../src/protocol/messages.ts";
 import { resumeDisk } from "./direct-calls.ts";
 import { concatenate, ignoringCallers, type Journal, JournalRing, journal } from "./journal-ring.ts";
 

@@ -1,4 +1,4 @@
-import type { Copy, Head } from "../src/defined/messages.ts";
+import type { Copy, Head } from "../src/protocol/messages.ts";
 
 /** Returns the description of a copy on node 1, to which no entry has been applied unless `fields` says so. */
 export function sampleCopy(fields: Partial<Copy> = {}): Copy {

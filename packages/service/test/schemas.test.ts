@@ -4,9 +4,9 @@ import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { encodeCall, responseText } from "../src/client/call-codec.ts";
 import { OutcomeUnknownError } from "../src/client/call-errors.ts";
-import { KEY_LIFETIME_MS, REQUEST } from "../src/defined/protocol.ts";
-import { deserialize, serialize } from "../src/defined/state-slices.ts";
-import { DEFAULT_COMMAND_TIMEOUT_MS } from "../src/defined/tasks.ts";
+import { DEFAULT_COMMAND_TIMEOUT_MS } from "../src/process/tasks.ts";
+import { KEY_LIFETIME_MS, REQUEST } from "../src/protocol/requests.ts";
+import { deserialize, serialize } from "../src/values/state-slices.ts";
 import {
   type BankOptions,
   BankRing,

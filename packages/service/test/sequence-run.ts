@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import type { TestClient, TestNode } from "@corosync/engine/testing";
 import { CS_OK } from "@corosync/ipc/internal";
-import { compareEpochs, type Epoch } from "../src/defined/messages.ts";
-import { LOSS_NOTICE } from "../src/defined/round-facts.ts";
+import { LOSS_NOTICE } from "../src/plan/round-facts.ts";
+import { compareEpochs, type Epoch } from "../src/protocol/messages.ts";
 import { ignoringCallers, JournalRing, journal } from "./journal-ring.ts";
 import { force, LONGEST_DELAY_MS, movedDisk, sendLine } from "./recovery-steps.ts";
 import { TestDisk } from "./test-disk.ts";

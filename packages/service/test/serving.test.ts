@@ -2,11 +2,11 @@ import { TestClient } from "@corosync/engine/testing";
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, vi } from "vitest";
 import { encodeCall } from "../src/client/call-codec.ts";
-import { NO_QUORUM } from "../src/defined/newest-copy.ts";
-import { REQUEST } from "../src/defined/protocol.ts";
-import { serialize } from "../src/defined/state-slices.ts";
 import { OutcomeUnknownError } from "../src/index.ts";
 import { DefinedEngine } from "../src/internal.ts";
+import { REQUEST } from "../src/protocol/requests.ts";
+import { NO_QUORUM } from "../src/rules/newest-copy.ts";
+import { serialize } from "../src/values/state-slices.ts";
 import { concatenate, eventsOf, JournalRing, journal } from "./journal-ring.ts";
 
 const sendersOf = (ring: JournalRing, type: "tick" | "compare" | "callerLeft") =>

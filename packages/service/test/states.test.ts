@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
-import { MESSAGE } from "../src/defined/messages.ts";
+import { MESSAGE } from "../src/protocol/messages.ts";
 import { concatenate, ignoringCallers, type Journal, JournalRing, journal } from "./journal-ring.ts";
 
 const mergingRing = () => JournalRing.formed(journal({ merge: concatenate }));

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 import { describe, expect, it } from "vitest";
-import { REPLY_CODES } from "../src/defined/protocol.ts";
+import { REPLY_CODES } from "../src/protocol/requests.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 import {
   crash,

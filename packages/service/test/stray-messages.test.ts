@@ -1,8 +1,8 @@
 // Messages, datagrams and requests that are malformed, or that arrive at the wrong time.
 import { expect, it } from "vitest";
 import { encodeCall } from "../src/client/call-codec.ts";
-import { type Datagram, encodeDatagram } from "../src/defined/messages.ts";
-import { REQUEST } from "../src/defined/protocol.ts";
+import { type Datagram, encodeDatagram } from "../src/protocol/messages.ts";
+import { REQUEST } from "../src/protocol/requests.ts";
 import { connect } from "./direct-calls.ts";
 import { JournalRing } from "./journal-ring.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { RESERVED_EVENT_TYPES } from "../src/defined/definition.ts";
+import { RESERVED_EVENT_TYPES } from "../src/definition/definition.ts";
 import { type CommandContext, ServiceError } from "../src/index.ts";
 import { type Bank, type BankOptions, BankRing, onAllNodes, outcomeOf, turns, unite } from "./bank-ring.ts";
 

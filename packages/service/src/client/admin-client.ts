@@ -3,7 +3,8 @@ import { responseError } from "@corosync/engine/internal";
 import { CsError } from "@corosync/ipc";
 import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 import * as v from "valibot";
-import { decompress } from "../compression.ts";
+import { piecesOf } from "../machine/snapshot.ts";
+import { STRING_CHARACTERS_MAX } from "../node-library.ts";
 import {
   ADMIN_FORMATS,
   ADMIN_REQUEST,
@@ -14,12 +15,11 @@ import {
   forecastSchema,
   type Restored,
   restoredSchema,
-} from "../defined/admin/admin-protocol.ts";
-import { type Backup, writeBackup } from "../defined/admin/backup-file.ts";
-import type { Head } from "../defined/messages.ts";
-import { piecesOf } from "../defined/snapshot.ts";
-import { SliceReader } from "../defined/state-slices.ts";
-import { STRING_CHARACTERS_MAX } from "../node-library.ts";
+} from "../protocol/admin-requests.ts";
+import { decompress } from "../protocol/compression.ts";
+import type { Head } from "../protocol/messages.ts";
+import { SliceReader } from "../values/state-slices.ts";
+import { type Backup, writeBackup } from "./backup-file.ts";
 import { encodeCall, textOf } from "./call-codec.ts";
 
 const OPERATION = "corosync-service";

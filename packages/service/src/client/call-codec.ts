@@ -11,8 +11,8 @@ import {
   REPLY_CODES,
   REQUEST_FORMATS,
   type ThrownError,
-} from "../defined/protocol.ts";
-import { deserialize } from "../defined/state-slices.ts";
+} from "../protocol/requests.ts";
+import { deserialize } from "../values/state-slices.ts";
 import { NotAppliedError, OutcomeUnknownError, ServiceError, TooLargeError } from "./call-errors.ts";
 
 const WRITTEN_FORMAT = { oldest: REQUEST_FORMATS.newest, newest: REQUEST_FORMATS.newest };

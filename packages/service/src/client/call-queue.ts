@@ -3,8 +3,8 @@ import { responseError } from "@corosync/engine/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { csErrorCode } from "@corosync/ipc/internal";
 import { whenAborted } from "@corosync/support";
-import { formatRequest, REPLY_CODES, REQUEST, RETRY_WINDOW_MS, type Request } from "../defined/protocol.ts";
-import { deserialize } from "../defined/state-slices.ts";
+import { formatRequest, REPLY_CODES, REQUEST, RETRY_WINDOW_MS, type Request } from "../protocol/requests.ts";
+import { deserialize } from "../values/state-slices.ts";
 import { encodeCall, responseText, textOf } from "./call-codec.ts";
 import { NotAppliedError, OutcomeUnknownError } from "./call-errors.ts";
 

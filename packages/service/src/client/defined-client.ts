@@ -11,15 +11,15 @@ import type {
   StateLost,
   Synchronized,
   Unavailable,
-} from "../defined/definition.ts";
+} from "../definition/definition.ts";
 import {
   decodeText,
   KEY_CHARACTERS_MAX,
   LOSS_REPORT_PREFIX,
   REQUEST,
   type RequestOptions,
-} from "../defined/protocol.ts";
-import { deserialize, serialize } from "../defined/state-slices.ts";
+} from "../protocol/requests.ts";
+import { deserialize, serialize } from "../values/state-slices.ts";
 import { encodeCall, responseText } from "./call-codec.ts";
 import { CallQueue, type SetTimer } from "./call-queue.ts";
 import { LossTracker } from "./loss-tracker.ts";

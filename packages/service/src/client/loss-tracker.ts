@@ -1,5 +1,5 @@
-import type { StateLost } from "../defined/definition.ts";
-import type { LossReport } from "../defined/protocol.ts";
+import type { StateLost } from "../definition/definition.ts";
+import type { LossReport } from "../protocol/requests.ts";
 
 /** Decides which of a node's loss reports concern one subscription, across its connections. */
 export class LossTracker {

@@ -1,6 +1,6 @@
 /** Between a node and the process of one of its services. */
-import type { ServiceOutline } from "../defined/definition.ts";
-import type { Task, TaskResult } from "../defined/tasks.ts";
+import type { ServiceOutline } from "../definition/definition.ts";
+import type { Task, TaskResult } from "./tasks.ts";
 
 /**
  * The descriptor of a pipe on which the process echoes the node's probes. The operating system closes the pipe when the

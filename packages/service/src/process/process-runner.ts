@@ -1,6 +1,8 @@
 import type { ServiceHost, ServiceSettings } from "@corosync/engine";
-import type { ServiceOutline } from "../defined/definition.ts";
-import { describeThrown, operationOf } from "../defined/protocol.ts";
+import type { ServiceOutline } from "../definition/definition.ts";
+import { describeThrown, operationOf } from "../protocol/requests.ts";
+import { BATCH_MS, isLongTask, type Load, type Report, timeoutMsOf } from "./process-messages.ts";
+import { ServiceProcess } from "./service-process.ts";
 import {
   type Activity,
   DEFAULT_COMMAND_TIMEOUT_MS,
@@ -8,9 +10,7 @@ import {
   type RunnerListener,
   type Suspect,
   type Task,
-} from "../defined/tasks.ts";
-import { BATCH_MS, isLongTask, type Load, type Report, timeoutMsOf } from "./process-messages.ts";
-import { ServiceProcess } from "./service-process.ts";
+} from "./tasks.ts";
 
 const DEFAULT_HEAP_MB = 2048;
 /** The time that the process has after a limit to report the interruption. */

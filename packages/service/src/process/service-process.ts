@@ -1,8 +1,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import type { Duplex, Readable } from "node:stream";
 import { childEnvironment, threadFile } from "@corosync/support/system";
-import type { ServiceOutline } from "../defined/definition.ts";
-import type { Activity } from "../defined/tasks.ts";
+import type { ServiceOutline } from "../definition/definition.ts";
 import {
   ACTIVITY_FD,
   type FromProcess,
@@ -11,6 +10,7 @@ import {
   type Report,
   type ToProcess,
 } from "./process-messages.ts";
+import type { Activity } from "./tasks.ts";
 
 /** A module may loop, or wait for something at its top level. */
 const LOAD_TIMEOUT_MS = 30_000;

@@ -1,0 +1,257 @@
+import { unreadableFormat } from "@corosync/codec/internal";
+import { responseHeader } from "@corosync/engine";
+import { describeNodes, writeResponseHeader } from "@corosync/engine/internal";
+import type { ServerConnection } from "@corosync/ipc";
+import * as v from "valibot";
+import { PIECE_CHARACTERS } from "../machine/snapshot.ts";
+import type { Phase } from "../member/phase.ts";
+import { absentOf } from "../plan/round-facts.ts";
+import {
+  ADMIN_CODES,
+  ADMIN_FORMATS,
+  ADMIN_REQUEST,
+  type AdminReply,
+  type AdminRequest,
+  adminRequestSchema,
+  RESTORE_CHARACTERS_MAX,
+  RESTORE_LIMIT,
+  type Respond,
+  type RestoreRequest,
+  resultOf,
+} from "../protocol/admin-requests.ts";
+import type { Copy, Piece } from "../protocol/messages.ts";
+import { encodeText } from "../protocol/requests.ts";
+import type { Round, ServiceParts } from "../protocol/round.ts";
+import type { Availability } from "../status/service-status.ts";
+import { decideForced, forecastOf } from "./forecast.ts";
+import { HAS_DATA, Restoration } from "./restoration.ts";
+import { StateExport } from "./state-export.ts";
+
+/** The most connections for which a node holds an exported state or a backup. */
+const TRANSFERS_MAX = 4;
+const BUSY: AdminReply = {
+  kind: "notYet",
+  text: `This node is already transferring ${TRANSFERS_MAX} states of the service for other commands.`,
+};
+const DONE: AdminReply = { kind: "result", text: "" };
+
+const envelope = v.pipe(v.string(), v.parseJson(), v.looseObject({ format: v.number() }));
+
+/** What the administration needs from the service's member. */
+export interface Administered {
+  phase(): Phase;
+  availability(): Availability;
+  force(): void;
+}
+
+interface Session {
+  isAnswering: boolean;
+  exported: StateExport | null;
+  /** The pieces of a backup that the client has written. */
+  backup: { readonly pieces: Piece[]; characters: number } | null;
+  restoration: Restoration | null;
+}
+
+/** Handles the requests of `corosync-service` that are not calls. Each connection has one such request at a time. */
+export class Administration {
+  readonly #sessions = new Map<ServerConnection, Session>();
+  #restoration: Restoration | null = null;
+
+  constructor(
+    readonly parts: ServiceParts,
+    readonly member: Administered,
+  ) {}
+
+  /** The restore that is in progress on this node. */
+  get restoration(): Restoration | null {
+    return this.#restoration?.hasEnded ? null : this.#restoration;
+  }
+
+  /** @throws RangeError if the request is malformed, or the previous request has not been answered */
+  request(connection: ServerConnection, text: string): void {
+    const session = this.#sessions.getOrInsertComputed(connection, () => ({
+      isAnswering: false,
+      exported: null,
+      backup: null,
+      restoration: null,
+    }));
+    const stamped = v.safeParse(envelope, text);
+    if (!stamped.success || session.isAnswering)
+      throw new RangeError("an administrative request is malformed");
+    const unreadable = unreadableFormat(stamped.output.format, ADMIN_FORMATS);
+    const request = v.safeParse(adminRequestSchema, stamped.output);
+    if (unreadable === null && !request.success)
+      throw new RangeError("an administrative request is malformed");
+    const respond = responder(connection, session);
+    if (request.success && unreadable === null) this.#handle(connection, session, request.output, respond);
+    else respond({ kind: "otherFormat", text: `The request ${unreadable}.` });
+  }
+
+  connectionClosed(connection: ServerConnection): void {
+    const session = this.#sessions.get(connection);
+    this.#sessions.delete(connection);
+    session?.exported?.cancel();
+    session?.restoration?.abandon();
+  }
+
+  /** Called before the node leaves its current phase for `phase`. */
+  phaseChanged(phase: Phase): void {
+    for (const { exported } of this.#sessions.values()) exported?.cancel();
+    this.restoration?.phaseChanged(phase);
+  }
+
+  #handle(connection: ServerConnection, session: Session, request: AdminRequest, respond: Respond): void {
+    if (request.type === "export") this.#export(session, request, respond);
+    else if (request.type === "read") respond(this.#read(session));
+    else if (!this.parts.host.isAdministrator(connection.credentials))
+      respond({
+        kind: "forbidden",
+        text: "Only root and the node's own user may restore or force a service.",
+      });
+    else if (request.type === "write") respond(this.#write(session, request.text));
+    else if (request.type === "force") respond(this.#force(request.forecastId));
+    else this.#restore(session, request, respond);
+  }
+
+  #isBusyFor(session: Session): boolean {
+    const others = this.#sessions
+      .values()
+      .filter((other) => other !== session && (other.exported ?? other.backup));
+    return others.toArray().length >= TRANSFERS_MAX;
+  }
+
+  #export(session: Session, request: Extract<AdminRequest, { type: "export" }>, respond: Respond): void {
+    const phase = this.member.phase();
+    const availability = this.member.availability();
+    const hasCopy =
+      (phase.name === "serving" || phase.name === "waiting") && this.parts.replica.copy !== null;
+    const begin = (serving: StateExport["serving"]) => {
+      session.exported = new StateExport(this.parts, request.path, serving, (reply) => {
+        if (reply.kind !== "result") session.exported = null;
+        respond(reply);
+      });
+    };
+    if (this.#isBusyFor(session)) respond(BUSY);
+    else if (request.isLocal && hasCopy) begin(null);
+    else if (availability.state === "serving" && phase.name === "serving") begin(phase.serving);
+    else respond(notYet(availability));
+  }
+
+  #read(session: Session): AdminReply {
+    if (!session.exported?.isComplete) return { kind: "refused", text: "This connection has no export." };
+    const { text } = session.exported.nextPiece();
+    if (text === "") session.exported = null;
+    return { kind: "result", text };
+  }
+
+  #write(session: Session, text: string): AdminReply {
+    if (this.#isBusyFor(session)) return BUSY;
+    session.backup ??= { pieces: [], characters: 0 };
+    // A piece has a fixed overhead, so that many short pieces are bounded too.
+    session.backup.characters += Math.max(text.length, 256);
+    session.backup.pieces.push({ type: "piece", text });
+    const isValid = text.length > 0 && text.length <= PIECE_CHARACTERS;
+    if (isValid && session.backup.characters <= RESTORE_CHARACTERS_MAX) return DONE;
+    session.backup = null;
+    const limit = `The backup is larger than ${RESTORE_LIMIT}.`;
+    return { kind: "refused", text: isValid ? limit : "A piece of the backup is empty or too long." };
+  }
+
+  #force(forecastId: string | null): AdminReply {
+    const phase = this.member.phase();
+    const availability = this.member.availability();
+    if (availability.state === "serving")
+      return { kind: "refused", text: "The service is serving, so there is nothing to force." };
+    if (phase.name !== "waiting")
+      return availability.state === "waiting" ? cannotForce(availability.reason) : notYet(availability);
+    const decision = decideForced(phase.facts);
+    if (decision.type !== "serve") return cannotForce(decision.reason);
+    const forecast = forecastOf(phase.facts, decision);
+    if (forecastId === null) return resultOf(forecast);
+    if (forecastId !== forecast.id)
+      return { kind: "refused", text: "The service's members have changed. Run the command again." };
+    this.member.force();
+    return resultOf(forecast);
+  }
+
+  #restore(session: Session, request: RestoreRequest, respond: Respond): void {
+    const pieces = session.backup?.pieces ?? [];
+    session.backup = null;
+    const target = this.#restoreTarget(request);
+    if ("kind" in target) {
+      respond(target);
+      return;
+    }
+    const { round, newest, isWaiting } = target;
+    const { version } = newest.release;
+    if (request.version > version)
+      respond({
+        kind: "refused",
+        text: `The backup has version ${request.version}, but the service runs at version ${version}. Install version ${request.version} or a later one on all nodes, and start them all.`,
+      });
+    else if (!request.replacesData && isWaiting)
+      respond({ kind: "hasData", text: "The service is waiting, and its nodes may have data." });
+    else if (!request.replacesData && newest.history.length > 0) respond(HAS_DATA);
+    else if (request.isDryRun) respond(resultOf({ keptFile: null }));
+    else {
+      session.restoration = new Restoration(round, isWaiting ? newest : null, request, pieces, respond);
+      this.#restoration = session.restoration;
+    }
+  }
+
+  /** Returns the round in which a restore can begin and the newest copy of that round, or why no restore can begin. */
+  #restoreTarget(request: RestoreRequest): { round: Round; newest: Copy; isWaiting: boolean } | AdminReply {
+    const phase = this.member.phase();
+    const availability = this.member.availability();
+    if (this.restoration !== null)
+      return { kind: "refused", text: "Another backup is being restored on this node." };
+    if (phase.name === "waiting") {
+      const decision = decideForced(phase.facts);
+      if (decision.type !== "serve") return { kind: "notYet", text: decision.reason };
+      // The absent nodes may just be starting, as in a new cluster. The service reaches its version when they are there.
+      const needsAbsent = !request.replacesData || request.version > decision.copy.release.version;
+      const advice = request.replacesData ? "" : " To restore without those nodes, add --force.";
+      if (phase.absent.length > 0 && needsAbsent)
+        return {
+          kind: "notYet",
+          text: `The restore is waiting for ${describeNodes(phase.absent)}.${advice}`,
+        };
+      return { round: phase.round, newest: decision.copy, isWaiting: true };
+    }
+    if (phase.name !== "serving" || availability.state !== "serving") return notYet(availability);
+    const { round, serving, facts } = phase;
+    if (!serving.commit.isStoredByAll)
+      return { kind: "notYet", text: "A node is still receiving the service's state." };
+    const absent = round.outline.requireQuorum ? [] : absentOf(facts, serving.plan.voters);
+    if (absent.length === 0) return { round, newest: serving.copy, isWaiting: false };
+    return {
+      kind: "notYet",
+      text: `The restore is waiting for ${describeNodes(absent)}, whose state could later be merged with the backup. Start all nodes, or remove those that are gone from the cluster.`,
+    };
+  }
+}
+
+function notYet(availability: Availability): AdminReply {
+  return { kind: "notYet", text: "reason" in availability ? availability.reason : "" };
+}
+
+function cannotForce(reason: string): AdminReply {
+  return { kind: "refused", text: `Forcing the service would not help. ${reason}` };
+}
+
+function responder(connection: ServerConnection, session: Session): Respond {
+  let isAnswered = false;
+  session.isAnswering = true;
+  return ({ kind, text }) => {
+    if (isAnswered) return;
+    isAnswered = true;
+    session.isAnswering = false;
+    // No answer comes near the limit of a response: a piece is the longest, and other texts are cut to its length.
+    const bytes = encodeText(
+      responseHeader.size,
+      kind === "result" ? text : text.slice(0, PIECE_CHARACTERS),
+    )!;
+    writeResponseHeader(bytes, ADMIN_REQUEST, ADMIN_CODES[kind]);
+    connection.respond(bytes.length).write(0, bytes.subarray());
+  };
+}

@@ -1,0 +1,19 @@
+import { type Decision, decide, type Plan } from "../plan/plan.ts";
+import { absentOf, type RoundFacts } from "../plan/round-facts.ts";
+import type { Forecast } from "../protocol/admin-requests.ts";
+
+/** Returns what a waiting round would decide if an administrator forced it. */
+export function decideForced(facts: RoundFacts): Decision {
+  return decide({ ...facts, members: facts.members.map((member) => ({ ...member, isForced: true })) });
+}
+
+export function forecastOf(facts: RoundFacts, plan: Plan): Forecast {
+  const [{ copy, sender }] = plan.parts;
+  const { loss, epoch } = plan.copy;
+  return {
+    id: facts.epoch.id,
+    absentNodeIds: absentOf(facts, [plan.voters, ...plan.formerVoters].flat()),
+    remainder: copy && { nodeId: sender, timeMs: copy.timeMs },
+    loss: loss?.epoch.id === epoch.id ? loss.text : null,
+  };
+}

@@ -1,0 +1,204 @@
+/**
+ * Replaces the state of a running service with a backup.
+ *
+ * The problem: all members must switch to the backup at the same point, and a crash at any moment must leave either the
+ * old state or the backup. A round already guarantees this for the copy that it chooses.
+ *
+ * The approach: the node that holds the backup begins a round, and announces the backup in place of its own copy. It
+ * describes the backup as the newest copy with one more entry, so every rule of plan.ts prefers the backup. The node
+ * then sends the backup as it would send its journal, and receives it as the other members do. No file changes before
+ * that. The description carries a loss report, so each node keeps its former journal and tells its subscribers.
+ *
+ * Example: nodes 1, 2 and 3 have applied 70 entries of epoch E when the round ends. Node 2 announces the backup as 71
+ * entries of E. The round chooses that copy, and all three nodes receive it from node 2.
+ *
+ * The description is right only while no member has a state that this node does not know. So the backup is announced
+ * only in the round that directly follows, and only if that round has the same members.
+ */
+
+import type { Phase } from "../member/phase.ts";
+import { formatTime } from "../node-library.ts";
+import { noteCommand } from "../plan/history.ts";
+import type { Decision, Part } from "../plan/plan.ts";
+import { LOSS_NOTICE } from "../plan/round-facts.ts";
+import { type AdminReply, type Respond, type RestoreRequest, resultOf } from "../protocol/admin-requests.ts";
+import type { Announcement, Copy, Piece } from "../protocol/messages.ts";
+import type { Round } from "../protocol/round.ts";
+import type { Serving } from "../serving/serving.ts";
+
+/** The `source` of the backup's `read` tasks during the trial. The parts of a round have the numbers from 0 on. */
+const TRIAL_SOURCE = -1;
+
+export const HAS_DATA: AdminReply = {
+  kind: "hasData",
+  text: "The service has data, which the backup would replace.",
+};
+const INTERRUPTED: AdminReply = {
+  kind: "notYet",
+  text: "The service's members changed before the backup was sent.",
+};
+const UNKNOWN: AdminReply = {
+  kind: "outcomeUnknown",
+  text: "The service was interrupted while the nodes were loading the backup.",
+};
+
+type Stage =
+  /** The state machine is loading the backup as a trial, while the service keeps serving. */
+  | { readonly name: "trying" }
+  | { readonly name: "requested" }
+  | { readonly name: "announcing"; readonly round: Round }
+  | { readonly name: "announced"; readonly round: Round }
+  /** A round has chosen the backup. A state descends from the backup if it has the loss report with this id. */
+  | { readonly name: "chosen"; readonly round: Round; readonly lossId: string | undefined }
+  | { readonly name: "ended" };
+
+export class Restoration {
+  #stage: Stage = { name: "trying" };
+
+  /**
+   * @param round the round in which the administrator has asked
+   * @param forced if that round is waiting, the copy with which it would serve if it were forced
+   */
+  constructor(
+    readonly round: Round,
+    readonly forced: Copy | null,
+    readonly request: RestoreRequest,
+    readonly pieces: Piece[],
+    readonly respond: Respond,
+  ) {
+    this.#try(0);
+  }
+
+  get hasEnded(): boolean {
+    return this.#stage.name === "ended";
+  }
+
+  /** Returns true if the round of `phase` must not wait, because it starts from the backup. */
+  isForcing(phase: Phase): boolean {
+    return (
+      this.forced !== null && "round" in this.#stage && "round" in phase && phase.round === this.#stage.round
+    );
+  }
+
+  /** Called before the node leaves its current phase. */
+  phaseChanged(phase: Phase): void {
+    const { name } = this.#stage;
+    const isNextRound = phase.name === "announcing" && hasSameMembers(phase.round, this.round);
+    if (name === "requested" && isNextRound) this.#stage = { name: "announcing", round: phase.round };
+    else if (name !== "chosen") this.#end(INTERRUPTED);
+    // A round that follows at once may still continue from the backup.
+    else if (!["exchanging", "betweenRings", "announcing"].includes(phase.name)) this.#end(UNKNOWN);
+  }
+
+  /** Returns the fields that replace those of this node's announcement in `round`. */
+  announcement(round: Round): Pick<Announcement, "copy" | "nowMs"> | null {
+    const { replica, self } = round;
+    if (this.#stage.name !== "announcing" || this.#stage.round !== round) return null;
+    const newest = this.forced ?? replica.copy;
+    if (newest === null || (newest.history.length > 0 && !this.request.replacesData)) {
+      this.#end(newest === null ? INTERRUPTED : HAS_DATA);
+      return null;
+    }
+    this.#stage = { name: "announced", round };
+    const copy = describeBackup(newest, this.request, self.nodeId);
+    return { copy, nowMs: Math.max(replica.nowMs, newest.timeMs, copy.timeMs) };
+  }
+
+  /** Returns the decision as this node must carry it out: the node sends the backup, but does not hold it as a state. */
+  decided(decision: Decision): Decision {
+    if (this.#stage.name !== "announced") return decision;
+    const { round } = this.#stage;
+    const isBackup = ({ sender, copy }: Part) => sender === round.self.nodeId && copy !== null;
+    if (decision.type !== "serve" || !decision.parts.some(isBackup)) {
+      const reason =
+        decision.type === "serve" ? "Another backup was restored at the same time." : decision.reason;
+      this.#end({ kind: "refused", text: reason });
+      return decision;
+    }
+    this.#stage = { name: "chosen", round, lossId: decision.copy.loss?.epoch.id };
+    const adapt = (part: Part): Part =>
+      isBackup(part) ? { ...part, holders: [], backup: this.pieces.splice(0) } : part;
+    const [first, ...others] = decision.parts;
+    return { ...decision, parts: [adapt(first), ...others.map(adapt)] };
+  }
+
+  /**
+   * Called when the start of a round is committed. Without `requireQuorum`, a member that has not stored the backup could
+   * bring its old state back by a merge. So the restore is complete only when all members have stored the backup.
+   */
+  established(serving: Serving): void {
+    const { replica, outline } = this.round;
+    if (this.#stage.name !== "chosen") return;
+    const { round, lossId } = this.#stage;
+    const isRestored = outline.requireQuorum
+      ? serving.copy.loss?.epoch.id === lossId
+      : serving.round === round;
+    if (isRestored) serving.commit.whenStoredByAll(() => this.#end(resultOf({ keptFile: replica.keptFile })));
+    else this.#end(UNKNOWN);
+  }
+
+  /** Called when the administrator's connection has closed. A backup that has been announced is still restored. */
+  abandon(): void {
+    if (this.#stage.name === "trying") this.pieces.length = 0;
+  }
+
+  /**
+   * Loads the backup into this node's state machine, one piece at a time so that entries run in between. A backup that
+   * the service's code cannot load is thus refused before any member stops serving.
+   */
+  #try(at: number): void {
+    const { tasks, replica, members } = this.round;
+    const piece = this.pieces[at];
+    if (this.#stage.name !== "trying") return;
+    if (piece !== undefined) {
+      tasks.run({ type: "read", source: TRIAL_SOURCE, piece }, () => this.#try(at + 1));
+      return;
+    }
+    const { epoch, release } = this.forced ?? replica.copy!;
+    const view = { epochId: epoch.id, members: [...members.values()], operations: release.operations };
+    const parts = [{ source: TRIAL_SOURCE, members: [] }];
+    const trial = { parts, view, version: release.version, startMs: replica.nowMs, seed: "" };
+    tasks.run({ type: "prepare", ...trial, isTrial: true }, (result) => {
+      if (this.#stage.name !== "trying") return;
+      const failure = "failure" in result ? result.failure : result.upgradeFailure;
+      if (failure !== null || this.pieces.length === 0) {
+        this.#end({ kind: "refused", text: `The service's code cannot load the backup: ${failure}.` });
+        return;
+      }
+      this.#stage = { name: "requested" };
+      replica.keptFile = null;
+      this.round.send({ type: "nextRound" });
+    });
+  }
+
+  #end(reply: AdminReply): void {
+    this.#stage = { name: "ended" };
+    this.pieces.length = 0;
+    this.respond(reply);
+  }
+}
+
+function hasSameMembers(a: Round, b: Round): boolean {
+  return a.tag.ring === b.tag.ring && [...a.members.keys()].join() === [...b.members.keys()].join();
+}
+
+/** Describes a backup as the `newest` copy with one more command, which only the node `nodeId` has applied. */
+function describeBackup(newest: Copy, backup: RestoreRequest, nodeId: number): Copy {
+  const { epoch, release, members } = newest;
+  const history = newest.history.map((entry) => ({ ...entry }));
+  noteCommand(history, epoch.id, members);
+  const text = `${LOSS_NOTICE}: an administrator has restored a backup from ${formatTime(backup.timeMs)} on node ${nodeId}.`;
+  return {
+    ...newest,
+    applied: newest.applied + 1,
+    divergedOn: nodeId,
+    history,
+    release: { ...release, version: backup.version },
+    timeMs: backup.timeMs,
+    hasTimers: backup.hasTimers,
+    isRestored: false,
+    isOutdated: false,
+    // This epoch is later than that of every copy, and not later than that of the next round.
+    loss: { epoch: { ...epoch, round: epoch.round + 1, id: `${epoch.id}/restore/${nodeId}` }, text },
+  };
+}

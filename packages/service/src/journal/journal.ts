@@ -1,0 +1,252 @@
+/**
+ * Keeps this node's copy of the state on disk, as a snapshot and the entries that were applied after the snapshot.
+ *
+ * Unlike a write-ahead log, the journal receives an entry after the entry has run. A command that hangs or exhausts the
+ * heap is therefore on no disk. Restarting the service's process from the journal undoes that command, and no replay
+ * ever meets it. The caller's answer waits for the write (commit.ts), so nothing acknowledged is lost.
+ *
+ * All entries that finish while the disk is busy share the next write. journal-format.ts has the file's layout.
+ */
+import type { ServiceHost } from "@corosync/engine";
+import type { Batch } from "../machine/snapshot.ts";
+import type { Entry } from "../process/tasks.ts";
+import type { Head } from "../protocol/messages.ts";
+import { Histogram } from "../status/histogram.ts";
+import { type DiskOperation, DiskQueue } from "./disk-queue.ts";
+import { FORMAT_LINE, JournalEnd, JournalParser } from "./journal-format.ts";
+
+/** A snapshot is due when the batches exceed both this size and `GROWTH` times the size of the compressed snapshot. */
+const BATCHES_BYTES_MIN = 8 * 1024 * 1024;
+const GROWTH = 4;
+/** The size at which a batch takes no further entries. */
+const BATCH_BYTES = 1024 * 1024;
+/** The estimated size of an entry, in addition to the length of its text. */
+const ENTRY_BYTES = 128;
+const READ_BYTES = 256 * 1024;
+
+/** A batch that is waiting for the disk. */
+interface WaitingBatch {
+  readonly entries: Entry[];
+  head: Head;
+  stored(): void;
+  bytes: number;
+  /** The batch as JSON. It is set when the batch takes no further entries. */
+  json: string;
+}
+
+/** Some consecutive lines of the journal, in the form of a state transfer. `head` is set in the last portion. */
+export interface Portion {
+  readonly lines: readonly string[];
+  readonly head: Head | null;
+}
+
+/** Reads the next portion of a journal. Call it again only after `done` has been called. */
+export type JournalReader = (done: (portion: Portion | Error) => void) => void;
+
+/** The file could not be read, for example because of its permissions. Its contents may be intact. */
+export class ReadError extends Error {}
+
+export class Journal {
+  /** How long the batches took to reach the disk. */
+  readonly syncs = new Histogram();
+  readonly #queue: DiskQueue;
+  /** The end of the file after the operations that have finished. */
+  #end = new JournalEnd();
+  #open: WaitingBatch | null = null;
+  /** The size of the batches when a snapshot was last attempted on the current file. */
+  #attemptedAtBytes = 0;
+
+  /**
+   * @param exists whether the file exists. This class keeps the value up to date with the queued operations.
+   * @param blocked called when the disk fails, stalls or falls too far behind; see `DiskQueue`
+   */
+  constructor(
+    readonly host: ServiceHost,
+    public exists: boolean,
+    blocked: (cause: string) => void,
+  ) {
+    this.#queue = new DiskQueue(host, blocked);
+  }
+
+  get isBlocked(): boolean {
+    return this.#queue.isBlocked;
+  }
+
+  /** The size of the file after the operations that have finished. */
+  get bytes(): number {
+    return this.exists ? this.#end.bytes : 0;
+  }
+
+  /** The size of the batches as a multiple of the size at which a snapshot is due. */
+  get growth(): number {
+    const { batchBytes, snapshotBytes } = this.#end;
+    return (batchBytes - this.#attemptedAtBytes) / Math.max(BATCHES_BYTES_MIN, GROWTH * snapshotBytes);
+  }
+
+  /** Makes `growth` start from 0, so that a snapshot that fails is not attempted again at once. */
+  noteSnapshotAttempt(): void {
+    this.#attemptedAtBytes = this.#end.batchBytes;
+  }
+
+  /**
+   * Adds an entry that has just been applied. The write begins with the next call of `flush` at the latest.
+   *
+   * @param head describes the copy after the entry
+   * @param stored called when the entry is on disk, unless a later entry shares the same write
+   */
+  append(entry: Entry, head: Head, stored: () => void): void {
+    // A replay takes the round's members from the batch's head, so a batch must not span two rounds.
+    if (entry.type === "start") this.#closeBatch();
+    const batch = this.#open ?? this.#openBatch(head, stored);
+    const bytes = ENTRY_BYTES + ("text" in entry ? entry.text.length : 0);
+    batch.entries.push(entry);
+    batch.head = head;
+    batch.stored = stored;
+    batch.bytes += bytes;
+    this.#queue.addBytes(bytes);
+    if (batch.bytes >= BATCH_BYTES) this.#closeBatch();
+  }
+
+  flush(): void {
+    this.#queue.start();
+  }
+
+  /**
+   * Replaces the file with the lines of a state transfer.
+   *
+   * @param head describes the copy that the lines hold
+   * @param failed if given, the old file holds the same copy. An error is then passed to this function, and the old file
+   *   stays in use. Otherwise the write is repeated until it succeeds.
+   */
+  replace(lines: readonly string[], head: Head, failed?: (error: Error) => void): void {
+    const texts = [FORMAT_LINE, ...lines, JSON.stringify({ ...head, entries: [] } satisfies Batch)];
+    const queue = this.#queue;
+    function* chunks(end: JournalEnd): Generator<Uint8Array> {
+      for (const text of texts) {
+        if (queue.isClosed) throw new Error("the node has stopped");
+        queue.progressed();
+        yield end.encode(text);
+      }
+    }
+    this.exists = true;
+    this.enqueue((done) => {
+      const end = new JournalEnd();
+      this.host.storage.journal.replace(chunks(end), (error) => {
+        if (error === null) {
+          this.#end = end;
+          this.#attemptedAtBytes = 0;
+        } else failed?.(error);
+        done(failed === undefined ? error : null);
+      });
+    });
+  }
+
+  /** Renames the file, so that the next `replace` does not overwrite it. Calls `kept` with the new name. */
+  setAside(kept: (name: string) => void): void {
+    this.exists = false;
+    this.enqueue((done) =>
+      this.host.storage.journal.setAside((result) => {
+        if (typeof result === "string") kept(result);
+        done(result instanceof Error ? result : null);
+      }),
+    );
+  }
+
+  /**
+   * Reads the whole file for a new state machine. Afterwards, entries are appended behind the last valid line. A file of
+   * an older format is first written again with the current format number, so that an older release refuses it.
+   */
+  readForRestore(): JournalReader {
+    return this.#reader(null);
+  }
+
+  /** Reads the file for another node, up to the last entry that has been appended so far. */
+  readForTransfer(): JournalReader {
+    const limit = { bytes: 0 };
+    this.afterWrites(() => {
+      limit.bytes = this.#end.bytes;
+    });
+    return this.#reader(limit);
+  }
+
+  /** Runs a disk operation after everything that has been added so far. */
+  enqueue(operation: DiskOperation): void {
+    this.#closeBatch();
+    this.#queue.add(operation);
+    this.#queue.start();
+  }
+
+  /** Calls `written` when everything that has been added so far is on disk. */
+  afterWrites(written: () => void): void {
+    this.enqueue((done) => {
+      written();
+      done(null);
+    });
+  }
+
+  close(): void {
+    this.#queue.close();
+    this.host.storage.journal.close();
+  }
+
+  #openBatch(head: Head, stored: () => void): WaitingBatch {
+    const batch: WaitingBatch = { entries: [], head, stored, bytes: 0, json: "" };
+    this.#open = batch;
+    this.#queue.add((done) => {
+      if (this.#open === batch) this.#closeBatch();
+      const end = this.#end.clone();
+      const bytes = end.encode(batch.json);
+      const startedMs = this.host.nowMs();
+      this.host.storage.journal.append(this.#end.bytes, bytes, (error) => {
+        this.syncs.add(this.host.nowMs() - startedMs);
+        if (error === null && !this.#queue.isClosed) {
+          this.#end = end;
+          this.#queue.addBytes(-batch.bytes);
+          batch.stored();
+        }
+        done(error);
+      });
+    });
+    return batch;
+  }
+
+  #closeBatch(): void {
+    const batch = this.#open;
+    if (batch === null) return;
+    batch.json = JSON.stringify({ ...batch.head, entries: batch.entries.splice(0) } satisfies Batch);
+    this.#open = null;
+  }
+
+  #reader(limit: { readonly bytes: number } | null): JournalReader {
+    const parser = new JournalParser();
+    const oldLines: string[] = [];
+    let offset = 0;
+    const parse = (bytes: Uint8Array): Portion => {
+      offset += bytes.length;
+      if (bytes.length > 0) {
+        const lines = parser.push(bytes);
+        if (parser.isOld) for (const line of lines) oldLines.push(line);
+        return { lines, head: null };
+      }
+      const head = parser.finish();
+      if (parser.isOld) this.replace(oldLines, head);
+      if (limit === null) this.#end = parser.end;
+      else if (parser.end.bytes !== limit.bytes) throw new Error("the end of the file is missing or damaged");
+      return { lines: [], head };
+    };
+    return (take) =>
+      this.enqueue((done) => {
+        const length = limit === null ? READ_BYTES : Math.min(READ_BYTES, limit.bytes - offset);
+        this.host.storage.journal.read(offset, length, (bytes) => {
+          let portion: Portion | Error;
+          try {
+            portion = bytes instanceof Error ? new ReadError(bytes.message) : parse(bytes);
+          } catch (error) {
+            portion = error as Error;
+          }
+          if (!this.#queue.isClosed) take(portion);
+          done(null);
+        });
+      });
+  }
+}

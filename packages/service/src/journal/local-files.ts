@@ -1,0 +1,249 @@
+import type { OtherFile } from "@corosync/engine";
+import { votersOf } from "@corosync/engine/internal";
+import { shellOperand } from "@corosync/support";
+import { piecesOf } from "../machine/snapshot.ts";
+import type { Announced } from "../plan/round-facts.ts";
+import { coversRecord, type Head } from "../protocol/messages.ts";
+import { describeThrown } from "../protocol/requests.ts";
+import type { ServiceParts } from "../protocol/round.ts";
+import { hasFormat3, readSnapshot } from "./format-3.ts";
+import { ReadError } from "./journal.ts";
+
+const KEEPS_FILE = "The node keeps the file, and takes the state from the other nodes if they have it.";
+
+/** Examines a service's files when the node starts, and loads them into each new state machine. */
+export class LocalFiles {
+  /** The node ids in the names of this service's files that belong to another cluster or node id. */
+  readonly unusedNodeIds: readonly number[];
+  /** True if this node has begun anew next to the journal of another node; see `announced`. */
+  hasBegunAnew = false;
+  /** The journals of other nodes next to which this node has begun anew, until it has reported them. */
+  #journalsInDoubt: OtherFile[] = [];
+  /** Whether the node has a snapshot of format 3, and whether that snapshot still has to be converted. */
+  #oldSnapshot: "none" | "unconverted" | "obsolete" = "none";
+
+  /** @throws Error if the files exist but cannot be read */
+  constructor(readonly parts: ServiceParts) {
+    const { replica, host } = parts;
+    const { isCopied, snapshotHeader, hasJournal, otherFiles = [] } = host.storage.inspect();
+    this.unusedNodeIds = [...new Set(otherFiles.map(({ nodeId }) => nodeId))];
+    this.#reportOtherFiles(otherFiles);
+    if (isCopied && replica.record !== null) replica.record.isCopied = true;
+    replica.journal.exists = hasJournal;
+    const { record } = replica;
+    if (!hasJournal && record !== null && !hasFormat3(record))
+      parts.status.reportIncident("damage", [
+        `The file ${host.storage.journal.name} is missing, although this node has stored the service's state.`,
+        "The node takes the state from the other nodes if they have it.",
+      ]);
+    if (snapshotHeader !== null)
+      this.#oldSnapshot = hasFormat3(replica.record) || !hasJournal ? "unconverted" : "obsolete";
+  }
+
+  /**
+   * Called with the announcements of a round. Another node's journal is normal if the two nodes share a directory. But
+   * if that node has also found only the files of other nodes, the node ids have changed, and the data is not in use.
+   */
+  announced(members: readonly Announced[]): void {
+    const { status } = this.parts;
+    const lacksFiles = ({ nodeId }: OtherFile) =>
+      members.some((member) => member.nodeId === nodeId && member.unusedFileNodeIds.length > 0);
+    if (this.#journalsInDoubt.some(lacksFiles))
+      status.reportIncident("files", describeOtherFiles(this.#journalsInDoubt.splice(0), this.parts));
+  }
+
+  /** True if the node has a copy of the state on disk. */
+  get hasCopy(): boolean {
+    return this.parts.replica.journal.exists || this.#oldSnapshot === "unconverted";
+  }
+
+  /**
+   * Loads the node's copy into a new state machine, and calls `done`. Files that cannot be used are reported and kept,
+   * and the node then has no copy.
+   *
+   * @param isCancelled returns true once the state machine has been lost, or the node has stopped
+   */
+  restore(done: () => void, isCancelled: () => boolean): void {
+    if (this.#oldSnapshot === "unconverted") void this.#convert(done, isCancelled);
+    else if (this.parts.replica.journal.exists) this.#replay(done, isCancelled);
+    else done();
+  }
+
+  /** Called when the record has been written in a round. Renames a snapshot of format 3, which is then outdated. */
+  recordSaved(): void {
+    const { host, status } = this.parts;
+    if (this.#oldSnapshot === "none") return;
+    this.#oldSnapshot = "none";
+    host.storage.setSnapshotAside().then(
+      (name) => name !== null && status.reportKeptFile(name),
+      // The journal takes precedence over the snapshot, and the next start tries again.
+      () => undefined,
+    );
+  }
+
+  /**
+   * Brings the files into their best form for the next start, and calls `done`. Call it after the node has left the
+   * rounds. Files that are not intact stay as they are, and so do those of a version that this code cannot replay.
+   */
+  saveAtStop(done: () => void): void {
+    const { replica, outline } = this.parts;
+    if (replica.copy === null || replica.journal.isBlocked) {
+      done();
+      return;
+    }
+    replica.afterTasksAndWrites(() => {
+      const { copy, record } = replica;
+      const isIntact = copy !== null && record !== null && coversRecord(copy, record) && !hasFormat3(record);
+      if (isIntact && copy.release.version <= outline.version) {
+        if (replica.hasEntries) replica.saveSnapshot("optional");
+        // The record then shows if the journal is truncated, or replaced with an earlier journal of the same round.
+        replica.saveRecord({ ...record, epoch: copy.epoch, applied: copy.applied });
+      }
+      replica.afterTasksAndWrites(done);
+    });
+  }
+
+  /** Reports that the journal cannot be used, and makes sure that it is kept. */
+  reportDamage(cause: string): void {
+    const { replica, host } = this.parts;
+    replica.mustKeepJournal = true;
+    this.#reportUnusable(host.storage.journal.name, cause);
+  }
+
+  async #convert(done: () => void, isCancelled: () => boolean): Promise<void> {
+    const { replica, host, status } = this.parts;
+    try {
+      const { lines, head } = await readSnapshot(host.storage);
+      if (isCancelled()) return;
+      // An existing journal is an earlier conversion, unless the snapshot has been restored from a backup.
+      if (replica.record?.isCopied) replica.journal.setAside((name) => status.reportKeptFile(name));
+      replica.journal.replace(lines, head);
+    } catch (error) {
+      if (isCancelled()) return;
+      this.#reportUnusable(`${host.storage.fileName}.snapshot`, describeThrown(error).message);
+    }
+    this.#oldSnapshot = "obsolete";
+    this.restore(done, isCancelled);
+  }
+
+  #replay(done: () => void, isCancelled: () => boolean): void {
+    const { replica, tasks } = this.parts;
+    const read = replica.journal.readForRestore();
+    const next = () =>
+      read((portion) => {
+        if (isCancelled()) return;
+        // The service might continue without the file's commands, although the next attempt may read them.
+        if (portion instanceof ReadError && !this.parts.outline.waitsAfterLoss)
+          tasks.runner.fail(this.#describeUnloadable(portion.message));
+        else if (portion instanceof Error) {
+          this.reportDamage(portion.message);
+          done();
+        } else if (portion.head !== null) this.#adopt(portion.head, done, isCancelled);
+        else {
+          for (const piece of portion.lines.flatMap(piecesOf)) tasks.run({ type: "read", source: 0, piece });
+          tasks.run({ type: "ping" }, next);
+        }
+      });
+    next();
+  }
+
+  #adopt({ copy, nowMs }: Head, done: () => void, isCancelled: () => boolean): void {
+    const { replica, tasks, host, outline } = this.parts;
+    const { version, operations } = copy.release;
+    const view = { epochId: copy.epoch.id, members: [], operations };
+    const parts = [{ source: 0, members: copy.members }];
+    tasks.run({ type: "prepare", parts, version, view, startMs: nowMs, seed: "" }, (result) => {
+      if (isCancelled()) return;
+      if ("failure" in result) {
+        this.#refuse(result.failure, done);
+        return;
+      }
+      // With `requireQuorum`, one clock that is ahead must not move the agreed time, so the round catches up with the
+      // majority's clocks instead. Without `requireQuorum`, the node may run alone at first, and `merge` may compare
+      // times.
+      const startMs = outline.requireQuorum ? nowMs : Math.max(nowMs, host.timeOfDayMs());
+      const { record } = replica;
+      if (record !== null && !record.isCopied && !hasFormat3(record) && !coversRecord(copy, record))
+        this.parts.status.reportIncident("damage", [
+          `The file ${host.storage.journal.name} lacks entries that this node has stored, so it has been truncated or replaced.`,
+          "The node takes the state from the other nodes if they have it. Check the node's disk.",
+        ]);
+      // The first record is written after the journal, and before any command.
+      const isUnused = replica.record === null && copy.history.length === 0;
+      const isOutdated = copy.isOutdated || !(isUnused || coversRecord(copy, replica.record));
+      replica.accept({ ...copy, isRestored: true, isOutdated }, startMs - host.nowMs());
+      replica.hasEntries = true;
+      replica.isFromDisk = true;
+      done();
+    });
+  }
+
+  #describeUnloadable(cause: string): string {
+    return `This node cannot load its file ${this.parts.host.storage.journal.name}: ${cause}.`;
+  }
+
+  /** Called if the journal is undamaged, but the service's code cannot load it. */
+  #refuse(cause: string, done: () => void): void {
+    const { replica, tasks, status, outline } = this.parts;
+    const text = this.#describeUnloadable(cause);
+    // Without `requireQuorum`, the node would serve alone without its commands. So it stays out instead.
+    if (!outline.requireQuorum) tasks.runner.fail(text);
+    else {
+      replica.mustKeepJournal = true;
+      status.reportIncident("damage", [text, KEEPS_FILE]);
+      done();
+    }
+  }
+
+  #reportUnusable(name: string, cause: string): void {
+    this.parts.status.reportIncident("damage", [
+      `This node cannot use its file ${name}: ${cause}.`,
+      `${KEEPS_FILE} Check the node's disk.`,
+    ]);
+  }
+
+  /**
+   * Reports the service's files that belong to other clusters or node ids. Only an administrator can know whether those
+   * files hold this cluster's data.
+   */
+  #reportOtherFiles(files: readonly OtherFile[]): void {
+    const { replica, host, status, outline } = this.parts;
+    const listed = votersOf(host.map, []).map(({ nodeId }) => nodeId);
+    // With `requireQuorum`, a round finds out whether the files are needed. Without `requireQuorum`, a node that has no
+    // record simply starts afresh, which leaves data unused only if one of the files holds a state.
+    const beginsAnew = replica.record === null && !outline.requireQuorum;
+    // Files of another node in this cluster's nodelist are usually harmless, because nodes on one machine may share a
+    // state directory.
+    const suspect = files.filter(
+      ({ name, isForeign, nodeId, isSnapshot }) =>
+        isForeign || !listed.includes(nodeId) || (beginsAnew && isSnapshot && !isJournal(name)),
+    );
+    if (beginsAnew && suspect.length === 0)
+      this.#journalsInDoubt = files.filter(({ name }) => isJournal(name));
+    this.hasBegunAnew = this.#journalsInDoubt.length > 0;
+    if (suspect.length > 0) status.reportIncident("files", describeOtherFiles(suspect, this.parts));
+    else if (files.length > 0 && replica.record === null)
+      status.log("warning", describeOtherFiles(files, this.parts));
+  }
+}
+
+function isJournal(name: string): boolean {
+  return name.endsWith(".journal");
+}
+
+/**
+ * Returns the log lines that report unused files. The list of files comes last, because the text is truncated in the
+ * configuration map.
+ */
+function describeOtherFiles(files: readonly OtherFile[], { host, outline }: ServiceParts): string[] {
+  const names = files.map(({ name }) => name).sort();
+  // Only a node can read the snapshot of format 3.
+  const advice = names.some((name) => name.endsWith(".snapshot"))
+    ? `To adopt the unused files, stop all nodes, move away any files that already have the new names, and rename the unused files to ${host.storage.fileName}, keeping the suffix .journal or .snapshot.`
+    : `To adopt the unused files, give the newest .journal among all nodes to: corosync-service restore ${shellOperand(outline.name)} FILE`;
+  return [
+    "The state directory has files of another cluster or node id, which this node keeps but does not use. Adopt the files only if they hold this cluster's data and the service lacks that data. Otherwise move them out of the directory, unless another node uses them.",
+    advice,
+    `The unused files in the state directory are: ${names.join(", ")}.`,
+  ];
+}

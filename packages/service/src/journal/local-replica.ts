@@ -1,0 +1,209 @@
+import { unreadableFormat } from "@corosync/codec/internal";
+import type { ServiceHost } from "@corosync/engine";
+import { MemoryJournalFile } from "@corosync/engine/internal";
+import * as v from "valibot";
+import type { TaskQueue } from "../process/task-queue.ts";
+import type { Entry } from "../process/tasks.ts";
+import { type Copy, type EpochRecord, type Head, recordSchema, stateIdOf } from "../protocol/messages.ts";
+import { RECORD_FORMATS } from "../protocol/requests.ts";
+import type { ServiceStatus } from "../status/service-status.ts";
+import { upgradeRecord } from "./format-3.ts";
+import { Journal } from "./journal.ts";
+
+/**
+ * A snapshot is also due when the state machine has worked for this long, and for `WORK_PER_SNAPSHOT` times as long as
+ * the last snapshot took. That limits the time of a replay, if the commands are small but slow.
+ */
+const WORK_MS_MIN = 60_000;
+const WORK_PER_SNAPSHOT = 50;
+const START_ANEW =
+  "the state cannot be converted. Read the data that you need with the release that wrote it. Then stop all nodes, and move this file and its .snapshot to a safe place on each node; the service starts again with its initial state";
+
+/**
+ * Tracks this node's copy of the state from the ring's thread: the copy's description, the agreed time, and the files
+ * that hold the copy. The state itself is in the state machine. This object lasts across rounds.
+ */
+export class LocalReplica {
+  /** The description of the state after the last completed task. Null if this node has no state. */
+  copy: Copy | null = null;
+  /** The record as it is on disk. Null if the node has no valid record. */
+  record: EpochRecord | null;
+  readonly journal: Journal;
+  /** True if the journal may hold data that the next state lacks, so that it must be renamed instead of replaced. */
+  mustKeepJournal = false;
+  /** The name under which the node has last kept a journal on disk, or null. */
+  keptFile: string | null = null;
+  /** True if the journal has entries after its snapshot. */
+  hasEntries = false;
+  /** True if the copy has been read from disk, and no round has accepted it yet. It may be outdated. */
+  isFromDisk = false;
+  /**
+   * Functions that send the answers and events that are being withheld, because their entries were not committed when
+   * their round ended.
+   */
+  #withheld: (() => void)[] = [];
+  /** The agreed time minus this node's monotonic clock. */
+  #clockOffsetMs = 0;
+  /** The state machine's `busyMs` at the last snapshot, and how long that snapshot took. */
+  #lastSnapshot = { busyMs: 0, durationMs: 0 };
+
+  /**
+   * @param diskBlocked called when the disk fails, stalls or falls too far behind
+   * @throws Error if the record cannot be read
+   */
+  constructor(
+    readonly host: ServiceHost,
+    readonly tasks: TaskQueue,
+    readonly status: ServiceStatus,
+    diskBlocked: (cause: string) => void,
+  ) {
+    this.record = parseRecord(host.storage.load(), host.storage.fileName);
+    this.journal = new Journal(host, false, diskBlocked);
+  }
+
+  /** This node's estimate of the agreed time, in ms since 1970. A node without a state uses its time of day. */
+  get nowMs(): number {
+    const nowMs = this.copy === null ? this.host.timeOfDayMs() : this.host.nowMs() + this.#clockOffsetMs;
+    return Math.max(0, Math.floor(nowMs));
+  }
+
+  /** Advances this node's estimate of the agreed time to `nowMs`, the time of an entry, if the estimate is behind. */
+  observeTime(nowMs: number): void {
+    this.#clockOffsetMs = Math.max(this.#clockOffsetMs, nowMs - this.host.nowMs());
+  }
+
+  /** Called when the state machine is gone. Discards this node's copy in memory. The files are kept. */
+  loseMachine(): void {
+    this.copy = null;
+    this.#withheld = [];
+    this.tasks.loseMachine();
+  }
+
+  /**
+   * Holds back an answer or event. `output` is called if the next round that serves continues from this copy, and is
+   * discarded if the copy is replaced.
+   */
+  withhold(output: () => void): void {
+    this.#withheld.push(output);
+  }
+
+  releaseWithheld(): void {
+    for (const output of this.#withheld.splice(0)) output();
+  }
+
+  /**
+   * Makes the state that the `prepare` task has built this node's current state.
+   *
+   * @param copy the description of the new state
+   * @param clockOffsetMs the agreed time minus this node's monotonic clock. It is used only if the state differs from
+   *   the node's previous state.
+   */
+  accept(copy: Copy, clockOffsetMs: number): void {
+    if (this.copy === null || stateIdOf(this.copy) !== stateIdOf(copy)) {
+      this.#withheld = [];
+      this.#clockOffsetMs = clockOffsetMs;
+    }
+    this.copy = copy;
+    this.isFromDisk = false;
+    this.tasks.run({ type: "accept" });
+  }
+
+  /** Adds an entry that has just been applied to `copy` to the journal; see `Journal.append`. */
+  store(entry: Entry, copy: Copy, stored: () => void): void {
+    this.hasEntries = true;
+    this.journal.append(entry, this.#headOf(copy), stored);
+  }
+
+  /** Replaces the journal with the lines of a state transfer, which hold `copy`. */
+  replaceJournal(lines: readonly string[], copy: Copy, failed?: (error: Error) => void): void {
+    if (this.mustKeepJournal) this.journal.setAside((name) => this.#kept(name));
+    // Once the old journal has been set aside, the node cannot continue without the new journal.
+    this.journal.replace(lines, this.#headOf(copy), this.mustKeepJournal ? undefined : failed);
+    this.mustKeepJournal = false;
+  }
+
+  /** How urgent a snapshot is. A snapshot is due from the value 1 on. */
+  get snapshotUrgency(): number {
+    const { busyMs, durationMs } = this.#lastSnapshot;
+    const work = (this.tasks.busyMs - busyMs) / Math.max(WORK_MS_MIN, WORK_PER_SNAPSHOT * durationMs);
+    return Math.max(this.journal.growth, work);
+  }
+
+  /**
+   * Replaces the journal with a snapshot of the state as it is after the pending tasks. Later tasks wait meanwhile.
+   *
+   * @param use "required" if the journal does not hold the current state, so that the write must succeed
+   * @param done called when the snapshot has been passed to the journal, or with the reason why the state cannot be
+   *   serialized
+   * @param isCancelled is asked after each slice. If it returns true, nothing is written and `done` is not called.
+   */
+  saveSnapshot(
+    use: "required" | "optional",
+    done: (failure: string | null) => void = () => undefined,
+    isCancelled: () => boolean = () => false,
+  ): void {
+    const { tasks, status } = this;
+    const lines: string[] = [];
+    const failed = ({ message }: Error) =>
+      status.log("warning", `A snapshot cannot be written, so the journal keeps growing: ${message}.`);
+    tasks.run({ type: "ping" }, () => {
+      this.journal.noteSnapshotAttempt();
+      this.#lastSnapshot.busyMs = tasks.busyMs;
+    });
+    tasks.repeat({ type: "write" }, (result) => {
+      if (isCancelled()) return false;
+      if ("failure" in result) done(result.failure);
+      else if (result.line !== null) return lines.push(result.line) > 0;
+      else if (this.copy !== null) {
+        this.#lastSnapshot = { busyMs: tasks.busyMs, durationMs: tasks.busyMs - this.#lastSnapshot.busyMs };
+        this.hasEntries = false;
+        this.replaceJournal(lines, this.copy, use === "optional" ? failed : undefined);
+        done(null);
+      }
+      return false;
+    });
+  }
+
+  /** Writes the record after the journal, so that a record which is ahead of the journal reveals lost data. */
+  saveRecord(fields: Omit<EpochRecord, "format">): void {
+    const record: EpochRecord = { ...fields, format: RECORD_FORMATS.newest };
+    this.journal.enqueue((done) =>
+      this.host.storage.save(JSON.stringify(record), (error) => {
+        if (error === null) this.record = record;
+        done(error);
+      }),
+    );
+  }
+
+  /** Calls `work` when the pending tasks have finished, and their entries are on disk. */
+  afterTasksAndWrites(work: () => void): void {
+    this.tasks.run({ type: "ping" }, () => this.journal.afterWrites(work));
+  }
+
+  #kept(name: string): void {
+    if (this.host.storage.journal instanceof MemoryJournalFile) return;
+    this.keptFile = name;
+    this.status.reportKeptFile(name);
+  }
+
+  #headOf(copy: Copy): Head {
+    return { copy, nowMs: this.nowMs };
+  }
+}
+
+/**
+ * Parses the contents of the record file. Returns null if the record is missing or damaged. That is safe, because the
+ * node is then treated like a node that has lost its disk.
+ *
+ * @throws Error if the record has a format version that this release cannot read
+ */
+function parseRecord(text: string | null, file: string): EpochRecord | null {
+  // Check the format version first. A record in another format need not match the schema, and must not be mistaken for
+  // a damaged record.
+  const stamped = v.safeParse(v.pipe(v.string(), v.parseJson(), v.looseObject({ format: v.number() })), text);
+  if (!stamped.success) return null;
+  const unreadable = unreadableFormat(stamped.output.format, RECORD_FORMATS, START_ANEW);
+  if (unreadable !== null) throw new Error(`the file ${file} in the state directory ${unreadable}`);
+  const record = v.safeParse(recordSchema, upgradeRecord(stamped.output));
+  return record.success ? record.output : null;
+}

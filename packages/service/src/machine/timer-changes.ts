@@ -1,0 +1,49 @@
+import type { Caller, Timers } from "../definition/definition.ts";
+import { serialize } from "../values/state-slices.ts";
+import type { Snapshot } from "./snapshot.ts";
+import { cancelTimer, setTimer, type Timer } from "./timer-queue.ts";
+
+/** Collects the timers that one function sets and cancels, so that a function that throws changes no timer. */
+export class TimerChanges {
+  /** The object that the function gets. */
+  readonly timers: Timers = {
+    set: (key, delayMs, command, argument) => this.#set(key, delayMs, command, argument),
+    cancel: (key) => this.#cancel(key),
+  };
+  /** The new timer for each changed key, or null if the key's timer is cancelled. */
+  #changes: Map<string, Timer | null> | null = null;
+
+  /** @param canRun returns true if all nodes have a command */
+  constructor(
+    readonly snapshot: Pick<Snapshot, "nowMs" | "timers">,
+    readonly caller: Caller,
+    readonly canRun: (command: string) => boolean,
+  ) {}
+
+  apply(): void {
+    const queue = this.snapshot.timers;
+    for (const [key, timer] of this.#changes ?? []) {
+      if (timer === null) cancelTimer(queue, key);
+      else setTimer(queue, timer);
+    }
+  }
+
+  #set(key: string, delayMs: number, command: string, argument: unknown): void {
+    if (typeof key !== "string") throw new TypeError("The key of a timer must be a string");
+    // The delay is at least 1 ms, so that a timer that sets itself again is not due in the same entry.
+    const atMs = this.snapshot.nowMs + Math.max(1, Math.ceil(delayMs));
+    if (!Number.isSafeInteger(atMs))
+      throw new RangeError(`The delay of a timer must be finite, but is ${delayMs}`);
+    if (!this.canRun(command))
+      throw new RangeError(`A timer cannot run "${command}", which is not a command on all nodes`);
+    this.#changes ??= new Map();
+    this.#changes.set(key, { key, atMs, text: `${command} ${serialize(argument)}`, caller: this.caller });
+  }
+
+  #cancel(key: string): boolean {
+    const changed = this.#changes?.get(key);
+    this.#changes ??= new Map();
+    this.#changes.set(key, null);
+    return changed === undefined ? this.snapshot.timers.byKey.has(key) : changed !== null;
+  }
+}

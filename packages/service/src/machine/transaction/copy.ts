@@ -1,0 +1,143 @@
+import { guard, sourceOf } from "../../values/guards/guard.ts";
+import { guardArray } from "../../values/guards/guarded-array.ts";
+import { BuiltInDate } from "../../values/guards/guarded-date.ts";
+import { guardObject } from "../../values/guards/guarded-object.ts";
+import { isGuarded } from "../../values/guards/marks.ts";
+import { isOrdinaryObject, refusal } from "../../values/guards/replicable.ts";
+import { VALUES } from "../../values/serializer.ts";
+import {
+  assertOnlyValue,
+  type ContainerKind,
+  containerKindOf,
+  contentsOf,
+  createContainer,
+  fillContainer,
+  type Integrity,
+  integrityOf,
+  restrict,
+} from "../../values/value-kinds.ts";
+
+export interface CopyOptions {
+  /** If true, the copies are guarded. */
+  readonly guards: boolean;
+  /** If true, an object that is already guarded is not copied. */
+  readonly keepsGuarded: boolean;
+  /** If true, a value that cannot be replicated causes a TypeError. Otherwise such a value is not copied. */
+  readonly isStrict: boolean;
+  /** Returns the object whose contents the copy of `value` gets. Defaults to `value` itself. */
+  readonly resolve?: (value: object) => object;
+}
+
+interface Unfilled {
+  readonly target: object;
+  readonly kind: ContainerKind;
+  readonly contents: unknown[];
+  readonly integrity: Integrity | undefined;
+}
+
+/** Copies values with their shared and cyclic references. It does not recurse, because a state may be deeply nested. */
+export class Copier {
+  /** The copy of each object that has been copied. */
+  readonly copies = new Map<object, object>();
+  readonly #unfilled: Unfilled[] = [];
+  /** The shallow copies of ordinary objects and arrays, which still hold the original's values. */
+  readonly #shallow: object[] = [];
+
+  constructor(readonly options: CopyOptions) {}
+
+  /** Returns the copy of a value. A copied container is incomplete until `finish` is called. */
+  readonly copyOf = (value: unknown): unknown => {
+    const { keepsGuarded, isStrict, resolve } = this.options;
+    if (isStrict && (typeof value === "function" || typeof value === "symbol"))
+      throw refusal(`the state cannot hold a ${typeof value}`);
+    if (typeof value !== "object" || value === null || (keepsGuarded && isGuarded(value))) return value;
+    const source = resolve?.(value) ?? value;
+    let copy = this.copies.get(source);
+    if (copy !== undefined) return copy;
+    try {
+      copy = this.#begin(source);
+    } catch (error) {
+      if (isStrict) throw error;
+      copy = value;
+    }
+    this.copies.set(source, copy);
+    return copy;
+  };
+
+  finish(): void {
+    while (this.#shallow.length > 0 || this.#unfilled.length > 0) {
+      const target = this.#shallow.pop() as Record<string, unknown> | undefined;
+      if (target === undefined) this.#fill(this.#unfilled.pop()!);
+      else if (Array.isArray(target))
+        for (let at = 0; at < target.length; at++) target[at] = this.copyOf(target[at]);
+      else
+        for (const key of Object.keys(target))
+          if (!isPrimitive(target[key])) target[key] = this.copyOf(target[key]);
+    }
+  }
+
+  #fill({ target, kind, contents, integrity }: Unfilled): void {
+    let at = 0;
+    fillContainer(target, kind, contents.length, () => this.copyOf(contents[at++]));
+    restrict(target, integrity);
+  }
+
+  #begin(source: object): object {
+    const fastest = sourceOf(source);
+    if (isOrdinaryObject(fastest)) return this.#beginShallow({ ...fastest }, guardObject);
+    const kind = containerKindOf(source);
+    const integrity = integrityOf(source);
+    if (kind === "array" && integrity === undefined)
+      return this.#beginShallow(contentsOf(source, kind), guardArray);
+    const target = kind === undefined ? copyLeaf(source) : createContainer(kind);
+    if (kind !== undefined)
+      this.#unfilled.push({ target, kind, contents: contentsOf(source, kind), integrity });
+    const copy = this.options.guards ? guard(target) : target;
+    if (kind === undefined) restrict(target, integrity);
+    return copy;
+  }
+
+  #beginShallow<T extends object>(target: T, guardOf: (target: T) => object): object {
+    this.#shallow.push(target);
+    return this.options.guards ? guardOf(target) : target;
+  }
+}
+
+function isPrimitive(value: unknown): boolean {
+  return typeof value !== "object" && typeof value !== "function" && typeof value !== "symbol";
+}
+
+/** @throws TypeError if the object cannot be replicated */
+function copyLeaf(leaf: object): object {
+  const prototype = Object.getPrototypeOf(leaf);
+  // The two most common kinds are copied directly. The serializer checks and copies all others.
+  const copy =
+    prototype === BuiltInDate.prototype
+      ? new BuiltInDate(leaf as Date)
+      : prototype === Buffer.prototype
+        ? Buffer.from(leaf as Buffer)
+        : VALUES.parse(VALUES.stringify(leaf));
+  assertOnlyValue(leaf);
+  return copy as object;
+}
+
+export function copy<T>(value: T, options: CopyOptions): T {
+  const copier = new Copier(options);
+  const result = copier.copyOf(value);
+  copier.finish();
+  return result as T;
+}
+
+/** Returns a deep copy of a value, without guards. Anything that cannot be replicated is shared instead of copied. */
+export function plainCopyOf<T>(value: T): T {
+  return copy(value, { guards: false, keepsGuarded: false, isStrict: false });
+}
+
+/**
+ * Returns a deep, guarded copy of a state.
+ *
+ * @throws TypeError if the state has a value that cannot be replicated
+ */
+export function guardedCopyOf(state: object): object {
+  return copy(state, { guards: true, keepsGuarded: false, isStrict: true });
+}

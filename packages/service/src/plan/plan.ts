@@ -1,0 +1,349 @@
+/**
+ * Decides whether a round of a service may serve, and which state it starts from.
+ *
+ * After crashes and partitions, the nodes that meet in a ring hold different copies of the state, or none. So at the
+ * start of each round, every member announces its copy and its record. All members receive the same announcements, and
+ * `decide` is a pure function of them, so all members reach the same decision.
+ *
+ * With `requireQuorum`, the round uses the newest copy or waits; newest-copy.ts explains why that is safe. Without
+ * `requireQuorum`, the round always serves, and merges the copies that have diverged.
+ */
+
+import type { Voters } from "@corosync/engine/internal";
+import { describeNodes, isMajority } from "@corosync/engine/internal";
+import { FIRST_VERSION } from "../definition/definition.ts";
+import {
+  type Copy,
+  type Culprit,
+  compareEpochs,
+  coversRecord,
+  type Epoch,
+  NEVER_QUORATE,
+  type Piece,
+  type Release,
+  stateIdOf,
+} from "../protocol/messages.ts";
+import { chooseNewest, describeRemainder, type Wait } from "../rules/newest-copy.ts";
+import { startTimeMs } from "./agreed-time.ts";
+import { contains, joinHistories } from "./history.ts";
+import {
+  type Announced,
+  absentOf,
+  compareProgress,
+  type Holder,
+  idsOf,
+  isHolder,
+  LOSS_NOTICE,
+  type RoundFacts,
+  votersFor,
+} from "./round-facts.ts";
+
+/** A state that a round starts from. A round has several parts only if it merges the states of former partitions. */
+export interface Part {
+  /** The description of the part's state, or null if the part is a new initial state. */
+  readonly copy: Copy | null;
+  /** The ids of the members that have this part. The list is empty for a new initial state. */
+  readonly holders: readonly number[];
+  /** The id of the member that multicasts this part if a state transfer is needed. */
+  readonly sender: number;
+  /** True if the sender must take a snapshot first, because a member's code could not replay the sender's journal. */
+  readonly needsSnapshot: boolean;
+  /** The pieces of a backup, if this node sends them instead of its journal; see admin/restoration.ts. */
+  readonly backup?: Piece[];
+}
+
+/** The decision that a round serves: which states it starts from, and what the resulting state is. */
+export interface Plan {
+  readonly type: "serve";
+  /** The states that the round starts from, in the order in which they are passed to `merge`. */
+  readonly parts: readonly [Part, ...Part[]];
+  /** The description of the state that every member will have after the state exchange. */
+  readonly copy: Copy;
+  readonly nowMs: number;
+  /** The seed for the random values of `upgrades`, `merge` and the entry that starts the round. */
+  readonly seed: string;
+  readonly voters: Voters;
+  /**
+   * The nodelists other than `voters` under which the service may have served last. The list is empty unless the
+   * nodelist has changed.
+   */
+  readonly formerVoters: readonly Voters[];
+  /** True if a member has already recorded the state's cluster id. Otherwise the id, if any, is only proposed. */
+  readonly isIdRecorded: boolean;
+  /** The timers and callbacks that the round's start entry drops; see culprits.ts. */
+  readonly culprits: readonly Culprit[];
+  /** The ids of the members whose copies may have commands that the round's state lacks. These members keep their files. */
+  readonly passedOver: readonly number[];
+}
+
+export type Decision =
+  | Plan
+  | ({ readonly type: "wait"; readonly isInactive: boolean } & Wait)
+  | { readonly type: "exclude"; readonly nodeIds: readonly number[]; readonly reason: string };
+
+/** The copies that a round starts from, before they are turned into a plan. */
+interface Selection {
+  /** The members, without any files that the round must ignore. */
+  readonly members: readonly Announced[];
+  readonly chosen: readonly Holder[];
+  readonly loss: string | null;
+  readonly passedOver: readonly number[];
+  /** The cluster id that a member has recorded. */
+  readonly recordedId?: string | undefined;
+  /** The value of the new copy's `isOutdated`. */
+  readonly isOutdated?: boolean;
+}
+
+/**
+ * Decides from the members' announcements whether the round serves, waits, or first excludes members because of a
+ * version conflict.
+ */
+export function decide(facts: RoundFacts): Decision {
+  if (!facts.outline.requireQuorum) return planOf(facts, selectParts(facts));
+  const choice = chooseNewest(facts);
+  if ("reason" in choice) return { type: "wait", ...choice, isInactive: isInactive(facts) };
+  const { newest, intact, loss } = choice;
+  const doubtful = facts.members.filter(({ nodeId }) => loss !== null || !intact.includes(nodeId));
+  const passedOver = idsOf(doubtful.filter(isHolder).filter(hasCommands));
+  return planOf(facts, { ...choice, chosen: newest === undefined ? [] : [newest], passedOver });
+}
+
+/**
+ * Selects the parts of a service without `requireQuorum`. An outdated copy, such as a backup, is only a last resort,
+ * because merging that copy would bring back data that has been deleted since.
+ */
+function selectParts(facts: RoundFacts): Selection {
+  const { members } = facts;
+  const holders = members.filter(isHolder);
+  const current = holders.filter(({ copy }) => !copy.isOutdated);
+  const hasLostFiles = members.some(({ copy, record }) =>
+    copy === null ? record !== null : copy.isOutdated,
+  );
+  const isLastResort = hasLostFiles && !current.some(hasCommands);
+  const chosen = partitionsOf(isLastResort ? holders : current);
+  const isContained = ({ copy }: Holder) => chosen.some((part) => contains(part.copy.history, copy.history));
+  const passedOver = idsOf(holders.filter((holder) => holder.copy.isOutdated && !isContained(holder)));
+  const isComplete = absentOf(facts, votersFor(members, chosen[0]).voters).length === 0;
+  // The other copies may be older than the lost one, even if they have commands.
+  const lacksRound = members
+    .flatMap((member) => lostEpochOf(member) ?? [])
+    .some((epoch) => !current.some(({ copy }) => compareEpochs(copy.epoch, epoch) >= 0));
+  if (!(isLastResort || lacksRound) || !isComplete)
+    return { members, chosen, passedOver, loss: null, isOutdated: isLastResort };
+  const cause = "the service's files are missing, damaged or restored from a backup";
+  const loss = `${LOSS_NOTICE}: ${cause}. The service is continuing with ${describeRemainder(chosen.find(hasCommands))}.`;
+  return { members, chosen, passedOver, loss };
+}
+
+/** Returns the latest round whose state a member has stored and then lost, or null if its files show no such loss. */
+function lostEpochOf(member: Announced): Epoch | null {
+  const { record } = member;
+  if (record === null || record.isCopied) return null;
+  if (!isHolder(member)) return record.epoch;
+  // A backup that has served alone has the round of its record. It is reported as passed over instead.
+  const hasRound = hasCommands(member) && coversRecord(member.copy, record);
+  return member.copy.isOutdated && !hasRound ? record.epoch : null;
+}
+
+function planOf(facts: RoundFacts, selection: Selection): Decision {
+  const { members, chosen, loss, passedOver, recordedId, isOutdated = false } = selection;
+  const { requireQuorum } = facts.outline;
+  const holders = members.filter(isHolder);
+  const { voters, formerVoters } = votersFor(members, chosen[0]);
+  const isComplete = absentOf(facts, voters).length === 0;
+  const [first = initialPart(members), ...others] = chosen.map((holder) => partOf(holder, members));
+  const conflict = versionConflict(members, first, others);
+  if (conflict !== null) return conflict;
+  // A state that is left out of the merge has served callers too, and the agreed time must not go backwards for those
+  // callers.
+  const served = requireQuorum ? chosen : [...chosen, ...holders.filter(hasCommands)];
+  const nowMs = startTimeMs(members, served, voters);
+  const isRestored = !isComplete && chosen.length > 0 && chosen.every(({ copy }) => copy.isRestored);
+  const result = resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss);
+  const proposedId = isMajority(voters, idsOf(members)) ? members[0]?.randomId : undefined;
+  const clusterId = requireQuorum ? (recordedId ?? first.copy?.clusterId ?? proposedId) : undefined;
+  return {
+    type: "serve",
+    parts: [first, ...others],
+    copy: { ...result, clusterId, timeMs: nowMs, isRestored, isOutdated },
+    nowMs,
+    seed: members[0]!.seed,
+    voters,
+    formerVoters,
+    isIdRecorded: recordedId !== undefined,
+    culprits: culpritsOf(members, [first, ...others]),
+    passedOver,
+  };
+}
+
+/**
+ * Returns the culprits that the holders of the parts have named. `membersChanged` is a culprit only if it is one for
+ * every part, because the other parts have completed the call, and must be told of later changes.
+ */
+function culpritsOf(members: readonly Announced[], parts: readonly Part[]): Culprit[] {
+  const byPart = parts.map(({ copy, holders }) =>
+    members
+      .filter(({ nodeId }) => copy === null || holders.includes(nodeId))
+      .flatMap(({ culprits }) => culprits),
+  );
+  const isMembersChanged = ({ type }: Culprit) => type === "membersChanged";
+  const hasHungInAll = byPart.every((culprits) => culprits.some(isMembersChanged));
+  return byPart.flat().filter((culprit) => hasHungInAll || !isMembersChanged(culprit));
+}
+
+/**
+ * Returns true if the ring is quorate, but the service lacks a majority while some voting nodes run without the service
+ * or in another format. This is normal during a rolling upgrade, which must be able to continue.
+ */
+function isInactive({ members, withoutService, withOtherFormat }: RoundFacts): boolean {
+  const { voters } = votersFor(members, undefined);
+  const leftOut = [...withoutService, ...withOtherFormat];
+  const isLeftOut = voters.some(({ nodeId, votes }) => votes > 0 && leftOut.includes(nodeId));
+  return isLeftOut && members.some(({ isQuorate }) => isQuorate) && !isMajority(voters, idsOf(members));
+}
+
+/**
+ * Compares two states to order them for `merge`. The most recently quorate state comes first. Ties go to the state with
+ * more members, and then to the state with more applied entries.
+ */
+function compareForMerge({ copy: a }: Holder, { copy: b }: Holder): number {
+  return (
+    b.quorateSequence - a.quorateSequence || b.members.length - a.members.length || compareProgress(a, b)
+  );
+}
+
+/**
+ * Returns true if any command has run on the holder's copy. Timers and `callerLeft` count as commands too; see
+ * history.ts.
+ */
+function hasCommands({ copy }: Holder): boolean {
+  return copy.history.length > 0;
+}
+
+/**
+ * Returns one holder for each distinct state that must be passed to `merge`. A state is left out if another state
+ * contains all its commands, unless callers are still connected to its nodes.
+ */
+function partitionsOf(holders: readonly Holder[]): Holder[] {
+  const ranked = holders.toSorted(compareForMerge);
+  // Skip states without commands. Merging the initial state of a restarted node would bring back initial data that
+  // commands have deleted.
+  const withCommands = ranked.filter(hasCommands);
+  if (withCommands.length === 0) return ranked.filter(({ copy }) => copy.hasTimers).slice(0, 1);
+  const parts: Holder[] = [];
+  for (const holder of withCommands) if (!parts.some((part) => isSamePart(part, holder))) parts.push(holder);
+
+  const covers = (a: Holder, b: Holder) => contains(a.copy.history, b.copy.history);
+  // A part is idle if another part contains all its commands. If several parts have exactly the same commands, the
+  // first is kept.
+  const isIdle = (part: Holder, rank: number) =>
+    parts.some((other, otherRank) => covers(other, part) && (otherRank < rank || !covers(part, other)));
+  return parts.filter((part, rank) => !isIdle(part, rank) || hasCallers(part, holders));
+}
+
+function isSamePart({ copy: a }: Holder, { copy: b }: Holder): boolean {
+  return a.epoch.id === b.epoch.id || stateIdOf(a) === stateIdOf(b);
+}
+
+/**
+ * Returns true if callers are connected to a node that holds this part. The other parts have run `callerLeft` for those
+ * callers, so only this part still has their data.
+ */
+function hasCallers(part: Holder, holders: readonly Holder[]): boolean {
+  return holders.some((holder) => holder.hasCallers && isSamePart(part, holder));
+}
+
+function partOf({ nodeId, copy }: Holder, members: readonly Announced[]): Part {
+  const isSame = (other: Holder) =>
+    stateIdOf(other.copy) === stateIdOf(copy) && other.copy.release.version === copy.release.version;
+  const lacksOperation = ({ release }: Announced) =>
+    copy.release.operations.some((name) => !release.operations.includes(name));
+  const holders = idsOf(members.filter(isHolder).filter(isSame));
+  return { copy, holders, sender: nodeId, needsSnapshot: members.some(lacksOperation) };
+}
+
+/**
+ * Returns a part for a new initial state. The member with the lowest id creates that state for all members, because
+ * `initial` depends on settings that may differ between nodes.
+ */
+function initialPart(members: readonly Announced[]): Part {
+  return { copy: null, holders: [], sender: Math.min(...idsOf(members)), needsSnapshot: false };
+}
+
+/**
+ * Returns a decision to exclude nodes if a part has a newer version than some member's code, because a state cannot be
+ * downgraded. If the newer part is the first part, the members with outdated code are excluded. Otherwise the holders
+ * of the newer part are excluded. Returns null if there is no conflict.
+ */
+function versionConflict(
+  members: readonly Announced[],
+  first: Part,
+  others: readonly Part[],
+): Decision | null {
+  for (const part of [first, ...others]) {
+    const version = part.copy?.release.version ?? FIRST_VERSION;
+    const outdated = idsOf(members.filter(({ release }) => release.version < version));
+    if (outdated.length === 0) continue;
+    return {
+      type: "exclude",
+      nodeIds: part === first ? outdated : [...new Set([part.sender, ...part.holders])],
+      reason: `The service's state has version ${version}, and cannot be downgraded. Reinstall that version of the service on ${describeNodes(outdated)}.`,
+    };
+  }
+  return null;
+}
+
+/**
+ * Returns the release at which the round runs: the lowest version that the members declare, and the operations that all
+ * members have.
+ *
+ * @param isComplete false if a node of the cluster is absent. That node may come back with the old code, so the version
+ *   does not rise and no operation is added.
+ */
+function releaseOf(members: readonly Announced[], chosen: readonly Holder[], isComplete: boolean): Release {
+  const earlier =
+    chosen.length > 0 ? chosen.map(({ copy }) => copy) : members.flatMap(({ record }) => record ?? []);
+  const [current] = earlier.map(({ release }) => release).sort((a, b) => b.version - a.version);
+  const declared = members.map(({ release }) => release).reduce(commonRelease);
+  if (isComplete) return declared;
+  return current === undefined ? { ...declared, version: FIRST_VERSION } : commonRelease(declared, current);
+}
+
+export function commonRelease(a: Release, b: Release): Release {
+  return {
+    version: Math.min(a.version, b.version),
+    operations: a.operations.filter((name) => b.operations.includes(name)),
+  };
+}
+
+/** Returns the description of the state that results from the `chosen` copies. */
+function resultOf(
+  { members, epoch: ofRing }: RoundFacts,
+  chosen: readonly Holder[],
+  release: Release,
+  loss: string | null,
+): Omit<Copy, "timeMs"> {
+  let epoch = ofRing;
+  // The new epoch must be higher than every epoch that a member knows, even if the members have lost their ring id
+  // files and the ring sequence number has gone back.
+  const copiesAndRecords = members.flatMap(({ copy, record }) => [copy ?? [], record ?? []].flat());
+  for (const { epoch: known } of copiesAndRecords)
+    if (compareEpochs(known, epoch) >= 0)
+      epoch = { ...epoch, sequence: known.sequence, round: known.round + 1 };
+  const first = chosen[0]?.copy;
+  const isRingQuorate = members.some(({ isQuorate }) => isQuorate);
+  const earlierQuorateSequence = first?.quorateSequence ?? NEVER_QUORATE;
+  const histories = chosen.map(({ copy }) => copy.history);
+  return {
+    epoch,
+    applied: 0,
+    baseId: first !== undefined && chosen.length === 1 ? stateIdOf(first) : epoch.id,
+    release,
+    members: idsOf(members),
+    lastCommands: first?.lastCommands ?? [],
+    quorateSequence: isRingQuorate ? ofRing.sequence : earlierQuorateSequence,
+    history: joinHistories(histories, epoch.id, idsOf(members)),
+    hasTimers: chosen.some(({ copy }) => copy.hasTimers),
+    loss: loss === null ? (first?.loss ?? null) : { epoch, text: loss },
+  };
+}

@@ -1,0 +1,92 @@
+/** What the members of a round have announced, and the questions about it that all rules of plan.ts share. */
+
+import type { Voters } from "@corosync/engine/internal";
+import { invariantViolated } from "@corosync/support";
+import type { ServiceOutline } from "../definition/definition.ts";
+import { type Announcement, type Copy, compareEpochs, type Epoch } from "../protocol/messages.ts";
+
+/** The first words of every report of a state loss, so that administrators can search their logs for one text. */
+export const LOSS_NOTICE = "The newest state may be lost";
+
+/** A member's announcement, together with the id of the node that sent it. */
+export interface Announced extends Announcement {
+  readonly nodeId: number;
+}
+
+/** A member that has a copy of the state. */
+export interface Holder extends Announced {
+  readonly copy: Copy;
+}
+
+/** The input of `decide`. It is the same on all members of a round. */
+export interface RoundFacts {
+  readonly outline: ServiceOutline;
+  /** The announcements of all members of the round, in ascending order of node id. */
+  readonly members: readonly Announced[];
+  /**
+   * The ids of the ring members that do not run the service, such as nodes that run C Corosync. Such nodes cannot hold
+   * a state.
+   */
+  readonly withoutService: readonly number[];
+  /** The ids of the ring members that run the service in another format. Such nodes count as absent. */
+  readonly withOtherFormat: readonly number[];
+  /**
+   * The proposed epoch, derived only from the ring sequence number and the round number. `decide` raises it if a member
+   * knows an equal or higher epoch.
+   */
+  readonly epoch: Epoch;
+}
+
+export function isHolder(member: Announced): member is Holder {
+  return member.copy !== null;
+}
+
+/**
+ * Returns the round's nodelist, and the other nodelists under which the service may have served last.
+ *
+ * @param chosen the member whose copy the round continues from. Its nodelist is preferred, because a node that has just
+ *   started may have an outdated nodelist.
+ */
+export function votersFor(
+  members: readonly Announced[],
+  chosen: Announced | undefined,
+): { voters: Voters; formerVoters: Voters[] } {
+  const { voters } = chosen ?? members[0] ?? invariantViolated("a round has no members");
+  const formerVoters = recordedVoters(members).filter(
+    (list) => JSON.stringify(list) !== JSON.stringify(voters),
+  );
+  return { voters, formerVoters };
+}
+
+/**
+ * Returns the nodelists stored in the newest of the members' records. Among records of the same epoch, the record with
+ * the fewest lists is the newest, because a member drops the former lists once a majority has recorded the new list.
+ */
+export function recordedVoters(members: readonly Announced[]): Voters[] {
+  const records = members.flatMap(({ record }) => record ?? []);
+  const [newest] = records.sort(
+    (a, b) => compareEpochs(b.epoch, a.epoch) || a.voterLists.length - b.voterLists.length,
+  );
+  return newest?.voterLists ?? [];
+}
+
+/**
+ * Returns the ids of the `nodes` that are absent, and so may hold a state. A ring member that does not run the service
+ * is not absent.
+ */
+export function absentOf({ members, withoutService }: RoundFacts, nodes: Voters): number[] {
+  const present = [...idsOf(members), ...withoutService];
+  return [...new Set(idsOf(nodes))].filter((nodeId) => !present.includes(nodeId));
+}
+
+/**
+ * Compares two copies of the same epoch for sorting. The copy that has applied the most entries comes first. In a tie, a
+ * copy that has diverged comes last.
+ */
+export function compareProgress(a: Copy, b: Copy): number {
+  return b.applied - a.applied || (a.divergedOn ?? 0) - (b.divergedOn ?? 0);
+}
+
+export function idsOf(nodes: readonly { readonly nodeId: number }[]): number[] {
+  return nodes.map(({ nodeId }) => nodeId);
+}

@@ -1,0 +1,78 @@
+import { describe, expect, it } from "vitest";
+import { idleRound, samplePlan } from "../../test/idle-round.ts";
+import { sampleCopy, sampleHead } from "../../test/sample-copy.ts";
+import type { Portion } from "../journal/journal.ts";
+import { LocalFiles } from "../journal/local-files.ts";
+import type { Part } from "../plan/plan.ts";
+import { PartSender } from "./part-sender.ts";
+
+function setUp(fields: Partial<Part> = {}) {
+  const setting = idleRound();
+  const { round, replica, sent } = setting;
+  /** The callbacks of the reads of the journal that have not finished. */
+  const reads: ((portion: Portion | Error) => void)[] = [];
+  replica.journal.readForTransfer = () => (done) => void reads.push(done);
+  replica.copy = sampleCopy();
+  replica.hasEntries = true;
+  const sender = new PartSender(round, new LocalFiles(round), { ...samplePlan().parts[0], ...fields }, 0);
+  const texts = () => sent.map((message) => (message.type === "piece" ? message.text.trim() : message.type));
+  return { ...setting, sender, reads, texts };
+}
+
+describe("a journal", () => {
+  const lines = ["a", "b", "c", "d", "e"];
+
+  it("has at most three pieces in transit", () => {
+    const { sender, reads, texts } = setUp();
+    reads.pop()!({ lines, head: null });
+    expect(texts()).toEqual(["a", "b", "c"]);
+    sender.delivered();
+    expect(texts()).toEqual(["a", "b", "c", "d"]);
+  });
+
+  it("is read further only when its pieces have been sent", () => {
+    const { sender, reads } = setUp();
+    reads.pop()!({ lines, head: null });
+    sender.delivered();
+    expect(reads).toHaveLength(0);
+    sender.delivered();
+    expect(reads).toHaveLength(1);
+  });
+
+  it("ends with an empty piece after its last portion", () => {
+    const { reads, texts } = setUp();
+    reads.pop()!({ lines: ["a"], head: null });
+    reads.pop()!({ lines: ["b"], head: sampleHead() });
+    expect(texts()).toEqual(["a", "b", ""]);
+  });
+
+  it("is not sent further after the round has ended", () => {
+    const { sender, reads, texts } = setUp();
+    reads.pop()!({ lines, head: null });
+    sender.end();
+    sender.delivered();
+    expect(texts()).toEqual(["a", "b", "c"]);
+  });
+
+  it("is not repaired because of a read that fails after the round has ended", () => {
+    const { sender, reads, pending } = setUp();
+    sender.end();
+    reads.pop()!(new Error("EIO"));
+    expect(pending).toEqual([]);
+  });
+
+  it("is not replaced with a snapshot for a round that has ended", () => {
+    const { sender, answer, disk } = setUp({ needsSnapshot: true });
+    sender.end();
+    answer({ write: { line: null } });
+    expect(disk.journal.bytes).toBeNull();
+  });
+});
+
+it("an initial state that cannot be written is reported to the members, and is not written again", () => {
+  const { tasks, pending, sent } = setUp({ copy: null });
+  pending.pop();
+  tasks.completed([{ failure: "The setting is missing" }]);
+  expect(sent).toEqual([{ type: "failure", reason: expect.stringContaining("The setting is missing") }]);
+  expect(pending).toEqual([]);
+});

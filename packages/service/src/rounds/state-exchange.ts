@@ -1,0 +1,221 @@
+import { FIRST_VERSION } from "../definition/definition.ts";
+import { hasFormat3 } from "../journal/format-3.ts";
+import type { LocalFiles } from "../journal/local-files.ts";
+import { LAST_PIECE, linesOf } from "../machine/snapshot.ts";
+import { estimateTimeMs } from "../plan/agreed-time.ts";
+import { commonRelease, type Part, type Plan } from "../plan/plan.ts";
+import { backlogBytesOf } from "../process/task-queue.ts";
+import type { Member } from "../protocol/caller.ts";
+import { type Copy, compareEpochs, type Message, type Piece } from "../protocol/messages.ts";
+import type { Round } from "../protocol/round.ts";
+import { NOT_MEASURED } from "../status/service-status.ts";
+import { PartSender } from "./part-sender.ts";
+
+/** A message from a member that is already serving, which this node handles once it has the state. */
+type HeldMessage = readonly [sender: Member, message: Message];
+
+export interface ExchangeListener {
+  /**
+   * Called when this node has the round's state. Other members may still be receiving the state.
+   *
+   * @param held the messages of the round that have arrived meanwhile, in order
+   */
+  completed(copy: Copy, held: readonly HeldMessage[]): void;
+  /** Called when this node cannot take part in the round, because it cannot get or load the state. */
+  failed(reason: string): void;
+}
+
+/**
+ * Carries out the plan of a round, so that all members end up with the same state. Each part that a member lacks is
+ * multicast in pieces. For a merge, all parts are multicast.
+ *
+ * No member waits for another member. A member that has the state starts to serve at once, even if it is the sender.
+ *
+ * Example: node 3 joins nodes 1 and 2. Node 1 multicasts its journal, while nodes 1 and 2 commit new commands. Node 3
+ * holds those commands. When the last piece has arrived, node 3 writes the pieces to its own journal, and applies the
+ * held commands.
+ */
+export class StateExchange {
+  /** The parts whose last piece has not arrived yet. In a merge these are all parts, because no member holds two. */
+  readonly #awaited: Part[];
+  readonly #sender: PartSender | null;
+  /** The agreed time minus this node's monotonic clock. */
+  readonly #clockOffsetMs: number;
+  /** The texts of the pieces that become this node's journal. They are not needed for a merge. */
+  readonly #received: string[] = [];
+  readonly #held: HeldMessage[] = [];
+  #hasEnded = false;
+
+  constructor(
+    readonly round: Round,
+    readonly plan: Plan,
+    files: LocalFiles,
+    readonly listener: ExchangeListener,
+  ) {
+    const { host, beganAtMs, members, self } = round;
+    this.#awaited = plan.parts.filter(({ holders }) => holders.length < members.size);
+    const agreedMs = estimateTimeMs(plan.nowMs, host.nowMs() - beganAtMs, host.timeOfDayMs());
+    this.#clockOffsetMs = agreedMs - host.nowMs();
+    const own = this.#awaited.find(({ sender }) => sender === self.nodeId);
+    this.#sender = own === undefined ? null : new PartSender(round, files, own, plan.nowMs);
+    if (this.#awaited.length === 0 || this.#keepsJournal) this.#prepare();
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+    this.#sender?.end();
+    this.#takeHeld();
+  }
+
+  /** Keeps a message for the phase `serving`. The backlog limit bounds these messages. */
+  hold(sender: Member, message: Message): void {
+    this.#held.push([sender, message]);
+    this.round.tasks.addBacklog(backlogBytesOf(message));
+  }
+
+  receivePiece(sender: number, piece: Piece): void {
+    const part = this.#awaited.find((each) => each.sender === sender);
+    if (part === undefined) return;
+    const isLast = piece.text === LAST_PIECE.text;
+    if (isLast) this.#awaited.splice(this.#awaited.indexOf(part), 1);
+    if (sender === this.round.self.nodeId) this.#sender?.delivered();
+    if (this.#keepsJournal) return;
+    if (this.#awaited.length === 0) this.#prepare();
+    else if (!isLast && !this.#keepsOwnState) {
+      if (this.plan.parts.length === 1) this.#received.push(piece.text);
+      this.round.tasks.run({ type: "read", source: this.plan.parts.indexOf(part), piece });
+    }
+  }
+
+  /**
+   * Handles a member's report that a state cannot be sent or merged. The members that lack the first part withdraw. The
+   * members that have the first part continue in the next round, without the other parts.
+   */
+  receiveFailure(reason: string): void {
+    if (!this.holdsFirstPart) this.listener.failed(reason);
+  }
+
+  get holdsFirstPart(): boolean {
+    return this.plan.parts[0].holders.includes(this.round.self.nodeId);
+  }
+
+  get #keepsOwnState(): boolean {
+    return this.plan.parts.length === 1 && this.holdsFirstPart;
+  }
+
+  /** An upgrade may replace the journal with a snapshot, so an upgrade has to wait until the journal has been sent. */
+  get #keepsJournal(): boolean {
+    return this.#keepsOwnState && this.plan.parts[0].copy?.release.version === this.plan.copy.release.version;
+  }
+
+  #takeHeld(): HeldMessage[] {
+    const held = this.#held.splice(0);
+    this.round.tasks.addBacklog(-held.reduce((sum, [, message]) => sum + backlogBytesOf(message), 0));
+    return held;
+  }
+
+  #prepare(): void {
+    const { tasks, send, members, status } = this.round;
+    const { epoch, release } = this.plan.copy;
+    const parts = this.plan.parts.map(({ copy }, index) => ({
+      source: this.#keepsOwnState ? null : index,
+      members: copy?.members ?? [],
+    }));
+    const view = { epochId: epoch.id, members: [...members.values()], operations: release.operations };
+    tasks.run(
+      {
+        type: "prepare",
+        parts,
+        version: release.version,
+        view,
+        startMs: this.plan.nowMs,
+        seed: this.plan.seed,
+        culprits: this.plan.culprits,
+      },
+      (result) => {
+        if (result.withStack !== undefined)
+          status.log(
+            "error",
+            `${parts.length > 1 ? "Merging the partitions' states" : "Upgrading the state"} failed: ${result.withStack}`,
+          );
+        if (this.#hasEnded) return;
+        for (const text of result.failedCallbacks ?? []) {
+          status.reportMistake(text);
+          status.reportFailedCallback(text);
+        }
+        if (!("failure" in result)) this.#accept(this.#describe(result.upgradeFailure), result.isChanged);
+        else if (parts.length > 1)
+          send({ type: "failure", reason: `The partitions' states cannot be merged: ${result.failure}.` });
+        else this.listener.failed(`This node cannot load the service's state: ${result.failure}.`);
+      },
+    );
+  }
+
+  /** Returns the description of the prepared state, and reports what is new about that state. */
+  #describe(upgradeFailure: string | null): Copy {
+    const { status, outline } = this.round;
+    const { parts } = this.plan;
+    const copy = { ...this.plan.copy };
+    const before = parts[0].copy?.release ?? { ...copy.release, version: FIRST_VERSION };
+    if (upgradeFailure === null) status.setProblem("upgrade", null);
+    else {
+      const failed = `The upgrade to version ${copy.release.version} failed: ${upgradeFailure}.`;
+      status.setProblem(
+        "upgrade",
+        `${failed} The service is staying at version ${before.version}. Correct the upgrade, and restart the nodes one by one.`,
+      );
+      copy.release = commonRelease(copy.release, before);
+    }
+    const loss = this.#newLoss();
+    this.round.subscribers.stateAccepted(copy.loss, loss !== null);
+    if (loss !== null) status.reportIncident("loss", loss);
+    else if (parts[0].copy === null)
+      status.log("notice", `Service ${outline.name} is starting with its initial state.`);
+    else if (copy.release.version > before.version)
+      status.log("notice", `Service ${outline.name} is now running at version ${copy.release.version}.`);
+    status.setNumber("version", copy.release.version);
+    return copy;
+  }
+
+  /** @param isChanged true if `merge` or an upgrade has produced the state, so that no journal holds the state yet */
+  #accept(copy: Copy, isChanged: boolean): void {
+    const { replica, tasks, status } = this.round;
+    if (!this.holdsFirstPart) this.#keepPassedOverJournal();
+    if (isChanged || !this.#keepsOwnState) status.setNumber("bytes", NOT_MEASURED);
+    replica.accept(copy, this.#clockOffsetMs);
+    if (isChanged)
+      replica.saveSnapshot("required", (failure) => {
+        if (failure !== null) tasks.runner.fail(`The state cannot be serialized: ${failure}.`);
+      });
+    else if (!this.#keepsOwnState) replica.replaceJournal(linesOf(this.#received.splice(0)), copy);
+    // The round has ended for this node if the disk has failed at once.
+    if (!this.#hasEnded) this.listener.completed(copy, this.#takeHeld());
+  }
+
+  /** Keeps this node's journal under another name if the journal may have commands that the new state lacks. */
+  #keepPassedOverJournal(): void {
+    const { replica, status, outline, self } = this.round;
+    const isPassedOver = this.plan.passedOver.includes(self.nodeId);
+    // The files of format 3 are kept in any case.
+    if (hasFormat3(replica.record)) return;
+    if (isPassedOver || (replica.copy !== null && this.#newLoss() !== null)) replica.mustKeepJournal = true;
+    // With `requireQuorum`, the new state descends from the backup, or else a loss is reported.
+    if (isPassedOver && !outline.requireQuorum)
+      status.reportIncident(
+        "backup",
+        `Service ${outline.name} is not using this node's files, which are outdated or restored from a backup, because other nodes have a current state. To return to a backup, use corosync-service restore.`,
+      );
+  }
+
+  /**
+   * Returns the text of a state loss that is new to this node, or null. The loss is new if this round accepts it, or if
+   * it happened since this node last took part in a round.
+   */
+  #newLoss(): string | null {
+    const { loss, epoch } = this.plan.copy;
+    if (loss === null) return null;
+    const known = this.round.replica.copy ?? this.round.replica.record;
+    const isNew = known === null ? loss.epoch.id === epoch.id : compareEpochs(loss.epoch, known.epoch) > 0;
+    return isNew ? loss.text : null;
+  }
+}

@@ -1,0 +1,221 @@
+/**
+ * Decides whether a service with `requireQuorum` may serve, and from which copy.
+ *
+ * Why an acknowledged command is never rolled back, unless a loss is reported. The argument is that of Viewstamped
+ * Replication:
+ *
+ * 1. A command is acknowledged only when a majority has it on disk, with all earlier entries of its round.
+ * 2. A round serves only if a majority of the nodes are members with *intact* files. Such files are the node's own, and
+ *    hold everything that the node has ever reported as stored. One of these members has the command, in a copy of the
+ *    command's epoch or of a later epoch.
+ * 3. The round takes the copy with the highest epoch, and of those the longest. That copy contains the command, because
+ *    each later epoch has started from a copy that was chosen in the same way.
+ * 4. Majorities of two different nodelists need not share a node. So, as in Raft's joint consensus, rounds need a
+ *    majority of both lists until such a majority has recorded the new list.
+ *
+ * Epochs grow with the ring sequence number, which a node saves before it joins a ring. So an abandoned round cannot
+ * outrank a later round.
+ *
+ * Example: nodes 1 and 2 store a command while node 3 is down. Then node 1 is cut off, and node 2 restarts with an empty
+ * disk. Nodes 2 and 3 are quorate, but only node 3 has intact files, so the round waits for node 1.
+ *
+ * The epochs of two clusters cannot be compared, so each state has a random *cluster id*. A round proposes an id if its
+ * state has none, and a member writes the id to its record once the round's start is committed. Every later round
+ * continues from that start, so one cluster never has two recorded ids. A round that ends earlier leaves only a proposed
+ * id, which binds nobody.
+ */
+
+import type { Voters } from "@corosync/engine/internal";
+import { describeNodes, isMajority } from "@corosync/engine/internal";
+import { shellOperand } from "@corosync/support";
+import { hasFormat3 } from "../journal/format-3.ts";
+import { formatTime } from "../node-library.ts";
+import {
+  type Announced,
+  absentOf,
+  compareProgress,
+  type Holder,
+  idsOf,
+  isHolder,
+  LOSS_NOTICE,
+  type RoundFacts,
+  recordedVoters,
+  votersFor,
+} from "../plan/round-facts.ts";
+import { type Copy, compareEpochs, coversRecord } from "../protocol/messages.ts";
+
+export const NO_QUORUM = "The cluster is not quorate on this node.";
+
+const AGE_UNITS = [
+  ["days", 86_400_000],
+  ["hours", 3_600_000],
+  ["minutes", 60_000],
+] as const;
+
+/** The decision to serve from the newest copy. */
+export interface Choice {
+  /** The members, without the files that do not belong to the cluster id. */
+  readonly members: readonly Announced[];
+  /** The holder of the newest copy, or undefined if no member has a copy. */
+  readonly newest: Holder | undefined;
+  /** The cluster id that a member has recorded, if any member has. */
+  readonly recordedId: string | undefined;
+  /** The ids of the members whose files are intact. */
+  readonly intact: readonly number[];
+  /** The text of a loss report, or null if the newest copy contains all acknowledged commands. */
+  readonly loss: string | null;
+}
+
+/** The decision to wait. The reason is a message for the administrator. */
+export interface Wait {
+  readonly reason: string;
+  /** The ids of the absent nodes that may have a newer state, if the round is waiting for such nodes. */
+  readonly absent?: readonly number[];
+}
+
+export function chooseNewest(announced: RoundFacts): Choice | Wait {
+  const { outline } = announced;
+  if (!announced.members.some(({ isQuorate }) => isQuorate)) return { reason: NO_QUORUM };
+  const recordedIds = [...new Set(announced.members.flatMap(({ record }) => record?.clusterId ?? []))];
+  if (recordedIds.length > 1) {
+    const sides = recordedIds.map((id) => announced.members.filter(({ record }) => record?.clusterId === id));
+    return { reason: describeClusters(announced, sides) };
+  }
+  const [recordedId] = recordedIds;
+  const members = announced.members.map((member) => withoutStrangeFiles(member, recordedId));
+  const facts = { ...announced, members };
+  const byAge = (a: Holder, b: Holder) =>
+    compareEpochs(b.copy.epoch, a.copy.epoch) || compareProgress(a.copy, b.copy);
+  const [newest] = members.filter(isHolder).sort(byAge);
+  const { voters, formerVoters } = votersFor(members, newest);
+  if (voters.length === 0)
+    return {
+      reason: `Service ${outline.name} cannot start, because the nodes of the cluster are not known. Configure a nodelist or quorum.expected_votes.`,
+    };
+  const intact = idsOf(members.filter((member) => hasIntactFiles(member, members, newest?.copy)));
+  const choice = { members, newest, recordedId, intact, loss: null };
+  const listsInDoubt = [voters, ...formerVoters].filter((list) => !isMajority(list, intact));
+  if (listsInDoubt.length === 0) return choice;
+
+  const absent = absentOf(facts, listsInDoubt.flat());
+  if (absent.length > 0) {
+    const nodes = describeNodes(absent);
+    if (members.some(({ isForced }) => isForced))
+      return afterLoss(facts, choice, `an administrator told the service not to wait for ${nodes}`);
+    // Such nodes may be serving, so this message must not advise a forced start.
+    const toUpgrade = absent.filter((nodeId) => facts.withOtherFormat.includes(nodeId));
+    if (toUpgrade.length > 0)
+      return {
+        reason: `Service ${outline.name} is waiting for ${nodes}, which may have a newer state. The service has another format on ${describeNodes(toUpgrade)}. Continue the upgrade, and stop each node cleanly.`,
+        absent,
+      };
+    return {
+      reason: `Service ${outline.name} is waiting for ${nodes}, which may have a newer state. Start or reconnect ${nodes}, or follow the advice in the log there. If that is impossible, make sure that the service is not running there, and accept the loss of that state with: ${forceCommand(facts)}`,
+      absent,
+    };
+  }
+  if (!isMajority(voters, idsOf(members)))
+    return {
+      reason: `Service ${outline.name} is not running on a majority of the cluster's nodes. Load the service on more nodes.`,
+    };
+  // Without a majority of intact members, nothing shows that the data with the cluster id is this cluster's data.
+  const strangers = announced.members.filter(({ copy }, at) => copy?.history.length && !members[at]!.copy);
+  if (strangers.length > 0)
+    return {
+      reason: describeClusters(facts, [members.filter(({ record }) => record?.clusterId), strangers]),
+    };
+  const cause = causeOfLoss(choice, formerVoters);
+  return cause === null ? choice : afterLoss(facts, choice, cause);
+}
+
+/** Returns the member as if it did not have the files that lack the cluster id. Such files must replace nothing. */
+function withoutStrangeFiles(member: Announced, clusterId: string | undefined): Announced {
+  if (clusterId === undefined || member.copy?.clusterId === clusterId) return member;
+  return { ...member, copy: null, record: member.record?.clusterId === clusterId ? member.record : null };
+}
+
+function hasIntactFiles({ copy, record }: Announced, members: readonly Announced[], newest?: Copy): boolean {
+  if (!hasFormat3(record)) return copy !== null && coversRecord(copy, record);
+  // In format 3, any node's copy of the recorded epoch is enough. An interrupted copy counts only if the copies of all
+  // members of its round have been compared.
+  if (newest === undefined || !coversRecord(newest, record)) return false;
+  const compared = idsOf(members.filter((member) => member.copy?.epoch.id === newest.epoch.id));
+  return newest.divergedOn === undefined || newest.members.every((nodeId) => compared.includes(nodeId));
+}
+
+/**
+ * Called if no node is absent, but the members with intact files are no majority. Returns why acknowledged commands may
+ * be missing, or null if the other members cannot have had any.
+ */
+function causeOfLoss(
+  { members, newest, recordedId, intact }: Choice,
+  formerVoters: readonly Voters[],
+): string | null {
+  if (newest === undefined && withUnusedFiles(members).length > 0)
+    return "the service's only files belong to another cluster or node id";
+  // The service's first round can end before a majority has stored the initial state.
+  const hasCommands = newest !== undefined && newest.copy.history.length > 0;
+  if (recordedId === undefined && !hasCommands && !members.some(({ record }) => hasFormat3(record)))
+    return null;
+  const copied = idsOf(members.filter(({ record }) => record?.isCopied));
+  if (copied.length > 0) return `the state directory of ${describeNodes(copied)} is a copy, such as a backup`;
+  if (formerVoters.some((list) => !isMajority(list, idsOf(members))))
+    return "the service no longer runs on a majority of the former nodelist";
+  const others = members.filter(({ nodeId }) => !intact.includes(nodeId));
+  // Nodes that have just been added to the cluster have no files, and have lost nothing.
+  const lists = recordedVoters(members);
+  const areNew =
+    lists.length > 0
+      ? lists.some((list) => isMajority(list, intact))
+      : newest?.copy.members.every((nodeId) => intact.includes(nodeId));
+  if (areNew && others.every(({ record }) => record === null)) return null;
+  return `the service's files on ${describeNodes(idsOf(others))} are missing, damaged or outdated`;
+}
+
+/** Decides what follows if acknowledged commands may be missing: a wait for an administrator, or a loss report. */
+function afterLoss(facts: RoundFacts, choice: Choice, cause: string): Choice | Wait {
+  const { outline, members } = facts;
+  const remainder = describeRemainder(choice.newest);
+  const isForced = members.some((member) => member.isForced);
+  const unused = withUnusedFiles(members);
+  if (!isForced && unused.length > 0)
+    return {
+      reason: `Service ${outline.name} is waiting for an administrator, because the state directory of ${describeNodes(unused)} has files service_${outline.name}_* of another cluster or node id. Only if the files hold this cluster's data, restore them as the log there says. Otherwise, to continue with ${remainder}, run: ${forceCommand(facts)}`,
+    };
+  if (isForced || !members.some(({ waitsAfterLoss }) => waitsAfterLoss))
+    return { ...choice, loss: `${LOSS_NOTICE}: ${cause}. The service is continuing with ${remainder}.` };
+  return {
+    reason: `Service ${outline.name} is waiting for an administrator, because acknowledged commands may be missing: ${cause}. To continue with ${remainder}, run: ${forceCommand(facts)}`,
+  };
+}
+
+/**
+ * Returns the ids of the members whose unused files may hold missing data. Files with the id of another member that has
+ * its own record do not count: the two nodes share a state directory, or one node is a clone of the other.
+ */
+function withUnusedFiles(members: readonly Announced[]): number[] {
+  const recorded = idsOf(members.filter(({ record }) => record !== null));
+  return idsOf(
+    members.filter(({ nodeId, unusedFileNodeIds }) =>
+      unusedFileNodeIds.some((id) => id === nodeId || !recorded.includes(id)),
+    ),
+  );
+}
+
+/** Describes the copy that is left after a loss, and says how old that copy is. */
+export function describeRemainder(holder: Holder | undefined): string {
+  if (holder === undefined) return "its initial state";
+  const { nodeId, copy, timeOfDayMs } = holder;
+  const ageMs = Math.max(0, timeOfDayMs - copy.timeMs);
+  const [unit, unitMs] = AGE_UNITS.find(([, ms]) => ageMs >= 2 * ms) ?? ["seconds", 1000];
+  return `the copy on node ${nodeId}, which is from ${formatTime(copy.timeMs)} (${Math.floor(ageMs / unitMs)} ${unit} old)`;
+}
+
+function describeClusters({ outline }: RoundFacts, sides: readonly (readonly Announced[])[]): string {
+  const names = sides.map((side) => describeNodes(idsOf(side))).join("; ");
+  return `Service ${outline.name} is waiting for an administrator, because these nodes have data from different clusters: ${names}. Stop the nodes whose data does not belong to this cluster, move the files service_${outline.name}_* out of their state directories, and start those nodes again.`;
+}
+
+function forceCommand({ outline }: RoundFacts): string {
+  return `corosync-service force ${shellOperand(outline.name)}`;
+}

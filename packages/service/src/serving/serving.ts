@@ -1,0 +1,393 @@
+import { namesAllNodes } from "@corosync/engine/internal";
+import { invariantViolated } from "@corosync/support";
+import type { Caller } from "../definition/definition.ts";
+import { TOO_LARGE_ARGUMENT } from "../machine/validators.ts";
+import type { Plan } from "../plan/plan.ts";
+import type { Effects, Entry } from "../process/tasks.ts";
+import { callerOf, isCallerOn, type Member } from "../protocol/caller.ts";
+import {
+  type CommandMessage,
+  type Copy,
+  type Datagram,
+  encodeCommandHeader,
+  MESSAGE,
+  type Message,
+} from "../protocol/messages.ts";
+import { encodeText, eventBytesOf, formatRequest, REQUEST, type Request } from "../protocol/requests.ts";
+import type { Round } from "../protocol/round.ts";
+import { drawSeed } from "../protocol/seed.ts";
+import { type Call, type Client, NOT_REPEATED, type SentCommand } from "./calls.ts";
+import { Commit, START_POSITION } from "./commit.ts";
+import { Confirmations } from "./confirmations.ts";
+import { CopyUpdater } from "./copy-updater.ts";
+import { SizeWatch } from "./size-watch.ts";
+import { SnapshotTurns } from "./snapshot-turns.ts";
+import { StateComparison } from "./state-comparison.ts";
+import { Ticker } from "./ticker.ts";
+import { ValidationQueue } from "./validation-queue.ts";
+
+/** How long after a write the record is brought up to date, so that the record reveals a journal that has lost its end. */
+const RECORD_DELAY_MS = 2000;
+
+/** Where a command comes from. `own` is set if a client of this node is waiting for the command's answer. */
+interface DeliveredCommand {
+  readonly sender: Member;
+  readonly number: number;
+  readonly own: SentCommand | undefined;
+}
+
+export interface ServingListener {
+  /** Called when this node has the round's state and its record on disk. */
+  recorded(): void;
+  /** Called when the entry that starts the round is committed. */
+  established(): void;
+  /** Called when the members' states have differed, so that another round must begin. */
+  differed(): void;
+  /** Returns true while some member's backlog is full, so that no commands may be sent. */
+  isCongested(): boolean;
+}
+
+/**
+ * The phase of a round in which all members have the same state. This class multicasts the commands of local clients,
+ * and applies all members' commands in the ring's total order.
+ *
+ * A node applies each entry when the entry is delivered, and then stores it. The entry's answer and events wait until
+ * the entry is committed (commit.ts). If the round ends first, the node must not reveal them, because the service may
+ * continue from a copy that lacks the entry. So they are withheld until a later round continues from this state.
+ *
+ * Example: node 1 receives its own command, and is cut off before it learns whether nodes 2 and 3 have the command.
+ * Node 1 applies the command and withholds the answer. If nodes 2 and 3 never received the command and continue without
+ * it, node 1 later takes their state and discards the answer.
+ */
+export class Serving {
+  /** True once the entry that starts the round is committed. Only then does this node accept calls. */
+  isEstablished = false;
+  readonly commit: Commit;
+  readonly #comparison: StateComparison;
+  readonly #snapshots: SnapshotTurns;
+  readonly #size: SizeWatch;
+  readonly #ticker: Ticker;
+  readonly confirmations: Confirmations;
+  readonly #validations: ValidationQueue;
+  readonly #updater: CopyUpdater;
+  /** The number of entries that have been delivered in this round. */
+  #delivered = 0;
+  #hasEnded = false;
+  #cancelRecordTimer: (() => void) | null = null;
+
+  /**
+   * @param copy the description of this node's copy, shared with the replica. This class updates it as entries are
+   *   applied.
+   */
+  constructor(
+    readonly round: Round,
+    readonly copy: Copy,
+    readonly plan: Plan,
+    readonly listener: ServingListener,
+  ) {
+    this.commit = new Commit(round, plan);
+    this.#comparison = new StateComparison(round, listener.differed);
+    this.#snapshots = new SnapshotTurns(round, this.commit);
+    this.#size = new SizeWatch(round);
+    this.#ticker = new Ticker(round);
+    this.confirmations = new Confirmations(round, this.commit);
+    this.#validations = new ValidationQueue(round, (call, request) =>
+      this.#startCall(call.client, call.id, request, () => call),
+    );
+    this.#updater = new CopyUpdater(copy, round, plan);
+  }
+
+  start(): void {
+    const { epoch, release } = this.copy;
+    const view = {
+      epochId: epoch.id,
+      members: [...this.round.members.values()],
+      operations: release.operations,
+    };
+    const { culprits, nowMs, seed } = this.plan;
+    this.#apply({ type: "start", view, culprits, nowMs, seed });
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+    this.commit.end();
+    this.#comparison.end();
+    this.#snapshots.end();
+    this.#size.end();
+    this.#cancelRecordTimer?.();
+    this.#ticker.end();
+    this.confirmations.end();
+    this.#validations.end();
+  }
+
+  /**
+   * Takes a client's command or query. Returns false if the request must stay in its connection for now.
+   *
+   * @param id `REQUEST.command` or `REQUEST.query`
+   * @param bytes the size of the request
+   */
+  accept(client: Client, id: number, request: Request, bytes: number): boolean {
+    const { calls, outline, status } = this.round;
+    const isRepeatable = id === REQUEST.command && outline.requireQuorum && request.options.key !== undefined;
+    const register = () => calls.add(client, id, bytes, isRepeatable, status.calls.counterOf(request.text));
+    if (calls.repeatsSuspect(request)) calls.answer(register(), NOT_REPEATED);
+    else if (this.#validations.mustWait(client, request)) this.#validations.add(register(), request);
+    else return this.#startCall(client, id, request, register);
+    return true;
+  }
+
+  /** Returns false, and does not call `register`, if a command cannot be multicast now. */
+  #startCall(client: Client, id: number, request: Request, register: () => Call): boolean {
+    const { calls, replica, host, tag } = this.round;
+    if (id === REQUEST.query) {
+      this.#startQuery(register(), request);
+      return true;
+    }
+    if (this.listener.isCongested()) return false;
+    const payload = encodeText(0, formatRequest(request));
+    if (payload === null) {
+      calls.answer(register(), TOO_LARGE_ARGUMENT);
+      return true;
+    }
+    const header = encodeCommandHeader(tag, {
+      number: calls.nextCommandNumber,
+      nowMs: replica.nowMs,
+      connection: client.connection.id,
+      seed: drawSeed(host),
+    });
+    const isSent = host.multicast(MESSAGE.command, header, payload);
+    if (isSent) calls.addCommand(register(), request);
+    return isSent;
+  }
+
+  /**
+   * Runs a query after all commands that this node has received, and after the same client's earlier commands. With
+   * `requireQuorum`, the answer also waits for a confirmation, unless the caller has asked for a local answer.
+   */
+  #startQuery(call: Call, { options, text }: Request): void {
+    const { tasks, outline } = this.round;
+    let effects: Effects;
+    let missing = outline.requireQuorum && !options.local ? 2 : 1;
+    const arrived = () => --missing === 0 && this.#output(effects, call);
+    const run = () => {
+      this.#comparison.stateUsed();
+      tasks.run({ type: "query", text }, (result) => {
+        effects = result;
+        this.commit.after(this.copy.applied, arrived);
+      });
+    };
+    if (missing === 2) this.confirmations.confirm(arrived);
+    if (call.client.awaited === null) run();
+    else call.client.awaited.queries.push(run);
+  }
+
+  /** Returns the position up to which a member has stored the round's entries, or undefined if that is unknown. */
+  storedBy(nodeId: number): number | undefined {
+    const { outline, self } = this.round;
+    const position = this.commit.stored.get(nodeId);
+    // Without `requireQuorum`, a node of an older release reports only the round's start, however far that node is.
+    const mayBeSilent = !outline.requireQuorum && nodeId !== self.nodeId && position === START_POSITION;
+    return mayBeSilent && this.copy.applied > START_POSITION ? undefined : position;
+  }
+
+  clientLeft({ connection }: Client): void {
+    this.#sendCallerLeft(callerOf(this.round.self, connection.id));
+  }
+
+  deliver(sender: Member, message: Message): void {
+    switch (message.type) {
+      case "command":
+        this.#applyCommand(sender, message);
+        break;
+      case "callerLeft":
+      case "tick":
+        this.#apply(message);
+        break;
+      case "stored":
+        this.#noteStored(sender.nodeId, message.position);
+        break;
+      case "confirm":
+        if (sender.nodeId === this.round.self.nodeId) this.confirmations.delivered(message.number);
+        break;
+      case "snapshot":
+        this.#snapshots.deliver(sender.nodeId, message.isDone);
+        break;
+      case "compare":
+        this.#comparison.compare(message.number);
+        break;
+      case "digest":
+        this.#comparison.receiveDigest(sender.nodeId, message.digest);
+        break;
+    }
+  }
+
+  receiveDatagram(sender: Member, { type, incarnation, number }: Datagram): void {
+    if (type === "stored" && incarnation === sender.incarnation) this.#noteStored(sender.nodeId, number);
+    if (type === "answer" && incarnation === this.round.self.incarnation)
+      this.confirmations.answered(sender.nodeId, number);
+  }
+
+  /** Called when a member has reported that it has the entries up to `position` on disk. */
+  #noteStored(nodeId: number, position: number): void {
+    this.commit.noteStored(nodeId, position);
+    this.#updater.trimHistory(this.commit.stored.size);
+  }
+
+  #storedHere(position: number): void {
+    this.commit.storedHere(position);
+    if (this.#hasEnded) return;
+    this.#updater.trimHistory(this.commit.stored.size);
+    this.#snapshots.check();
+    if (position === START_POSITION) return;
+    this.#cancelRecordTimer ??= this.round.host.setTimer(RECORD_DELAY_MS, () => {
+      this.#cancelRecordTimer = null;
+      this.#saveRecord();
+    });
+  }
+
+  /** Stores the entry that starts the round. The entry counts as stored only together with the record. */
+  #storeStart(entry: Entry): void {
+    const { replica } = this.round;
+    replica.store(entry, this.copy, () => undefined);
+    this.#saveRecord();
+    replica.journal.afterWrites(() => {
+      this.listener.recorded();
+      this.#storedHere(START_POSITION);
+    });
+  }
+
+  /**
+   * Once the start is committed, a majority of each nodelist has stored the round. The former lists are then obsolete,
+   * and the cluster id is final.
+   */
+  #saveRecord(isCommitted = this.isEstablished): void {
+    const { epoch, applied, release, clusterId } = this.copy;
+    const { voters, formerVoters, isIdRecorded } = this.plan;
+    const lists = isCommitted && namesAllNodes(voters) ? [voters] : [voters, ...formerVoters];
+    const voterLists = lists.filter(namesAllNodes);
+    this.round.replica.saveRecord({
+      epoch,
+      applied,
+      release,
+      voterLists,
+      ...((isCommitted || isIdRecorded) && { clusterId }),
+    });
+  }
+
+  #establish(): void {
+    const { formerVoters, isIdRecorded } = this.plan;
+    if (this.#hasEnded) return;
+    if (formerVoters.length > 0 || (!isIdRecorded && this.copy.clusterId !== undefined))
+      this.#saveRecord(true);
+    this.#concludeEarlierCalls();
+    this.isEstablished = true;
+    this.listener.established();
+  }
+
+  /**
+   * Ends the calls that were still open when the previous round ended. The state that the members have agreed on shows
+   * which of those commands may have been applied.
+   */
+  #concludeEarlierCalls(): void {
+    const { replica, calls, self, outline } = this.round;
+    replica.releaseWithheld();
+    const last = this.copy.lastCommands.find(({ nodeId }) => nodeId === self.nodeId);
+    const lastAppliedNumber = last?.incarnation === self.incarnation ? last.number : null;
+    const mayBeApplied = ({ number, isOrdered }: SentCommand): boolean => {
+      if (outline.requireQuorum) return lastAppliedNumber !== null && number <= lastAppliedNumber;
+      // Without `requireQuorum`, a command that is missing from this state may have been applied in another partition.
+      return isOrdered;
+    };
+    calls.abandon(mayBeApplied, "The membership changed before this node had the result.");
+  }
+
+  #applyCommand(sender: Member, { number, nowMs, connection, seed, options, text }: CommandMessage): void {
+    const { self, calls } = this.round;
+    const own = sender.nodeId === self.nodeId ? calls.commands.get(number) : undefined;
+    const caller = callerOf(sender, connection);
+    this.#apply(
+      { type: "command", text, caller, nowMs, seed, needsReply: own !== undefined, ...options },
+      { sender, number, own },
+    );
+    if (own === undefined) return;
+    const { client } = own.call;
+    if (client.awaited === own) client.awaited = null;
+    for (const run of own.queries) run();
+  }
+
+  #apply(entry: Entry, command?: DeliveredCommand): void {
+    const { replica, tasks, calls, outline } = this.round;
+    if (replica.copy !== this.copy)
+      invariantViolated(`an entry of epoch ${this.copy.epoch.id} is applied to another copy of the state`);
+    const position = ++this.#delivered;
+    const own = command?.own;
+    this.commit.received(position);
+    this.#comparison.stateUsed();
+    this.#size.stateChanged();
+    replica.observeTime(entry.nowMs);
+    const isUnwatched = command !== undefined && own === undefined && !this.#watchesAllCommands();
+    const applied = (effects: Effects) => {
+      // There were no subscribers when this command was delivered. A client that has subscribed since must not get its
+      // events.
+      if (isUnwatched) delete effects.events;
+      this.#updater.noteApplied(entry, position, effects);
+      if (command !== undefined) this.#updater.noteLastCommand(command.sender, command.number);
+      if (entry.type === "tick") this.#ticker.tickApplied();
+      if (effects.nextTimerMs !== undefined) this.#ticker.tickAt(effects.nextTimerMs);
+      this.round.status.pendingTimers = effects.pendingTimers ?? 0;
+      if (effects.missingCommands !== undefined)
+        this.round.status.setMissingCommands(effects.missingCommands);
+      if (effects.callers !== undefined) this.#reportClosedClients(effects.callers);
+      // The other members may have committed the entry already, so queue its write before anything that follows it.
+      if (entry.type !== "start") replica.store(entry, this.copy, () => this.#storedHere(position));
+      else {
+        this.#storeStart(entry);
+        this.commit.after(position, () => this.#establish());
+      }
+      if (own !== undefined || effects.events || effects.lostEvent || effects.mistakes)
+        this.commit.after(
+          position,
+          () => {
+            if (own !== undefined) calls.commands.delete(own.number);
+            this.#output(effects, own?.call);
+          },
+          effects.events?.reduce((sum, text) => sum + eventBytesOf(text), 0),
+        );
+    };
+    // With `requireQuorum`, the caller is waiting for this node's disk too.
+    tasks.run(entry, applied, isUnwatched && !outline.requireQuorum);
+  }
+
+  /**
+   * Returns true if this node needs the effects of other nodes' commands without delay. It does if it has subscribers
+   * for their events, or if it watches the timers that those commands may set.
+   */
+  #watchesAllCommands(): boolean {
+    return !this.round.subscribers.isEmpty || (this.copy.hasTimers && this.#ticker.isWatching);
+  }
+
+  #output(effects: Effects, call: Call | undefined): void {
+    const { calls, subscribers, status } = this.round;
+    if (effects.events !== undefined) subscribers.emit(effects.events);
+    if (effects.lostEvent !== undefined) subscribers.lose(effects.lostEvent);
+    for (const mistake of effects.mistakes ?? []) status.reportMistake(mistake);
+    if (effects.failedCallback !== undefined) status.reportFailedCallback(effects.failedCallback);
+    if (call !== undefined && effects.reply !== undefined) calls.answer(call, effects.reply);
+  }
+
+  /**
+   * Multicasts `callerLeft` for each of `callers` that belongs to this node but is no longer connected. Such a client
+   * disconnected while the service was not serving, or its `callerLeft` message was lost when a round ended.
+   */
+  #reportClosedClients(callers: readonly Caller[]): void {
+    const { self, calls } = this.round;
+    const connected = new Set([...calls.clients.keys()].map(({ id }) => callerOf(self, id)));
+    for (const caller of callers)
+      if (isCallerOn(caller, self) && !connected.has(caller)) this.#sendCallerLeft(caller);
+  }
+
+  #sendCallerLeft(caller: Caller): void {
+    const { send, replica, host } = this.round;
+    send({ type: "callerLeft", caller, nowMs: replica.nowMs, seed: drawSeed(host) });
+  }
+}

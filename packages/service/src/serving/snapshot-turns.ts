@@ -1,0 +1,64 @@
+import type { Round } from "../protocol/round.ts";
+import { type Commit, START_POSITION } from "./commit.ts";
+
+/** The urgency from which a member takes its snapshot even if the other members are no majority without it. */
+const OVERDUE = 2;
+
+/**
+ * Lets the members of a round take their snapshots one at a time.
+ *
+ * A member applies no entries while it takes a snapshot, which lasts about a second for a state of 50 MB. All journals
+ * grow at the same rate, so without turns the members would pause together. A member therefore multicasts a request,
+ * and the first request in the total order gets the turn. The other members ask again when that turn has ended.
+ *
+ * No member asks while another member is still receiving the state, because the sender's journal is being read then.
+ */
+export class SnapshotTurns {
+  /** The id of the member that is taking a snapshot, or null. */
+  #holder: number | null = null;
+  #hasAsked = false;
+  /** The position that this node had stored when it could first have asked. Null while it has no reason to ask. */
+  #dueAt: number | null = null;
+  #hasEnded = false;
+
+  constructor(
+    readonly round: Round,
+    readonly commit: Commit,
+  ) {}
+
+  /** Asks for a turn if this node's snapshot is due. */
+  check(): void {
+    const { replica, members, self, outline, send } = this.round;
+    if (this.#hasAsked || this.#holder !== null || replica.snapshotUrgency < 1) return;
+    if (this.commit.storedUpTo(START_POSITION).length < members.size) return;
+    // Only the members that keep up can commit entries while this node pauses.
+    this.#dueAt ??= this.commit.stored.get(self.nodeId)!;
+    const others = this.commit.storedUpTo(this.#dueAt).filter((nodeId) => nodeId !== self.nodeId);
+    const isSpare = !outline.requireQuorum || this.commit.isMajority(others);
+    if (!isSpare && replica.snapshotUrgency < OVERDUE) return;
+    this.#hasAsked = true;
+    send({ type: "snapshot", isDone: false });
+  }
+
+  deliver(nodeId: number, isDone: boolean): void {
+    const { replica, self, send } = this.round;
+    this.#dueAt = null;
+    if (nodeId === self.nodeId) this.#hasAsked = false;
+    if (isDone && this.#holder === nodeId) this.#holder = null;
+    if (isDone || this.#holder !== null) return;
+    this.#holder = nodeId;
+    if (nodeId !== self.nodeId) return;
+    // The turn lasts until this node has stored the entries that have waited for the snapshot.
+    const endTurn = () => replica.journal.afterWrites(() => send({ type: "snapshot", isDone: true }));
+    replica.saveSnapshot(
+      "optional",
+      () => this.round.tasks.run({ type: "ping" }, endTurn),
+      () => this.#hasEnded,
+    );
+  }
+
+  /** Cancels this node's snapshot, because the next round waits for all members' state machines. */
+  end(): void {
+    this.#hasEnded = true;
+  }
+}
