@@ -6,7 +6,7 @@ import { outlineOf, type Schemas, type ServiceDefinition, type Unreserved } from
 import type { NewShapes, StateOf } from "./definition/upgrade-types.ts";
 import { StateMachine } from "./machine/state-machine.ts";
 import { DefinedEngine } from "./member/defined-engine.ts";
-import { InlineRunner } from "./process/tasks.ts";
+import { InlineRunner } from "./process/inline-runner.ts";
 
 /**
  * A service created by `defineService`. Export it from your module under the name `service`, so that a node can load

@@ -2,7 +2,7 @@ import { ByteSpan } from "@corosync/codec";
 import { type RingMessage, TestNode, TestRing } from "@corosync/engine/testing";
 import { describe, expect, it } from "vitest";
 import { DefinedEngine } from "../src/internal.ts";
-import type { RunnerListener } from "../src/process/tasks.ts";
+import type { RunnerListener } from "../src/process/runner.ts";
 import { decodeMessage } from "../src/protocol/messages.ts";
 import { command, resumeDisk } from "./direct-calls.ts";
 import { OUTLINE } from "./idle-host.ts";

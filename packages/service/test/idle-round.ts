@@ -3,8 +3,9 @@
 import type { ServiceOutline } from "../src/definition/definition.ts";
 import { LocalReplica } from "../src/journal/local-replica.ts";
 import type { Plan } from "../src/plan/plan.ts";
+import type { Runner } from "../src/process/runner.ts";
 import { TaskQueue } from "../src/process/task-queue.ts";
-import type { Runner, Task, TaskResult } from "../src/process/tasks.ts";
+import type { Task, TaskResult } from "../src/process/tasks.ts";
 import type { ProtocolMessage } from "../src/protocol/messages.ts";
 import type { Round } from "../src/protocol/round.ts";
 import { Calls } from "../src/serving/calls.ts";

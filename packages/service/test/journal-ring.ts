@@ -23,7 +23,8 @@ import {
   type Task,
 } from "../src/internal.ts";
 import { Transaction } from "../src/machine/transaction/transaction.ts";
-import type { RunnerListener, Suspect } from "../src/process/tasks.ts";
+import type { RunnerListener } from "../src/process/runner.ts";
+import type { Suspect } from "../src/process/tasks.ts";
 import {
   decodeMessage,
   encodeMessage,

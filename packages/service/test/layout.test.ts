@@ -5,19 +5,11 @@ import { describeSchemas, LAYOUT_ADVICE, pinnedLayout } from "@corosync/lab-proc
 import { expect, it, vi } from "vitest";
 import { FORMAT_LINE, JournalEnd, JournalParser } from "../src/journal/journal-format.ts";
 import { failureOf } from "../src/machine/outcomes.ts";
-import {
-  type Batch,
-  LAST_PIECE,
-  PieceReader,
-  packBatches,
-  piecesOf,
-  type Snapshot,
-  writeLines,
-} from "../src/machine/snapshot.ts";
-import { invalid } from "../src/machine/validators.ts";
-import type { Entry } from "../src/process/tasks.ts";
+import { PieceReader, type Snapshot, writeLines } from "../src/machine/snapshot.ts";
 import * as admin from "../src/protocol/admin-requests.ts";
 import { decompress } from "../src/protocol/compression.ts";
+import type { Entry } from "../src/protocol/entry.ts";
+import { invalid } from "../src/protocol/invalid-argument.ts";
 import {
   controlSchema,
   encodeCommandHeader,
@@ -37,6 +29,7 @@ import {
   type Reply,
   SERVICE_FORMATS,
 } from "../src/protocol/requests.ts";
+import { type Batch, LAST_PIECE, packBatches, piecesOf } from "../src/protocol/transfer-lines.ts";
 import { encodeReply } from "../src/serving/calls.ts";
 import { FormatRing, writeFiles } from "./format-ring.ts";
 

@@ -1,9 +1,9 @@
 import { expect } from "vitest";
 import { type CommandContext, outlineOf, type ServiceDefinition } from "../src/definition/definition.ts";
-import { piecesOf } from "../src/machine/snapshot.ts";
 import { StateMachine } from "../src/machine/state-machine.ts";
 import type { Effects, Prepare, Task, TaskResult } from "../src/process/tasks.ts";
 import type { Culprit, Piece } from "../src/protocol/messages.ts";
+import { piecesOf } from "../src/protocol/transfer-lines.ts";
 import { serialize } from "../src/values/state-slices.ts";
 
 export type Lines = unknown[];

@@ -7,7 +7,8 @@ import type { ServiceEngine } from "@corosync/engine";
 import { TestNode } from "@corosync/engine/testing";
 import { describe, expect, it, vi } from "vitest";
 import { outlineOf } from "../src/internal.ts";
-import { piecesOf, type Snapshot, writeLines } from "../src/machine/snapshot.ts";
+import { type Snapshot, writeLines } from "../src/machine/snapshot.ts";
+import { piecesOf } from "../src/protocol/transfer-lines.ts";
 import { epochOf, votersOf } from "./announcements.ts";
 import { JournalRing, journal } from "./journal-ring.ts";
 import {

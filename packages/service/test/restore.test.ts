@@ -4,7 +4,7 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { defineService } from "../src/index.ts";
 import { type Backup, readBackup } from "../src/internal.ts";
-import { piecesOf } from "../src/machine/snapshot.ts";
+import { piecesOf } from "../src/protocol/transfer-lines.ts";
 import { backUp, backupWith, lastAnswer, send } from "./backup-steps.ts";
 import { concatenate, JournalRing, type JournalService, journal } from "./journal-ring.ts";
 import {

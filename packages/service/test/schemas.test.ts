@@ -4,7 +4,7 @@ import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { encodeCall, responseText } from "../src/client/call-codec.ts";
 import { OutcomeUnknownError } from "../src/client/call-errors.ts";
-import { DEFAULT_COMMAND_TIMEOUT_MS } from "../src/process/tasks.ts";
+import { DEFAULT_COMMAND_TIMEOUT_MS } from "../src/process/runner.ts";
 import { KEY_LIFETIME_MS, REQUEST } from "../src/protocol/requests.ts";
 import { deserialize, serialize } from "../src/values/state-slices.ts";
 import {

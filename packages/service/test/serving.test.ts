@@ -4,8 +4,8 @@ import { describe, expect, it, vi } from "vitest";
 import { encodeCall } from "../src/client/call-codec.ts";
 import { OutcomeUnknownError } from "../src/index.ts";
 import { DefinedEngine } from "../src/internal.ts";
+import { NO_QUORUM } from "../src/plan/round-facts.ts";
 import { REQUEST } from "../src/protocol/requests.ts";
-import { NO_QUORUM } from "../src/rules/newest-copy.ts";
 import { serialize } from "../src/values/state-slices.ts";
 import { concatenate, eventsOf, JournalRing, journal } from "./journal-ring.ts";
 

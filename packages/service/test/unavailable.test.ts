@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { NO_QUORUM } from "../src/rules/newest-copy.ts";
+import { NO_QUORUM } from "../src/plan/round-facts.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 
 const SYNCHRONIZED = expect.objectContaining({ type: "synchronized" });

@@ -3,7 +3,6 @@ import { responseHeader } from "@corosync/engine";
 import { describeNodes, writeResponseHeader } from "@corosync/engine/internal";
 import type { ServerConnection } from "@corosync/ipc";
 import * as v from "valibot";
-import { PIECE_CHARACTERS } from "../machine/snapshot.ts";
 import type { Phase } from "../member/phase.ts";
 import { absentOf } from "../plan/round-facts.ts";
 import {
@@ -22,6 +21,7 @@ import {
 import type { Copy, Piece } from "../protocol/messages.ts";
 import { encodeText } from "../protocol/requests.ts";
 import type { Round, ServiceParts } from "../protocol/round.ts";
+import { PIECE_CHARACTERS } from "../protocol/transfer-lines.ts";
 import type { Availability } from "../status/service-status.ts";
 import { decideForced, forecastOf } from "./forecast.ts";
 import { HAS_DATA, Restoration } from "./restoration.ts";

@@ -6,10 +6,10 @@
  * The node keeps the compressed result, so that a slow reader delays nobody.
  */
 
-import { LAST_PIECE, piecesOf } from "../machine/snapshot.ts";
 import { type Respond, resultOf } from "../protocol/admin-requests.ts";
 import type { Piece } from "../protocol/messages.ts";
 import type { ServiceParts } from "../protocol/round.ts";
+import { LAST_PIECE, piecesOf } from "../protocol/transfer-lines.ts";
 import type { Serving } from "../serving/serving.ts";
 
 export class StateExport {

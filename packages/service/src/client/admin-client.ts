@@ -3,7 +3,6 @@ import { responseError } from "@corosync/engine/internal";
 import { CsError } from "@corosync/ipc";
 import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 import * as v from "valibot";
-import { piecesOf } from "../machine/snapshot.ts";
 import { STRING_CHARACTERS_MAX } from "../node-library.ts";
 import {
   ADMIN_FORMATS,
@@ -18,6 +17,7 @@ import {
 } from "../protocol/admin-requests.ts";
 import { decompress } from "../protocol/compression.ts";
 import type { Head } from "../protocol/messages.ts";
+import { piecesOf } from "../protocol/transfer-lines.ts";
 import { SliceReader } from "../values/state-slices.ts";
 import { type Backup, writeBackup } from "./backup-file.ts";
 import { encodeCall, textOf } from "./call-codec.ts";

@@ -8,8 +8,8 @@
 
 import type { ServiceStorage } from "@corosync/engine";
 import * as v from "valibot";
-import { linesOf } from "../machine/snapshot.ts";
 import { type EpochRecord, type Head, headSchema } from "../protocol/messages.ts";
+import { linesOf } from "../protocol/transfer-lines.ts";
 
 const FORMAT = 3;
 

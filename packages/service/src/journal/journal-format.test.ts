@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { sampleHead } from "../../test/sample-copy.ts";
-import { isPackedBatches, packBatches } from "../machine/snapshot.ts";
 import { decompress } from "../protocol/compression.ts";
+import { isPackedBatches, packBatches } from "../protocol/transfer-lines.ts";
 import { FORMAT_LINE, JournalEnd, JournalParser } from "./journal-format.ts";
 
 const NEWLINE = 0x0a;

@@ -15,10 +15,10 @@
 
 import { unreadableFormat } from "@corosync/codec/internal";
 import * as v from "valibot";
-import { isPackedBatches, packBatches } from "../machine/snapshot.ts";
 import { concatenate, crc32, encodeUtf8 } from "../node-library.ts";
 import { type Head, headSchema } from "../protocol/messages.ts";
 import { decodeText, JOURNAL_FORMATS } from "../protocol/requests.ts";
+import { isPackedBatches, packBatches } from "../protocol/transfer-lines.ts";
 
 const FORMAT_PREFIX = "#format ";
 export const FORMAT_LINE = FORMAT_PREFIX + JOURNAL_FORMATS.newest;

@@ -2,9 +2,9 @@ import { describe, expect, it } from "vitest";
 import { idleHost } from "../../test/idle-host.ts";
 import { sampleHead } from "../../test/sample-copy.ts";
 import { TestDisk } from "../../test/test-disk.ts";
-import { type Batch, isPackedBatches } from "../machine/snapshot.ts";
-import type { Entry } from "../process/tasks.ts";
 import { decompress } from "../protocol/compression.ts";
+import type { Entry } from "../protocol/entry.ts";
+import { type Batch, isPackedBatches } from "../protocol/transfer-lines.ts";
 import { Journal, type JournalReader } from "./journal.ts";
 
 const MIB = 2 ** 20;

@@ -8,9 +8,9 @@
  * All entries that finish while the disk is busy share the next write. journal-format.ts has the file's layout.
  */
 import type { ServiceHost } from "@corosync/engine";
-import type { Batch } from "../machine/snapshot.ts";
-import type { Entry } from "../process/tasks.ts";
+import type { Entry } from "../protocol/entry.ts";
 import type { Head } from "../protocol/messages.ts";
+import type { Batch } from "../protocol/transfer-lines.ts";
 import { Histogram } from "../status/histogram.ts";
 import { type DiskOperation, DiskQueue } from "./disk-queue.ts";
 import { FORMAT_LINE, JournalEnd, JournalParser } from "./journal-format.ts";

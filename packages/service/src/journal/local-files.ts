@@ -1,11 +1,11 @@
 import type { OtherFile } from "@corosync/engine";
 import { votersOf } from "@corosync/engine/internal";
 import { shellOperand } from "@corosync/support";
-import { piecesOf } from "../machine/snapshot.ts";
 import type { Announced } from "../plan/round-facts.ts";
 import { coversRecord, type Head } from "../protocol/messages.ts";
 import { describeThrown } from "../protocol/requests.ts";
 import type { ServiceParts } from "../protocol/round.ts";
+import { piecesOf } from "../protocol/transfer-lines.ts";
 import { hasFormat3, readSnapshot } from "./format-3.ts";
 import { ReadError } from "./journal.ts";
 

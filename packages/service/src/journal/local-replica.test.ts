@@ -2,8 +2,8 @@ import { describe, expect, it, vi } from "vitest";
 import { idleHost, OUTLINE } from "../../test/idle-host.ts";
 import { sampleCopy } from "../../test/sample-copy.ts";
 import { TestDisk } from "../../test/test-disk.ts";
+import type { Runner } from "../process/runner.ts";
 import { TaskQueue } from "../process/task-queue.ts";
-import type { Runner } from "../process/tasks.ts";
 import { ServiceStatus } from "../status/service-status.ts";
 import { LocalReplica } from "./local-replica.ts";
 

@@ -3,7 +3,7 @@ import type { ServiceHost } from "@corosync/engine";
 import { MemoryJournalFile } from "@corosync/engine/internal";
 import * as v from "valibot";
 import type { TaskQueue } from "../process/task-queue.ts";
-import type { Entry } from "../process/tasks.ts";
+import type { Entry } from "../protocol/entry.ts";
 import { type Copy, type EpochRecord, type Head, recordSchema, stateIdOf } from "../protocol/messages.ts";
 import { RECORD_FORMATS } from "../protocol/requests.ts";
 import type { ServiceStatus } from "../status/service-status.ts";

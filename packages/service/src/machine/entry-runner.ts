@@ -6,8 +6,9 @@ import {
   type ServiceDefinition,
 } from "../definition/definition.ts";
 import { crc32 } from "../node-library.ts";
-import type { Activity, CommandEntry, Effects, Entry, RoundView } from "../process/tasks.ts";
+import type { Activity, Effects } from "../process/tasks.ts";
 import { isCallerOn, NO_CALLER, nodeOfCaller } from "../protocol/caller.ts";
+import type { CommandEntry, Entry, RoundView } from "../protocol/entry.ts";
 import type { Culprit } from "../protocol/messages.ts";
 import { argumentOf, operationOf, RETRY_WINDOW_MS, type Reply } from "../protocol/requests.ts";
 import { deserialize } from "../values/state-slices.ts";

@@ -3,10 +3,10 @@ import type { ServiceSettings } from "@corosync/engine";
 import type { ServiceDefinition } from "../definition/definition.ts";
 import { BATCH_MS, timeoutMsOf } from "../process/process-messages.ts";
 import type { Activity, Task, TaskResult } from "../process/tasks.ts";
+import { invalid } from "../protocol/invalid-argument.ts";
 import { operationOf } from "../protocol/requests.ts";
 import { failureOf, replyOf } from "./outcomes.ts";
 import { StateMachine } from "./state-machine.ts";
-import { invalid } from "./validators.ts";
 
 const script = new Script("work()");
 const context = createContext({});

@@ -2,16 +2,9 @@ import { createHash } from "node:crypto";
 import { expect, it } from "vitest";
 import { compress } from "../protocol/compression.ts";
 import type { Piece } from "../protocol/messages.ts";
+import { type Batch, linesOf, packBatches, piecesOf } from "../protocol/transfer-lines.ts";
 import { serialize } from "../values/state-slices.ts";
-import {
-  type Batch,
-  linesOf,
-  PieceReader,
-  packBatches,
-  piecesOf,
-  type Snapshot,
-  writeLines,
-} from "./snapshot.ts";
+import { PieceReader, type Snapshot, writeLines } from "./snapshot.ts";
 import { emptyTimerQueue } from "./timer-queue.ts";
 
 const snapshotOf = (state: object): Snapshot => ({

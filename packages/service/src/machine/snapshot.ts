@@ -1,15 +1,9 @@
-/**
- * The form in which a state is transferred between nodes: lines of text, which are split into pieces. The first lines
- * are the compressed slices of a snapshot. Each further line holds compressed batches from the sender's journal, whose
- * entries the receiver applies to the snapshot.
- */
-
 import type { Caller } from "../definition/definition.ts";
 import { STRING_CHARACTERS_MAX } from "../node-library.ts";
-import type { Entry } from "../process/tasks.ts";
 import { compress, decompress } from "../protocol/compression.ts";
-import type { Head, Piece } from "../protocol/messages.ts";
+import type { Piece } from "../protocol/messages.ts";
 import { describeThrown } from "../protocol/requests.ts";
+import { BATCHES, type Batch, isPackedBatches } from "../protocol/transfer-lines.ts";
 import { SliceReader, writeSlices } from "../values/state-slices.ts";
 import type { ReplyTable } from "./idempotency.ts";
 import type { KnownMembers } from "./known-members.ts";
@@ -40,21 +34,6 @@ export function comparedPartOf({ state, version, nowMs, callers, timers, knownMe
   return { state, version, nowMs, callers, timers: timers.byKey, knownMembers };
 }
 
-/** One write to a journal: some entries of one round, and the description of the copy after the last of them. */
-export interface Batch extends Head {
-  readonly entries: readonly Entry[];
-}
-
-/** Begins a line that holds batches. This character does not occur in base64. */
-const BATCHES = "!";
-/**
- * The maximum length of one message of a state transfer. Longer lines are split, so that queued pieces do not delay
- * other programs' messages for long.
- */
-export const PIECE_CHARACTERS = 80 * 1024;
-
-export const LAST_PIECE: Piece = { type: "piece", text: "" };
-
 /**
  * Serializes a snapshot or a part of one, and yields one line at a time. The slices are compressed, because the ring takes longer to
  * carry a state than the nodes take to write and read it.
@@ -63,36 +42,6 @@ export const LAST_PIECE: Piece = { type: "piece", text: "" };
  */
 export function* writeLines(snapshot: unknown): Generator<string, undefined, undefined> {
   for (const slice of writeSlices(snapshot)) yield compress(slice);
-}
-
-/** Returns the line for some batches, which are given as JSON. */
-export function packBatches(batches: readonly string[]): string {
-  return BATCHES + compress(batches.join("\n"));
-}
-
-export function isPackedBatches(line: string): boolean {
-  return line.startsWith(BATCHES);
-}
-
-export function piecesOf(line: string): Piece[] {
-  const text = `${line}\n`;
-  const pieces: Piece[] = [];
-  for (let at = 0; at < text.length; at += PIECE_CHARACTERS)
-    pieces.push({ type: "piece", text: text.slice(at, at + PIECE_CHARACTERS) });
-  return pieces;
-}
-
-/** Joins the texts of pieces to lines again. */
-export function linesOf(texts: readonly string[]): string[] {
-  const lines: string[] = [];
-  let line = "";
-  for (const text of texts) {
-    line += text;
-    if (!text.endsWith("\n")) continue;
-    lines.push(line.slice(0, -1));
-    line = "";
-  }
-  return lines;
 }
 
 /** Builds a snapshot from its pieces. */

@@ -13,6 +13,7 @@
  * walk by its full length each time it is referenced. A large object advances the walk only once, because the walk
  * might otherwise never end.
  */
+import type { DigestStep } from "../process/tasks.ts";
 import { VALUES } from "../values/serializer.ts";
 import {
   assertOnlyValue,
@@ -40,12 +41,6 @@ const SMALL_DEPTH = 32;
 const REFERENCE_CHARACTERS = 10;
 const FNV_OFFSET = 0x811c9dc5 | 0;
 const FNV_PRIME = 0x01000193;
-
-export interface DigestStep {
-  /** The hash so far of the object in which the step ended. The digest of the last step covers the whole state. */
-  readonly digest: number;
-  readonly isLast: boolean;
-}
 
 /**
  * What the walk remembers about each object that it has visited. A cyclic reference reaches an unfinished object, and

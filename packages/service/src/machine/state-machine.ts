@@ -1,13 +1,15 @@
 import type { ServiceSettings } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
 import { FIRST_VERSION, type ServiceDefinition } from "../definition/definition.ts";
-import type { Activity, Effects, Failure, Prepare, RoundView, Task, TaskResult } from "../process/tasks.ts";
+import type { Activity, Effects, Failure, Prepare, Task, TaskResult } from "../process/tasks.ts";
+import type { RoundView } from "../protocol/entry.ts";
 import { argumentOf, describeThrown, describeWithStack, operationOf } from "../protocol/requests.ts";
+import type { Batch } from "../protocol/transfer-lines.ts";
 import { deserialize } from "../values/state-slices.ts";
 import { EntryRunner } from "./entry-runner.ts";
 import { recall, tableKeyOf } from "./idempotency.ts";
 import { failureOf, noteMistake, replyOf, requireSynchronous, unsupported } from "./outcomes.ts";
-import { type Batch, comparedPartOf, PieceReader, type Snapshot, writeLines } from "./snapshot.ts";
+import { comparedPartOf, PieceReader, type Snapshot, writeLines } from "./snapshot.ts";
 import { initialSnapshot, StateBuilder } from "./state-builder.ts";
 import { digestSteps } from "./state-digest.ts";
 import { valueAt } from "./state-path.ts";

@@ -3,6 +3,7 @@
  * the estimate does not read the characters of strings, and need not be the same on all nodes. So it is many times
  * faster.
  */
+import type { SizeStep } from "../process/tasks.ts";
 import { sourceOf } from "../values/guards/guard.ts";
 
 /** The number of values that one step visits, which takes about 2 ms. */
@@ -16,12 +17,6 @@ const NUMBER_CHARACTERS = 16;
 const SPECIAL_CHARACTERS = 30;
 const QUOTES_AND_COMMA = 3;
 const BASE64_GROWTH = 4 / 3;
-
-export interface SizeStep {
-  /** The size of the part of the state that has been visited so far. */
-  readonly bytes: number;
-  readonly isLast: boolean;
-}
 
 export function* sizeSteps(state: object): Generator<SizeStep, undefined, undefined> {
   const objects = new Set<object>([state]);

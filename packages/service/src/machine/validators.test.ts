@@ -1,9 +1,10 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { expect, it } from "vitest";
 import { schemaOf } from "../../test/bank-ring.ts";
+import { invalid, TOO_LARGE_ARGUMENT } from "../protocol/invalid-argument.ts";
 import { MAX_BYTES } from "../protocol/requests.ts";
 import { serialize } from "../values/state-slices.ts";
-import { invalid, TOO_LARGE_ARGUMENT, Validators } from "./validators.ts";
+import { Validators } from "./validators.ts";
 
 const CALL = `add ${serialize(1)}`;
 const PENDING = { isPending: true };

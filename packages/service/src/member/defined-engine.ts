@@ -11,7 +11,7 @@ import { NODE_PREFIX } from "@corosync/icmap/internal";
 import type { ServerConnection } from "@corosync/ipc";
 import { invariantViolated } from "@corosync/support";
 import type { ServiceOutline } from "../definition/definition.ts";
-import type { Runner } from "../process/tasks.ts";
+import type { Runner } from "../process/runner.ts";
 import { ADMIN_REQUEST } from "../protocol/admin-requests.ts";
 import { MESSAGE } from "../protocol/messages.ts";
 import { REQUEST, REQUEST_FORMATS, SERVICE_FORMATS } from "../protocol/requests.ts";

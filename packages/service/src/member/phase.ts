@@ -1,7 +1,7 @@
 import type { Announced, RoundFacts } from "../plan/round-facts.ts";
+import { NO_QUORUM } from "../plan/round-facts.ts";
 import type { Round, ServiceParts } from "../protocol/round.ts";
 import type { StateExchange } from "../rounds/state-exchange.ts";
-import { NO_QUORUM } from "../rules/newest-copy.ts";
 import type { Serving } from "../serving/serving.ts";
 import type { Availability } from "../status/service-status.ts";
 

@@ -11,8 +11,10 @@ import { LocalFiles } from "../journal/local-files.ts";
 import { LocalReplica } from "../journal/local-replica.ts";
 import { decide, type Plan } from "../plan/plan.ts";
 import type { Announced, RoundFacts } from "../plan/round-facts.ts";
+import { NO_QUORUM } from "../plan/round-facts.ts";
+import type { Runner, RunnerListener } from "../process/runner.ts";
 import { TaskQueue } from "../process/task-queue.ts";
-import type { Runner, RunnerListener, Suspect } from "../process/tasks.ts";
+import type { Suspect } from "../process/tasks.ts";
 import { ADMIN_REQUEST } from "../protocol/admin-requests.ts";
 import {
   decodeDatagram,
@@ -35,7 +37,6 @@ import { announcementOf, type Conditions } from "../rounds/announcement.ts";
 import { Culprits } from "../rounds/culprits.ts";
 import { low32Bits, RingView } from "../rounds/ring-view.ts";
 import { StateExchange } from "../rounds/state-exchange.ts";
-import { NO_QUORUM } from "../rules/newest-copy.ts";
 import { Calls, refusalOf, SUCCESS } from "../serving/calls.ts";
 import { Serving } from "../serving/serving.ts";
 import { Subscribers } from "../serving/subscribers.ts";

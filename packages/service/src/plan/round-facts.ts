@@ -3,10 +3,19 @@
 import type { Voters } from "@corosync/engine/internal";
 import { invariantViolated } from "@corosync/support";
 import type { ServiceOutline } from "../definition/definition.ts";
+import { formatTime } from "../node-library.ts";
 import { type Announcement, type Copy, compareEpochs, type Epoch } from "../protocol/messages.ts";
 
 /** The first words of every report of a state loss, so that administrators can search their logs for one text. */
 export const LOSS_NOTICE = "The newest state may be lost";
+
+export const NO_QUORUM = "The cluster is not quorate on this node.";
+
+const AGE_UNITS = [
+  ["days", 86_400_000],
+  ["hours", 3_600_000],
+  ["minutes", 60_000],
+] as const;
 
 /** A member's announcement, together with the id of the node that sent it. */
 export interface Announced extends Announcement {
@@ -35,6 +44,26 @@ export interface RoundFacts {
    * knows an equal or higher epoch.
    */
   readonly epoch: Epoch;
+}
+
+/** The copies that a round starts from, before they are turned into a plan. */
+export interface Selection {
+  /** The members, without any files that the round must ignore. */
+  readonly members: readonly Announced[];
+  readonly chosen: readonly Holder[];
+  readonly loss: string | null;
+  readonly passedOver: readonly number[];
+  /** The cluster id that a member has recorded. */
+  readonly recordedId?: string | undefined;
+  /** The value of the new copy's `isOutdated`. */
+  readonly isOutdated?: boolean;
+}
+
+/** The decision to wait. The reason is a message for the administrator. */
+export interface Wait {
+  readonly reason: string;
+  /** The ids of the absent nodes that may have a newer state, if the round is waiting for such nodes. */
+  readonly absent?: readonly number[];
 }
 
 export function isHolder(member: Announced): member is Holder {
@@ -89,4 +118,21 @@ export function compareProgress(a: Copy, b: Copy): number {
 
 export function idsOf(nodes: readonly { readonly nodeId: number }[]): number[] {
   return nodes.map(({ nodeId }) => nodeId);
+}
+
+/**
+ * Returns true if any command has run on the holder's copy. Timers and `callerLeft` count as commands too; see
+ * history.ts.
+ */
+export function hasCommands({ copy }: Holder): boolean {
+  return copy.history.length > 0;
+}
+
+/** Describes the copy that is left after a loss, and says how old that copy is. */
+export function describeRemainder(holder: Holder | undefined): string {
+  if (holder === undefined) return "its initial state";
+  const { nodeId, copy, timeOfDayMs } = holder;
+  const ageMs = Math.max(0, timeOfDayMs - copy.timeMs);
+  const [unit, unitMs] = AGE_UNITS.find(([, ms]) => ageMs >= 2 * ms) ?? ["seconds", 1000];
+  return `the copy on node ${nodeId}, which is from ${formatTime(copy.timeMs)} (${Math.floor(ageMs / unitMs)} ${unit} old)`;
 }

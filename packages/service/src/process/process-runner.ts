@@ -2,15 +2,9 @@ import type { ServiceHost, ServiceSettings } from "@corosync/engine";
 import type { ServiceOutline } from "../definition/definition.ts";
 import { describeThrown, operationOf } from "../protocol/requests.ts";
 import { BATCH_MS, isLongTask, type Load, type Report, timeoutMsOf } from "./process-messages.ts";
+import { DEFAULT_COMMAND_TIMEOUT_MS, type Runner, type RunnerListener } from "./runner.ts";
 import { ServiceProcess } from "./service-process.ts";
-import {
-  type Activity,
-  DEFAULT_COMMAND_TIMEOUT_MS,
-  type Runner,
-  type RunnerListener,
-  type Suspect,
-  type Task,
-} from "./tasks.ts";
+import type { Activity, Suspect, Task } from "./tasks.ts";
 
 const DEFAULT_HEAP_MB = 2048;
 /** The time that the process has after a limit to report the interruption. */

@@ -1,6 +1,7 @@
 import type { ServiceHost } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
-import type { Runner, Task, TaskResult } from "./tasks.ts";
+import type { Runner } from "./runner.ts";
+import type { Task, TaskResult } from "./tasks.ts";
 
 /**
  * The backlog limit. When a member's backlog exceeds this size, all members stop sending commands until that backlog has

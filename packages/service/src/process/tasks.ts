@@ -2,42 +2,11 @@
  * The tasks that the ring's thread sends to a service's state machine, and their results. Both are JSON values, because
  * the state machine usually runs in another process.
  */
-import type { ServiceHost } from "@corosync/engine";
+
 import type { Caller } from "../definition/definition.ts";
-import type { DigestStep } from "../machine/state-digest.ts";
-import type { SizeStep } from "../machine/state-size.ts";
-import type { Member } from "../protocol/caller.ts";
+import type { Entry, RoundView } from "../protocol/entry.ts";
 import type { Culprit, Piece } from "../protocol/messages.ts";
-import type { Reply, RequestOptions } from "../protocol/requests.ts";
-
-export const DEFAULT_COMMAND_TIMEOUT_MS = 10_000;
-
-/** The facts about a round that the state machine needs in order to run the service's code. */
-export interface RoundView {
-  readonly epochId: string;
-  readonly members: readonly Member[];
-  /** The names of the operations that all nodes have. Only these operations may run; see `ServiceOutline`. */
-  readonly operations: readonly string[];
-}
-
-/**
- * A task that may change the state. All members of a round apply the same entries in the same order. `nowMs` is the
- * agreed time that the entry proposes. The entry's random values derive from `seed`, which only the entries of format 4
- * lack.
- */
-export type Entry = { readonly nowMs: number; readonly seed?: string } & (
-  | { readonly type: "start"; readonly view: RoundView; readonly culprits: readonly Culprit[] }
-  | CommandEntry
-  | { readonly type: "callerLeft"; readonly caller: Caller }
-  | { readonly type: "tick" }
-);
-
-export interface CommandEntry extends Omit<RequestOptions, "local"> {
-  readonly type: "command";
-  readonly text: string;
-  readonly caller: Caller;
-  readonly needsReply: boolean;
-}
+import type { Reply } from "../protocol/requests.ts";
 
 /** The output of an entry or a query. Empty fields are omitted, because most fields are usually empty. */
 export interface Effects {
@@ -150,6 +119,18 @@ export type Task =
   /** Replaces the current state with the state that the `prepare` task has built. */
   | { readonly type: "accept" };
 
+export interface DigestStep {
+  /** The hash so far of the object in which the step ended. The digest of the last step covers the whole state. */
+  readonly digest: number;
+  readonly isLast: boolean;
+}
+
+export interface SizeStep {
+  /** The size of the part of the state that has been visited so far. */
+  readonly bytes: number;
+  readonly isLast: boolean;
+}
+
 export interface Failure {
   readonly failure: string;
 }
@@ -174,107 +155,3 @@ interface Results
 }
 
 export type TaskResult<T extends Task = Task> = Results[T["type"]];
-
-/**
- * Runs a service's state machine, in a child process or in this thread. A runner reports one result for each task, in
- * order, and never synchronously within `run`.
- */
-export interface Runner {
-  readonly commandTimeoutMs: number;
-  start(listener: RunnerListener, host: ServiceHost): void;
-  /**
-   * Queues a task for the state machine.
-   *
-   * @param canWait true if nobody is waiting for the result. The runner may then delay the task briefly, at most until
-   *   a task arrives that cannot wait.
-   */
-  run(task: Task, canWait?: boolean): void;
-  /** Discards the state machine, and calls the listener's `failed`. */
-  fail(reason: string): void;
-  /**
-   * Starts a new state machine, without the old state, after the listener's `failed` was called. The runner then calls
-   * either `restarted` or `failed`.
-   */
-  restart(): void;
-  stop(): void;
-}
-
-export interface RunnerListener {
-  /** Called with the results of the oldest tasks, in order. */
-  completed(results: readonly TaskResult[]): void;
-  /**
-   * Called when the service's code has thrown outside a task, for example in a promise that nobody awaits. The state
-   * machine keeps running.
-   */
-  uncaught(text: string): void;
-  /** Called repeatedly while the result of a task is overdue, until the result arrives or the state machine fails. */
-  stalled(): void;
-  /**
-   * Called when the state machine has failed. Its state is lost, and the pending tasks get no results. `reason` is a
-   * sentence that describes the failure. `suspect` is set if the state machine was applying an entry.
-   */
-  failed(reason: string, suspect?: Suspect): void;
-  restarted(): void;
-}
-
-export interface Machine {
-  run(task: Task): TaskResult;
-}
-
-/**
- * Runs the state machine in the ring's thread, without a child process. It is used where a service is given as an
- * object rather than as a module, as in tests and the simulator.
- */
-export class InlineRunner implements Runner {
-  readonly commandTimeoutMs = DEFAULT_COMMAND_TIMEOUT_MS;
-  readonly #tasks: Task[] = [];
-  /** The state machine, or null between `fail` and `restart`. */
-  #machine: Machine | null;
-  /** The listener and the host that were passed to `start`. Null before `start` and after `stop`. */
-  #node: { readonly listener: RunnerListener; readonly host: ServiceHost } | null = null;
-
-  /** @param delayMs returns how long the next batch of tasks waits before it runs. Defaults to no delay. */
-  constructor(
-    readonly createMachine: () => Machine,
-    readonly delayMs: () => number = () => 0,
-  ) {
-    this.#machine = createMachine();
-  }
-
-  start(listener: RunnerListener, host: ServiceHost): void {
-    this.#node = { listener, host };
-  }
-
-  run(task: Task): void {
-    const machine = this.#machine;
-    if (machine === null || this.#node === null) return;
-    const { listener, host } = this.#node;
-    this.#tasks.push(task);
-    if (this.#tasks.length > 1) return;
-    host.setTimer(this.delayMs(), () => {
-      if (machine !== this.#machine) return;
-      const results: TaskResult[] = [];
-      for (const each of this.#tasks.splice(0))
-        if (machine === this.#machine) results.push(machine.run(each));
-      if (machine === this.#machine) listener.completed(results);
-    });
-  }
-
-  /** A test may also call this method, even during a task, to simulate that the service's process has hung or died. */
-  fail(reason: string, suspect?: Suspect): void {
-    if (this.#machine === null) return;
-    this.#machine = null;
-    this.#tasks.length = 0;
-    this.#node?.listener.failed(reason, suspect);
-  }
-
-  restart(): void {
-    this.#machine = this.createMachine();
-    this.#node?.listener.restarted();
-  }
-
-  stop(): void {
-    this.#node = null;
-    this.#tasks.length = 0;
-  }
-}

@@ -2,7 +2,6 @@ import { ByteSpan } from "@corosync/codec";
 import * as v from "valibot";
 import { expect, it } from "vitest";
 import { sampleCopy } from "../../test/sample-copy.ts";
-import { LAST_PIECE } from "../machine/snapshot.ts";
 import {
   type CommandHeader,
   coversRecord,
@@ -18,6 +17,7 @@ import {
   stateIdOf,
 } from "./messages.ts";
 import { decodeText, encodeText, formatRequest, MAX_BYTES } from "./requests.ts";
+import { LAST_PIECE } from "./transfer-lines.ts";
 
 const tag = { ring: 4, round: 2 };
 const epoch = { sequence: 4, round: 1, id: "id" };

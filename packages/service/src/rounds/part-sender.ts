@@ -1,9 +1,9 @@
 import type { JournalReader } from "../journal/journal.ts";
 import type { LocalFiles } from "../journal/local-files.ts";
-import { LAST_PIECE, piecesOf } from "../machine/snapshot.ts";
 import type { Part } from "../plan/plan.ts";
 import type { Piece } from "../protocol/messages.ts";
 import type { Round } from "../protocol/round.ts";
+import { LAST_PIECE, piecesOf } from "../protocol/transfer-lines.ts";
 
 /**
  * The maximum number of state transfer messages that this node has queued or in transit. The limit is small, because

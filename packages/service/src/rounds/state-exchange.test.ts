@@ -3,10 +3,10 @@ import { epochOf, recordOf, releaseOf } from "../../test/announcements.ts";
 import { INCARNATION, idleRound, ignore, samplePlan } from "../../test/idle-round.ts";
 import { sampleCopy } from "../../test/sample-copy.ts";
 import { LocalFiles } from "../journal/local-files.ts";
-import { LAST_PIECE } from "../machine/snapshot.ts";
 import type { Part, Plan } from "../plan/plan.ts";
 import { BACKLOG_BYTES } from "../process/task-queue.ts";
 import type { Copy, Piece } from "../protocol/messages.ts";
+import { LAST_PIECE } from "../protocol/transfer-lines.ts";
 import { StateExchange } from "./state-exchange.ts";
 
 const PIECE: Piece = { type: "piece", text: "state\n" };

@@ -1,13 +1,13 @@
 import { FIRST_VERSION } from "../definition/definition.ts";
 import { hasFormat3 } from "../journal/format-3.ts";
 import type { LocalFiles } from "../journal/local-files.ts";
-import { LAST_PIECE, linesOf } from "../machine/snapshot.ts";
 import { estimateTimeMs } from "../plan/agreed-time.ts";
 import { commonRelease, type Part, type Plan } from "../plan/plan.ts";
 import { backlogBytesOf } from "../process/task-queue.ts";
 import type { Member } from "../protocol/caller.ts";
 import { type Copy, compareEpochs, type Message, type Piece } from "../protocol/messages.ts";
 import type { Round } from "../protocol/round.ts";
+import { LAST_PIECE, linesOf } from "../protocol/transfer-lines.ts";
 import { NOT_MEASURED } from "../status/service-status.ts";
 import { PartSender } from "./part-sender.ts";
 

@@ -12,9 +12,8 @@ import {
   waiting,
 } from "../../test/announcements.ts";
 import { OUTLINE } from "../../test/idle-host.ts";
-import { type Announced, LOSS_NOTICE, type RoundFacts } from "../plan/round-facts.ts";
+import { type Announced, LOSS_NOTICE, NO_QUORUM, type RoundFacts } from "../plan/round-facts.ts";
 import type { Copy } from "../protocol/messages.ts";
-import { NO_QUORUM } from "./newest-copy.ts";
 
 const backup = (nodeId: number) => member(nodeId, {}, { record: recordOf({ isCopied: true }) });
 

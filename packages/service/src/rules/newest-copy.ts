@@ -29,28 +29,22 @@ import type { Voters } from "@corosync/engine/internal";
 import { describeNodes, isMajority } from "@corosync/engine/internal";
 import { shellOperand } from "@corosync/support";
 import { hasFormat3 } from "../journal/format-3.ts";
-import { formatTime } from "../node-library.ts";
 import {
   type Announced,
   absentOf,
   compareProgress,
+  describeRemainder,
   type Holder,
   idsOf,
   isHolder,
   LOSS_NOTICE,
+  NO_QUORUM,
   type RoundFacts,
   recordedVoters,
   votersFor,
+  type Wait,
 } from "../plan/round-facts.ts";
 import { type Copy, compareEpochs, coversRecord } from "../protocol/messages.ts";
-
-export const NO_QUORUM = "The cluster is not quorate on this node.";
-
-const AGE_UNITS = [
-  ["days", 86_400_000],
-  ["hours", 3_600_000],
-  ["minutes", 60_000],
-] as const;
 
 /** The decision to serve from the newest copy. */
 export interface Choice {
@@ -64,13 +58,6 @@ export interface Choice {
   readonly intact: readonly number[];
   /** The text of a loss report, or null if the newest copy contains all acknowledged commands. */
   readonly loss: string | null;
-}
-
-/** The decision to wait. The reason is a message for the administrator. */
-export interface Wait {
-  readonly reason: string;
-  /** The ids of the absent nodes that may have a newer state, if the round is waiting for such nodes. */
-  readonly absent?: readonly number[];
 }
 
 export function chooseNewest(announced: RoundFacts): Choice | Wait {
@@ -200,15 +187,6 @@ function withUnusedFiles(members: readonly Announced[]): number[] {
       unusedFileNodeIds.some((id) => id === nodeId || !recorded.includes(id)),
     ),
   );
-}
-
-/** Describes the copy that is left after a loss, and says how old that copy is. */
-export function describeRemainder(holder: Holder | undefined): string {
-  if (holder === undefined) return "its initial state";
-  const { nodeId, copy, timeOfDayMs } = holder;
-  const ageMs = Math.max(0, timeOfDayMs - copy.timeMs);
-  const [unit, unitMs] = AGE_UNITS.find(([, ms]) => ageMs >= 2 * ms) ?? ["seconds", 1000];
-  return `the copy on node ${nodeId}, which is from ${formatTime(copy.timeMs)} (${Math.floor(ageMs / unitMs)} ${unit} old)`;
 }
 
 function describeClusters({ outline }: RoundFacts, sides: readonly (readonly Announced[])[]): string {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { idleRound, samplePlan } from "../../test/idle-round.ts";
 import { sampleCopy } from "../../test/sample-copy.ts";
-import type { Entry } from "../process/tasks.ts";
+import type { Entry } from "../protocol/entry.ts";
 import type { Copy } from "../protocol/messages.ts";
 import { CopyUpdater } from "./copy-updater.ts";
 

@@ -1,8 +1,9 @@
 import { namesAllNodes } from "@corosync/engine/internal";
 import { dropEarlierStates, noteCommand } from "../plan/history.ts";
 import type { Plan } from "../plan/plan.ts";
-import type { Effects, Entry } from "../process/tasks.ts";
+import type { Effects } from "../process/tasks.ts";
 import type { Member } from "../protocol/caller.ts";
+import type { Entry } from "../protocol/entry.ts";
 import type { Copy } from "../protocol/messages.ts";
 import type { Round } from "../protocol/round.ts";
 

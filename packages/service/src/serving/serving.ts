@@ -1,10 +1,11 @@
 import { namesAllNodes } from "@corosync/engine/internal";
 import { invariantViolated } from "@corosync/support";
 import type { Caller } from "../definition/definition.ts";
-import { TOO_LARGE_ARGUMENT } from "../machine/validators.ts";
 import type { Plan } from "../plan/plan.ts";
-import type { Effects, Entry } from "../process/tasks.ts";
+import type { Effects } from "../process/tasks.ts";
 import { callerOf, isCallerOn, type Member } from "../protocol/caller.ts";
+import type { Entry } from "../protocol/entry.ts";
+import { TOO_LARGE_ARGUMENT } from "../protocol/invalid-argument.ts";
 import {
   type CommandMessage,
   type Copy,

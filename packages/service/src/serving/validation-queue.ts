@@ -1,5 +1,5 @@
-import { invalid } from "../machine/validators.ts";
 import type { Verdict } from "../process/tasks.ts";
+import { invalid } from "../protocol/invalid-argument.ts";
 import { operationOf, type Request } from "../protocol/requests.ts";
 import type { Round } from "../protocol/round.ts";
 import type { Call, Client } from "./calls.ts";

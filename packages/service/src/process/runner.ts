@@ -1,0 +1,46 @@
+import type { ServiceHost } from "@corosync/engine";
+import type { Suspect, Task, TaskResult } from "./tasks.ts";
+
+export const DEFAULT_COMMAND_TIMEOUT_MS = 10_000;
+
+/**
+ * Runs a service's state machine, in a child process or in this thread. A runner reports one result for each task, in
+ * order, and never synchronously within `run`.
+ */
+export interface Runner {
+  readonly commandTimeoutMs: number;
+  start(listener: RunnerListener, host: ServiceHost): void;
+  /**
+   * Queues a task for the state machine.
+   *
+   * @param canWait true if nobody is waiting for the result. The runner may then delay the task briefly, at most until
+   *   a task arrives that cannot wait.
+   */
+  run(task: Task, canWait?: boolean): void;
+  /** Discards the state machine, and calls the listener's `failed`. */
+  fail(reason: string): void;
+  /**
+   * Starts a new state machine, without the old state, after the listener's `failed` was called. The runner then calls
+   * either `restarted` or `failed`.
+   */
+  restart(): void;
+  stop(): void;
+}
+
+export interface RunnerListener {
+  /** Called with the results of the oldest tasks, in order. */
+  completed(results: readonly TaskResult[]): void;
+  /**
+   * Called when the service's code has thrown outside a task, for example in a promise that nobody awaits. The state
+   * machine keeps running.
+   */
+  uncaught(text: string): void;
+  /** Called repeatedly while the result of a task is overdue, until the result arrives or the state machine fails. */
+  stalled(): void;
+  /**
+   * Called when the state machine has failed. Its state is lost, and the pending tasks get no results. `reason` is a
+   * sentence that describes the failure. `suspect` is set if the state machine was applying an entry.
+   */
+  failed(reason: string, suspect?: Suspect): void;
+  restarted(): void;
+}

@@ -1,0 +1,55 @@
+/**
+ * The form in which a state is transferred between nodes: lines of text, which are split into pieces. The first lines
+ * are the compressed slices of a snapshot. Each further line holds compressed batches from the sender's journal, whose
+ * entries the receiver applies to the snapshot.
+ */
+
+import { compress } from "./compression.ts";
+import type { Entry } from "./entry.ts";
+import type { Head, Piece } from "./messages.ts";
+
+/** One write to a journal: some entries of one round, and the description of the copy after the last of them. */
+export interface Batch extends Head {
+  readonly entries: readonly Entry[];
+}
+
+/** Begins a line that holds batches. This character does not occur in base64. */
+export const BATCHES = "!";
+
+/**
+ * The maximum length of one message of a state transfer. Longer lines are split, so that queued pieces do not delay
+ * other programs' messages for long.
+ */
+export const PIECE_CHARACTERS = 80 * 1024;
+
+export const LAST_PIECE: Piece = { type: "piece", text: "" };
+
+/** Returns the line for some batches, which are given as JSON. */
+export function packBatches(batches: readonly string[]): string {
+  return BATCHES + compress(batches.join("\n"));
+}
+
+export function isPackedBatches(line: string): boolean {
+  return line.startsWith(BATCHES);
+}
+
+export function piecesOf(line: string): Piece[] {
+  const text = `${line}\n`;
+  const pieces: Piece[] = [];
+  for (let at = 0; at < text.length; at += PIECE_CHARACTERS)
+    pieces.push({ type: "piece", text: text.slice(at, at + PIECE_CHARACTERS) });
+  return pieces;
+}
+
+/** Joins the texts of pieces to lines again. */
+export function linesOf(texts: readonly string[]): string[] {
+  const lines: string[] = [];
+  let line = "";
+  for (const text of texts) {
+    line += text;
+    if (!text.endsWith("\n")) continue;
+    lines.push(line.slice(0, -1));
+    line = "";
+  }
+  return lines;
+}
