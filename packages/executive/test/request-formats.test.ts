@@ -27,7 +27,7 @@ async function refusalsOf(engine: ServiceEngine, formats: readonly number[]) {
   });
 }
 
-it("a defined service accepts requests of formats 3 and 4, although its nodes use a newer format", async () => {
+it("a defined service accepts only requests of format 4, although its nodes use a newer format", async () => {
   const { definition } = defineService({
     name: "jobs",
     id: 20,
@@ -38,7 +38,7 @@ it("a defined service accepts requests of formats 3 and 4, although its nodes us
   const runner = new InlineRunner(() => new StateMachine(definition, new Map()));
   const engine = new DefinedEngine(outlineOf(definition), runner);
   expect(engine.formats.oldest).toBeGreaterThan(4);
-  expect(await refusalsOf(engine, [2, 3, 4, 5])).toEqual([[3, 4], null, null, [3, 4]]);
+  expect(await refusalsOf(engine, [2, 3, 4, 5])).toEqual([[4, 4], [4, 4], null, [4, 4]]);
 });
 
 it("the requests of an engine without requestFormats have the format of its messages", async () => {

@@ -1,12 +1,9 @@
-import { stampRequest } from "@corosync/engine";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
-import { encodeCall, responseText } from "../src/client/call-codec.ts";
 import { OutcomeUnknownError } from "../src/client/call-errors.ts";
 import { DEFAULT_COMMAND_TIMEOUT_MS } from "../src/process/runner.ts";
-import { KEY_LIFETIME_MS, REQUEST } from "../src/protocol/requests.ts";
-import { deserialize, serialize } from "../src/values/state-slices.ts";
+import { KEY_LIFETIME_MS } from "../src/protocol/requests.ts";
 import {
   type BankOptions,
   BankRing,
@@ -17,7 +14,6 @@ import {
   turns,
   watch,
 } from "./bank-ring.ts";
-import { connect } from "./direct-calls.ts";
 
 const INVALID = { code: "CS_ERR_INVALID_PARAM" };
 /** The longest pause between two requests for the verdict of an asynchronous schema. */
@@ -129,18 +125,6 @@ describe("a transformation is applied once", () => {
     ring.form(1, 2, 3);
     await reconnect();
     expect([await added, await ring.allLines()]).toEqual([1, onAllNodes(["a!"])]);
-  });
-
-  it("for a client of request format 3, which sends the schema's output", async () => {
-    const ring = ringWith({ add: exclaim, echo: exclaim });
-    const client = connect(ring, 1);
-    const answers = [REQUEST.command, REQUEST.query].map((id) => {
-      const name = id === REQUEST.command ? "add" : "echo";
-      client.ask(stampRequest(encodeCall(id, `${name} ${serialize("a!")}`, name), { oldest: 3, newest: 3 }));
-      ring.settle();
-      return deserialize(responseText(client.lastResponse(), name));
-    });
-    expect([answers, await ring.allLines()]).toEqual([[1, "a!"], onAllNodes(["a!"])]);
   });
 
   it("and not to the argument of a timer", async () => {

@@ -15,8 +15,6 @@ import {
 import { deserialize } from "../values/state-slices.ts";
 import { NotAppliedError, OutcomeUnknownError, ServiceError, TooLargeError } from "./call-errors.ts";
 
-const WRITTEN_FORMAT = { oldest: REQUEST_FORMATS.newest, newest: REQUEST_FORMATS.newest };
-
 interface Issue {
   readonly message: string;
   readonly path?: readonly (string | number)[];
@@ -30,7 +28,7 @@ export function encodeCall(id: number, text: string, operation: string): Uint8Ar
     throw new TooLargeError(operation, advice);
   }
   writeRequestHeader(request, id);
-  return stampRequest(request, WRITTEN_FORMAT);
+  return stampRequest(request, REQUEST_FORMATS);
 }
 
 export function textOf(response: Uint8Array): string {

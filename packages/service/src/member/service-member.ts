@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { DetailedServiceStatus, ServiceHost, SyncStart } from "@corosync/engine";
 import { Outbox, requestHeader } from "@corosync/engine";
-import { STAMP_AT, votersOf } from "@corosync/engine/internal";
+import { votersOf } from "@corosync/engine/internal";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import { invariantViolated } from "@corosync/support";
 import { Administration } from "../admin/administration.ts";
@@ -24,14 +24,7 @@ import {
   type Message,
   type ProtocolMessage,
 } from "../protocol/messages.ts";
-import {
-  decodeText,
-  MAX_BYTES,
-  parseRequest,
-  REQUEST,
-  REQUEST_FORMATS,
-  type Request,
-} from "../protocol/requests.ts";
+import { decodeText, MAX_BYTES, parseRequest, REQUEST, type Request } from "../protocol/requests.ts";
 import type { Round, ServiceParts } from "../protocol/round.ts";
 import { announcementOf, type Conditions } from "../rounds/announcement.ts";
 import { Culprits } from "../rounds/culprits.ts";
@@ -657,10 +650,7 @@ export class ServiceMember {
 
 /** @throws RangeError if the request is malformed */
 function readCall(request: ByteSpan): Request {
-  const text = decodeText(request.subarray(requestHeader.size));
-  if (request.bytes[request.offset + STAMP_AT] === REQUEST_FORMATS.oldest)
-    return { options: {}, text, isValidated: true };
-  const parsed = parseRequest(text);
+  const parsed = parseRequest(decodeText(request.subarray(requestHeader.size)));
   if (parsed === null) throw new RangeError("the options of a request are malformed");
   return parsed;
 }

@@ -8,8 +8,8 @@ export const SERVICE_FORMATS = { oldest: 5, newest: 5 } as const;
 export const JOURNAL_FORMATS = { oldest: 4, newest: SERVICE_FORMATS.newest } as const;
 /** The formats of the record that a node can read. format-3.ts converts the older files. */
 export const RECORD_FORMATS = { oldest: 3, newest: SERVICE_FORMATS.newest } as const;
-/** The formats of the requests that a node accepts. A node is upgraded before its clients, so it accepts the previous one. */
-export const REQUEST_FORMATS = { oldest: 3, newest: 4 } as const;
+/** The format of the clients' requests. */
+export const REQUEST_FORMATS = { oldest: 4, newest: 4 } as const;
 
 /** For how long a service remembers the result of a command with an idempotency key, at least. */
 export const KEY_LIFETIME_MS = 10 * 60_000;
@@ -108,8 +108,6 @@ export interface Request {
   readonly options: RequestOptions;
   /** The operation's name, a space, and the serialized argument. */
   readonly text: string;
-  /** True for a request of format 3, whose client has already applied the schema. */
-  readonly isValidated?: true;
 }
 
 /** Returns a line with the options as JSON, which is empty if there are none, followed by the text of the call. */

@@ -73,8 +73,8 @@ export class ValidationQueue {
     this.#hasEnded = true;
   }
 
-  #needsValidation({ text, isValidated }: Request): boolean {
-    return !isValidated && this.round.outline.validated.includes(operationOf(text));
+  #needsValidation({ text }: Request): boolean {
+    return this.round.outline.validated.includes(operationOf(text));
   }
 
   #receive(waiting: Waiting, { text, reply, mistakes, isPending, isKeyKnown }: Verdict): void {
