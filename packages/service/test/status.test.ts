@@ -51,7 +51,7 @@ describe("the status of a service", () => {
     const ring = JournalRing.formed(journal({ merge: concatenate }));
     expect(storedOn(ring, 1)).toEqual([1, 1, 1]);
     await ring.on(1).add("line");
-    expect(storedOn(ring, 1)).toEqual([2, null, null]);
+    expect(storedOn(ring, 1)).toEqual([2, 1, 1]);
     ring.pass(1000);
     expect(storedOn(ring, 1)).toEqual([2, 2, 2]);
   });

@@ -15,7 +15,7 @@ export function detailedStatus(
     id: outline.id,
     requireQuorum: outline.requireQuorum,
     waitingFor: phase.name === "waiting" ? phase.absent : [],
-    members: nodeIds.map((nodeId) => ({ nodeId, stored: serving?.storedBy(nodeId) ?? null })),
+    members: nodeIds.map((nodeId) => ({ nodeId, stored: serving?.commit.stored.get(nodeId) ?? null })),
     applied: serving?.copy.applied ?? null,
     limitBytes: STATE_BYTES_MAX,
     journalBytes: replica.journal.bytes,

@@ -182,15 +182,6 @@ export class Serving {
     else call.client.awaited.queries.push(run);
   }
 
-  /** Returns the position up to which a member has stored the round's entries, or undefined if that is unknown. */
-  storedBy(nodeId: number): number | undefined {
-    const { outline, self } = this.round;
-    const position = this.commit.stored.get(nodeId);
-    // Without `requireQuorum`, a node of an older release reports only the round's start, however far that node is.
-    const mayBeSilent = !outline.requireQuorum && nodeId !== self.nodeId && position === START_POSITION;
-    return mayBeSilent && this.copy.applied > START_POSITION ? undefined : position;
-  }
-
   clientLeft({ connection }: Client): void {
     this.#sendCallerLeft(callerOf(this.round.self, connection.id));
   }
