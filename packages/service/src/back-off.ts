@@ -24,14 +24,18 @@ export class BackOff {
     this.#servingSinceMs ??= this.host.nowMs();
   }
 
-  /** Schedules `attempt` after the next delay, and cancels any attempt that is already scheduled. */
-  retry(attempt: () => void): void {
+  /**
+   * Schedules `attempt` after the next delay, and cancels any attempt that is already scheduled. Returns a function that
+   * cancels the new attempt.
+   */
+  retry(attempt: () => void): () => void {
     const servedMs = this.#servingSinceMs === null ? 0 : this.host.nowMs() - this.#servingSinceMs;
     const delayMs = servedMs >= RECOVERED_AFTER_MS ? FIRST_DELAY_MS : this.#nextDelayMs;
     this.#servingSinceMs = null;
     this.#nextDelayMs = Math.min(2 * delayMs, LONGEST_DELAY_MS);
     this.cancel();
     this.#cancelTimer = this.host.setTimer(delayMs, attempt);
+    return this.#cancelTimer;
   }
 
   /** Makes the next delay the shortest one. */

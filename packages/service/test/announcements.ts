@@ -3,7 +3,10 @@ import { assert, expect } from "vitest";
 import { decide, type Plan } from "../src/plan/plan.ts";
 import type { Announced, RoundFacts } from "../src/plan/round-facts.ts";
 import type { Copy, EpochRecord } from "../src/protocol/messages.ts";
+import { rulesOf } from "../src/rules/rules-of.ts";
 import { OUTLINE as outline } from "./idle-host.ts";
+
+type Facts = Partial<RoundFacts & { outline: typeof outline }>;
 
 export const MERGING = { outline: { ...outline, requireQuorum: false } };
 export const CLUSTER_ID = "production";
@@ -71,11 +74,15 @@ export function member(
 export const blank = (nodeId: number, fields: Partial<Announced> = {}) =>
   member(nodeId, null, { record: null, ...fields });
 
-export function decision(members: Announced[], facts: Partial<RoundFacts> = {}) {
-  return decide({ outline, epoch: epochOf(100), members, withoutService: [], withOtherFormat: [], ...facts });
+export function decision(members: Announced[], facts: Facts = {}) {
+  const rules = rulesOf(facts.outline ?? outline);
+  return decide(
+    { outline, epoch: epochOf(100), members, withoutService: [], withOtherFormat: [], ...facts },
+    rules,
+  );
 }
 
-export function plan(members: Announced[], facts?: Partial<RoundFacts>): Plan {
+export function plan(members: Announced[], facts?: Facts): Plan {
   const result = decision(members, facts);
   assert(result.type === "serve", JSON.stringify(result));
   return result;

@@ -7,7 +7,8 @@ import type { Runner } from "../src/process/runner.ts";
 import { TaskQueue } from "../src/process/task-queue.ts";
 import type { Task, TaskResult } from "../src/process/tasks.ts";
 import type { ProtocolMessage } from "../src/protocol/messages.ts";
-import type { Round } from "../src/protocol/round.ts";
+import type { RoundContext } from "../src/protocol/round-context.ts";
+import { rulesOf } from "../src/rules/rules-of.ts";
 import { Calls } from "../src/serving/calls.ts";
 import { Subscribers } from "../src/serving/subscribers.ts";
 import { ServiceStatus } from "../src/status/service-status.ts";
@@ -49,11 +50,14 @@ export function idleRound({ nodeIds = [1, 2, 3], disk = new TestDisk(), ...field
   const status = new ServiceStatus(outline, host);
   const tasks = new TaskQueue(host, runner, ignore);
   const replica = new LocalReplica(host, tasks, status, ignore);
-  const round: Round = {
+  const parts = {
     ...{ outline, host, tasks, replica, status },
-    self: { nodeId: 1, incarnation: INCARNATION },
+    rules: rulesOf(outline),
     calls: new Calls(ignore),
-    subscribers: new Subscribers(status, ignore),
+    subscribers: new Subscribers({ outline, host, status }, ignore),
+  };
+  const round: RoundContext = {
+    self: { nodeId: 1, incarnation: INCARNATION },
     tag: { ring: 4, round: 1 },
     beganAtMs: 0,
     members: new Map(nodeIds.map((nodeId) => [nodeId, { nodeId, incarnation: INCARNATION }])),
@@ -72,7 +76,21 @@ export function idleRound({ nodeIds = [1, 2, 3], disk = new TestDisk(), ...field
   }
 
   const problem = () => node.map.string(`runtime.defined_services.${outline.name}.problem`) ?? null;
-  return { ...round, round, node, disk, connect, pending, failures, sent, datagrams, answer, problem };
+  return {
+    ...round,
+    ...parts,
+    round,
+    parts,
+    node,
+    disk,
+    connect,
+    pending,
+    failures,
+    sent,
+    datagrams,
+    answer,
+    problem,
+  };
 }
 
 /** Returns a plan in which all three nodes continue with the state that they have. */

@@ -1,10 +1,10 @@
 import { unreadableFormat } from "@corosync/codec/internal";
+import type { ServiceHost } from "@corosync/engine";
 import { responseHeader } from "@corosync/engine";
 import { describeNodes, writeResponseHeader } from "@corosync/engine/internal";
 import type { ServerConnection } from "@corosync/ipc";
 import * as v from "valibot";
-import type { Phase } from "../member/phase.ts";
-import { absentOf } from "../plan/round-facts.ts";
+import type { PlanRules } from "../plan/plan.ts";
 import {
   ADMIN_CODES,
   ADMIN_FORMATS,
@@ -20,12 +20,15 @@ import {
 } from "../protocol/admin-requests.ts";
 import type { Copy, Piece } from "../protocol/messages.ts";
 import { encodeText } from "../protocol/requests.ts";
-import type { Round, ServiceParts } from "../protocol/round.ts";
+import type { RoundContext } from "../protocol/round-context.ts";
 import { PIECE_CHARACTERS } from "../protocol/transfer-lines.ts";
+import type { Round } from "../rounds/round.ts";
+import type { Rounds } from "../rounds/rounds.ts";
+import type { Serving } from "../serving/serving.ts";
 import type { Availability } from "../status/service-status.ts";
 import { decideForced, forecastOf } from "./forecast.ts";
-import { HAS_DATA, Restoration } from "./restoration.ts";
-import { StateExport } from "./state-export.ts";
+import { HAS_DATA, Restoration, type RestoreParts } from "./restoration.ts";
+import { type ExportParts, StateExport } from "./state-export.ts";
 
 /** The most connections for which a node holds an exported state or a backup. */
 const TRANSFERS_MAX = 4;
@@ -37,12 +40,13 @@ const DONE: AdminReply = { kind: "result", text: "" };
 
 const envelope = v.pipe(v.string(), v.parseJson(), v.looseObject({ format: v.number() }));
 
-/** What the administration needs from the service's member. */
-export interface Administered {
-  phase(): Phase;
-  availability(): Availability;
-  force(): void;
-}
+type AdminParts = ExportParts &
+  RestoreParts & {
+    readonly rules: PlanRules;
+    readonly host: Pick<ServiceHost, "isAdministrator">;
+    readonly rounds: Pick<Rounds, "current" | "force">;
+    availability(): Availability;
+  };
 
 interface Session {
   isAnswering: boolean;
@@ -57,10 +61,7 @@ export class Administration {
   readonly #sessions = new Map<ServerConnection, Session>();
   #restoration: Restoration | null = null;
 
-  constructor(
-    readonly parts: ServiceParts,
-    readonly member: Administered,
-  ) {}
+  constructor(private readonly parts: AdminParts) {}
 
   /** The restore that is in progress on this node. */
   get restoration(): Restoration | null {
@@ -94,10 +95,20 @@ export class Administration {
     session?.restoration?.abandon();
   }
 
-  /** Called before the node leaves its current phase for `phase`. */
-  phaseChanged(phase: Phase): void {
+  /** Called when a round has begun, is waiting or is exchanging, and with null when the ring has ended. */
+  roundChanged(round: Round | null): void {
+    this.#cancelExports();
+    this.restoration?.roundChanged(round);
+  }
+
+  /** Called when the other members have their rounds without this node. */
+  excluded(): void {
+    this.#cancelExports();
+    this.restoration?.interrupt();
+  }
+
+  #cancelExports(): void {
     for (const { exported } of this.#sessions.values()) exported?.cancel();
-    this.restoration?.phaseChanged(phase);
   }
 
   #handle(connection: ServerConnection, session: Session, request: AdminRequest, respond: Respond): void {
@@ -121,11 +132,11 @@ export class Administration {
   }
 
   #export(session: Session, request: Extract<AdminRequest, { type: "export" }>, respond: Respond): void {
-    const phase = this.member.phase();
-    const availability = this.member.availability();
+    const state = this.parts.rounds.current?.state;
+    const availability = this.parts.availability();
     const hasCopy =
-      (phase.name === "serving" || phase.name === "waiting") && this.parts.replica.copy !== null;
-    const begin = (serving: StateExport["serving"]) => {
+      (state?.name === "serving" || state?.name === "waiting") && this.parts.replica.copy !== null;
+    const begin = (serving: Serving | null) => {
       session.exported = new StateExport(this.parts, request.path, serving, (reply) => {
         if (reply.kind !== "result") session.exported = null;
         respond(reply);
@@ -133,7 +144,7 @@ export class Administration {
     };
     if (this.#isBusyFor(session)) respond(BUSY);
     else if (request.isLocal && hasCopy) begin(null);
-    else if (availability.state === "serving" && phase.name === "serving") begin(phase.serving);
+    else if (availability.state === "serving" && state?.name === "serving") begin(state.serving);
     else respond(notYet(availability));
   }
 
@@ -158,19 +169,19 @@ export class Administration {
   }
 
   #force(forecastId: string | null): AdminReply {
-    const phase = this.member.phase();
-    const availability = this.member.availability();
+    const state = this.parts.rounds.current?.state;
+    const availability = this.parts.availability();
     if (availability.state === "serving")
       return { kind: "refused", text: "The service is serving, so there is nothing to force." };
-    if (phase.name !== "waiting")
+    if (state?.name !== "waiting")
       return availability.state === "waiting" ? cannotForce(availability.reason) : notYet(availability);
-    const decision = decideForced(phase.facts);
+    const decision = decideForced(state.facts, this.parts.rules);
     if (decision.type !== "serve") return cannotForce(decision.reason);
-    const forecast = forecastOf(phase.facts, decision);
+    const forecast = forecastOf(state.facts, decision);
     if (forecastId === null) return resultOf(forecast);
     if (forecastId !== forecast.id)
       return { kind: "refused", text: "The service's members have changed. Run the command again." };
-    this.member.force();
+    this.parts.rounds.force();
     return resultOf(forecast);
   }
 
@@ -194,36 +205,48 @@ export class Administration {
     else if (!request.replacesData && newest.history.length > 0) respond(HAS_DATA);
     else if (request.isDryRun) respond(resultOf({ keptFile: null }));
     else {
-      session.restoration = new Restoration(round, isWaiting ? newest : null, request, pieces, respond);
+      session.restoration = new Restoration(
+        round,
+        this.parts,
+        isWaiting ? newest : null,
+        request,
+        pieces,
+        respond,
+      );
       this.#restoration = session.restoration;
     }
   }
 
   /** Returns the round in which a restore can begin and the newest copy of that round, or why no restore can begin. */
-  #restoreTarget(request: RestoreRequest): { round: Round; newest: Copy; isWaiting: boolean } | AdminReply {
-    const phase = this.member.phase();
-    const availability = this.member.availability();
+  #restoreTarget(
+    request: RestoreRequest,
+  ): { round: RoundContext; newest: Copy; isWaiting: boolean } | AdminReply {
+    const { rules, rounds } = this.parts;
+    const round = rounds.current;
+    const availability = this.parts.availability();
     if (this.restoration !== null)
       return { kind: "refused", text: "Another backup is being restored on this node." };
-    if (phase.name === "waiting") {
-      const decision = decideForced(phase.facts);
+    if (round === null) return notYet(availability);
+    const { context, state } = round;
+    if (state.name === "waiting") {
+      const decision = decideForced(state.facts, rules);
       if (decision.type !== "serve") return { kind: "notYet", text: decision.reason };
       // The absent nodes may just be starting, as in a new cluster. The service reaches its version when they are there.
       const needsAbsent = !request.replacesData || request.version > decision.copy.release.version;
       const advice = request.replacesData ? "" : " To restore without those nodes, add --force.";
-      if (phase.absent.length > 0 && needsAbsent)
+      if (state.absent.length > 0 && needsAbsent)
         return {
           kind: "notYet",
-          text: `The restore is waiting for ${describeNodes(phase.absent)}.${advice}`,
+          text: `The restore is waiting for ${describeNodes(state.absent)}.${advice}`,
         };
-      return { round: phase.round, newest: decision.copy, isWaiting: true };
+      return { round: context, newest: decision.copy, isWaiting: true };
     }
-    if (phase.name !== "serving" || availability.state !== "serving") return notYet(availability);
-    const { round, serving, facts } = phase;
+    if (state.name !== "serving" || availability.state !== "serving") return notYet(availability);
+    const { serving, facts } = state;
     if (!serving.commit.isStoredByAll)
       return { kind: "notYet", text: "A node is still receiving the service's state." };
-    const absent = round.outline.requireQuorum ? [] : absentOf(facts, serving.plan.voters);
-    if (absent.length === 0) return { round, newest: serving.copy, isWaiting: false };
+    const absent = rules.nodesMissingForRestore(facts, serving.plan.voters);
+    if (absent.length === 0) return { round: context, newest: serving.copy, isWaiting: false };
     return {
       kind: "notYet",
       text: `The restore is waiting for ${describeNodes(absent)}, whose state could later be merged with the backup. Start all nodes, or remove those that are gone from the cluster.`,

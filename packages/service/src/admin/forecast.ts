@@ -1,10 +1,10 @@
-import { type Decision, decide, type Plan } from "../plan/plan.ts";
+import { type Decision, decide, type Plan, type PlanRules } from "../plan/plan.ts";
 import { absentOf, type RoundFacts } from "../plan/round-facts.ts";
 import type { Forecast } from "../protocol/admin-requests.ts";
 
 /** Returns what a waiting round would decide if an administrator forced it. */
-export function decideForced(facts: RoundFacts): Decision {
-  return decide({ ...facts, members: facts.members.map((member) => ({ ...member, isForced: true })) });
+export function decideForced(facts: RoundFacts, rules: PlanRules): Decision {
+  return decide({ ...facts, members: facts.members.map((member) => ({ ...member, isForced: true })) }, rules);
 }
 
 export function forecastOf(facts: RoundFacts, plan: Plan): Forecast {

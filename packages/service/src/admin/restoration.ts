@@ -16,14 +16,18 @@
  * only in the round that directly follows, and only if that round has the same members.
  */
 
-import type { Phase } from "../member/phase.ts";
+import type { Voters } from "@corosync/engine/internal";
+import type { LocalReplica } from "../journal/local-replica.ts";
 import { formatTime } from "../node-library.ts";
 import { noteCommand } from "../plan/history.ts";
 import type { Decision, Part } from "../plan/plan.ts";
-import { LOSS_NOTICE } from "../plan/round-facts.ts";
+import { LOSS_NOTICE, type RoundFacts } from "../plan/round-facts.ts";
+import type { TaskQueue } from "../process/task-queue.ts";
 import { type AdminReply, type Respond, type RestoreRequest, resultOf } from "../protocol/admin-requests.ts";
 import type { Announcement, Copy, Piece } from "../protocol/messages.ts";
-import type { Round } from "../protocol/round.ts";
+import type { RoundContext } from "../protocol/round-context.ts";
+import type { Round } from "../rounds/round.ts";
+import type { RoundOverride } from "../rounds/rounds.ts";
 import type { Serving } from "../serving/serving.ts";
 
 /** The `source` of the backup's `read` tasks during the trial. The parts of a round have the numbers from 0 on. */
@@ -42,17 +46,36 @@ const UNKNOWN: AdminReply = {
   text: "The service was interrupted while the nodes were loading the backup.",
 };
 
+/** A round has chosen the backup. A state descends from the backup if it has the loss report with the id `lossId`. */
+interface Chosen {
+  readonly name: "chosen";
+  readonly round: RoundContext;
+  readonly lossId: string | undefined;
+}
+
+export interface RestoreRules {
+  /** Returns the ids of the absent nodes without which a serving round must not restore a backup. */
+  nodesMissingForRestore(facts: RoundFacts, voters: Voters): number[];
+  /** Returns true if the state that a round is serving is the backup. */
+  isRestored(serving: Serving, chosen: Chosen): boolean;
+}
+
+export interface RestoreParts {
+  readonly rules: RestoreRules;
+  readonly tasks: Pick<TaskQueue, "run">;
+  readonly replica: Pick<LocalReplica, "copy" | "nowMs" | "keptFile">;
+}
+
 type Stage =
   /** The state machine is loading the backup as a trial, while the service keeps serving. */
   | { readonly name: "trying" }
   | { readonly name: "requested" }
-  | { readonly name: "announcing"; readonly round: Round }
-  | { readonly name: "announced"; readonly round: Round }
-  /** A round has chosen the backup. A state descends from the backup if it has the loss report with this id. */
-  | { readonly name: "chosen"; readonly round: Round; readonly lossId: string | undefined }
+  | { readonly name: "announcing"; readonly round: RoundContext }
+  | { readonly name: "announced"; readonly round: RoundContext }
+  | Chosen
   | { readonly name: "ended" };
 
-export class Restoration {
+export class Restoration implements RoundOverride {
   #stage: Stage = { name: "trying" };
 
   /**
@@ -60,11 +83,12 @@ export class Restoration {
    * @param forced if that round is waiting, the copy with which it would serve if it were forced
    */
   constructor(
-    readonly round: Round,
-    readonly forced: Copy | null,
-    readonly request: RestoreRequest,
-    readonly pieces: Piece[],
-    readonly respond: Respond,
+    private readonly round: RoundContext,
+    private readonly parts: RestoreParts,
+    private readonly forced: Copy | null,
+    private readonly request: RestoreRequest,
+    private readonly pieces: Piece[],
+    private readonly respond: Respond,
   ) {
     this.#try(0);
   }
@@ -73,26 +97,28 @@ export class Restoration {
     return this.#stage.name === "ended";
   }
 
-  /** Returns true if the round of `phase` must not wait, because it starts from the backup. */
-  isForcing(phase: Phase): boolean {
-    return (
-      this.forced !== null && "round" in this.#stage && "round" in phase && phase.round === this.#stage.round
-    );
+  /** Returns true if `round` must not wait, because it starts from the backup. */
+  isForcing({ context }: Round): boolean {
+    return this.forced !== null && "round" in this.#stage && context === this.#stage.round;
   }
 
-  /** Called before the node leaves its current phase. */
-  phaseChanged(phase: Phase): void {
+  /** Called when a round has begun, is waiting or is exchanging, and with null when the ring has ended. */
+  roundChanged(round: Round | null): void {
     const { name } = this.#stage;
-    const isNextRound = phase.name === "announcing" && hasSameMembers(phase.round, this.round);
-    if (name === "requested" && isNextRound) this.#stage = { name: "announcing", round: phase.round };
-    else if (name !== "chosen") this.#end(INTERRUPTED);
-    // A round that follows at once may still continue from the backup.
-    else if (!["exchanging", "betweenRings", "announcing"].includes(phase.name)) this.#end(UNKNOWN);
+    const isNextRound = round?.state.name === "announcing" && hasSameMembers(round.context, this.round);
+    if (name === "requested" && isNextRound) this.#stage = { name: "announcing", round: round.context };
+    // A round that follows at once may still continue from a backup that has been chosen.
+    else if (name !== "chosen" || round?.state.name === "waiting") this.interrupt();
+  }
+
+  /** Ends the restore, because no round that this node can observe will continue it. */
+  interrupt(): void {
+    this.#end(this.#stage.name === "chosen" ? UNKNOWN : INTERRUPTED);
   }
 
   /** Returns the fields that replace those of this node's announcement in `round`. */
-  announcement(round: Round): Pick<Announcement, "copy" | "nowMs"> | null {
-    const { replica, self } = round;
+  announcement({ context: round }: Round): Pick<Announcement, "copy" | "nowMs"> | null {
+    const { replica } = this.parts;
     if (this.#stage.name !== "announcing" || this.#stage.round !== round) return null;
     const newest = this.forced ?? replica.copy;
     if (newest === null || (newest.history.length > 0 && !this.request.replacesData)) {
@@ -100,7 +126,7 @@ export class Restoration {
       return null;
     }
     this.#stage = { name: "announced", round };
-    const copy = describeBackup(newest, this.request, self.nodeId);
+    const copy = describeBackup(newest, this.request, round.self.nodeId);
     return { copy, nowMs: Math.max(replica.nowMs, newest.timeMs, copy.timeMs) };
   }
 
@@ -127,13 +153,10 @@ export class Restoration {
    * bring its old state back by a merge. So the restore is complete only when all members have stored the backup.
    */
   established(serving: Serving): void {
-    const { replica, outline } = this.round;
+    const { replica, rules } = this.parts;
     if (this.#stage.name !== "chosen") return;
-    const { round, lossId } = this.#stage;
-    const isRestored = outline.requireQuorum
-      ? serving.copy.loss?.epoch.id === lossId
-      : serving.round === round;
-    if (isRestored) serving.commit.whenStoredByAll(() => this.#end(resultOf({ keptFile: replica.keptFile })));
+    if (rules.isRestored(serving, this.#stage))
+      serving.commit.whenStoredByAll(() => this.#end(resultOf({ keptFile: replica.keptFile })));
     else this.#end(UNKNOWN);
   }
 
@@ -147,7 +170,8 @@ export class Restoration {
    * the service's code cannot load is thus refused before any member stops serving.
    */
   #try(at: number): void {
-    const { tasks, replica, members } = this.round;
+    const { members } = this.round;
+    const { tasks, replica } = this.parts;
     const piece = this.pieces[at];
     if (this.#stage.name !== "trying") return;
     if (piece !== undefined) {
@@ -178,7 +202,7 @@ export class Restoration {
   }
 }
 
-function hasSameMembers(a: Round, b: Round): boolean {
+function hasSameMembers(a: RoundContext, b: RoundContext): boolean {
   return a.tag.ring === b.tag.ring && [...a.members.keys()].join() === [...b.members.keys()].join();
 }
 

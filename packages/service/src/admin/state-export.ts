@@ -6,11 +6,17 @@
  * The node keeps the compressed result, so that a slow reader delays nobody.
  */
 
+import type { LocalReplica } from "../journal/local-replica.ts";
+import type { TaskQueue } from "../process/task-queue.ts";
 import { type Respond, resultOf } from "../protocol/admin-requests.ts";
 import type { Piece } from "../protocol/messages.ts";
-import type { ServiceParts } from "../protocol/round.ts";
 import { LAST_PIECE, piecesOf } from "../protocol/transfer-lines.ts";
 import type { Serving } from "../serving/serving.ts";
+
+export interface ExportParts {
+  readonly tasks: Pick<TaskQueue, "run" | "repeat">;
+  readonly replica: Pick<LocalReplica, "copy" | "nowMs">;
+}
 
 export class StateExport {
   /** The pieces that the client has not read. Once the export is complete, the next piece is the last element. */
@@ -18,14 +24,14 @@ export class StateExport {
   #stage: "writing" | "complete" | "cancelled" = "writing";
 
   /**
-   * @param serving the round's serving phase, which makes the export linearizable. If it is null, the export has this
+   * @param serving the round's serving state, which makes the export linearizable. If it is null, the export has this
    *   node's copy as it is.
    */
   constructor(
-    readonly parts: ServiceParts,
-    readonly path: readonly string[] | null,
-    readonly serving: Serving | null,
-    readonly respond: Respond,
+    private readonly parts: ExportParts,
+    private readonly path: readonly string[] | null,
+    private readonly serving: Serving | null,
+    private readonly respond: Respond,
   ) {
     if (serving === null) this.#write();
     else serving.confirmations.afterEarlierCommands(() => this.#write());

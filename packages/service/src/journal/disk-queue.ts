@@ -27,7 +27,7 @@ export class DiskQueue {
 
   /** @param blocked called with the cause, once until the queue has become empty */
   constructor(
-    readonly host: ServiceHost,
+    readonly host: Pick<ServiceHost, "nowMs" | "setTimer">,
     readonly blocked: (cause: string) => void,
   ) {
     this.#backOff = new BackOff(host);

@@ -61,7 +61,7 @@ export class Journal {
    * @param blocked called when the disk fails, stalls or falls too far behind; see `DiskQueue`
    */
   constructor(
-    readonly host: ServiceHost,
+    private readonly host: Pick<ServiceHost, "storage" | "nowMs" | "setTimer">,
     public exists: boolean,
     blocked: (cause: string) => void,
   ) {

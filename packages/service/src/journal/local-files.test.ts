@@ -14,7 +14,7 @@ const turn = () => new Promise(setImmediate);
 
 function setUp(options?: RoundOptions) {
   const setting = idleRound(options);
-  return { ...setting, files: new LocalFiles(setting.round), done: vi.fn() };
+  return { ...setting, files: new LocalFiles(setting.parts), done: vi.fn() };
 }
 
 /** Returns a disk with the journal of a copy, and with a record that the journal covers unless `record` says otherwise. */
@@ -177,11 +177,11 @@ describe("a listed node's files in the same directory", () => {
   const RECORD = { ...JOURNAL, name: "service_jobs_2", isSnapshot: false };
 
   function beside(otherFiles: OtherFile[], requireQuorum: boolean) {
-    const { node, host, round } = idleRound({ requireQuorum });
+    const { node, host, parts } = idleRound({ requireQuorum });
     for (const at of [0, 1]) node.map.setNumber(`nodelist.node.${at}.nodeid`, "u32", at + 1);
     const own = host.storage.inspect();
     host.storage.inspect = () => ({ ...own, otherFiles });
-    return new LocalFiles(round);
+    return new LocalFiles(parts);
   }
 
   it.each<[string, OtherFile[], boolean, boolean]>([

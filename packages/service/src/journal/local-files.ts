@@ -1,15 +1,33 @@
-import type { OtherFile } from "@corosync/engine";
+import type { OtherFile, ServiceHost } from "@corosync/engine";
 import { votersOf } from "@corosync/engine/internal";
 import { shellOperand } from "@corosync/support";
-import type { Announced } from "../plan/round-facts.ts";
-import { coversRecord, type Head } from "../protocol/messages.ts";
+import type { ServiceOutline } from "../definition/definition.ts";
+import type { TaskQueue } from "../process/task-queue.ts";
+import { type Announcement, coversRecord, type Head } from "../protocol/messages.ts";
 import { describeThrown } from "../protocol/requests.ts";
-import type { ServiceParts } from "../protocol/round.ts";
 import { piecesOf } from "../protocol/transfer-lines.ts";
+import type { ServiceStatus } from "../status/service-status.ts";
 import { hasFormat3, readSnapshot } from "./format-3.ts";
 import { ReadError } from "./journal.ts";
+import type { LocalReplica } from "./local-replica.ts";
 
 const KEEPS_FILE = "The node keeps the file, and takes the state from the other nodes if they have it.";
+
+export interface FileRules {
+  /** True if a node without a copy serves alone, from the initial state, instead of waiting for the other nodes. */
+  readonly servesAlone: boolean;
+  /** Returns the agreed time from which a copy continues when it is read from disk. */
+  restoredTimeMs(storedMs: number, timeOfDayMs: number): number;
+}
+
+interface FileParts {
+  readonly outline: Pick<ServiceOutline, "name" | "version" | "waitsAfterLoss">;
+  readonly rules: FileRules;
+  readonly host: Pick<ServiceHost, "storage" | "map" | "nowMs" | "timeOfDayMs">;
+  readonly tasks: Pick<TaskQueue, "run" | "failMachine">;
+  readonly replica: LocalReplica;
+  readonly status: Pick<ServiceStatus, "log" | "reportIncident" | "reportKeptFile">;
+}
 
 /** Examines a service's files when the node starts, and loads them into each new state machine. */
 export class LocalFiles {
@@ -23,7 +41,7 @@ export class LocalFiles {
   #oldSnapshot: "none" | "unconverted" | "obsolete" = "none";
 
   /** @throws Error if the files exist but cannot be read */
-  constructor(readonly parts: ServiceParts) {
+  constructor(private readonly parts: FileParts) {
     const { replica, host } = parts;
     const { isCopied, snapshotHeader, hasJournal, otherFiles = [] } = host.storage.inspect();
     this.unusedNodeIds = [...new Set(otherFiles.map(({ nodeId }) => nodeId))];
@@ -44,7 +62,7 @@ export class LocalFiles {
    * Called with the announcements of a round. Another node's journal is normal if the two nodes share a directory. But
    * if that node has also found only the files of other nodes, the node ids have changed, and the data is not in use.
    */
-  announced(members: readonly Announced[]): void {
+  announced(members: readonly (Announcement & { readonly nodeId: number })[]): void {
     const { status } = this.parts;
     const lacksFiles = ({ nodeId }: OtherFile) =>
       members.some((member) => member.nodeId === nodeId && member.unusedFileNodeIds.length > 0);
@@ -134,7 +152,7 @@ export class LocalFiles {
         if (isCancelled()) return;
         // The service might continue without the file's commands, although the next attempt may read them.
         if (portion instanceof ReadError && !this.parts.outline.waitsAfterLoss)
-          tasks.runner.fail(this.#describeUnloadable(portion.message));
+          tasks.failMachine(this.#describeUnloadable(portion.message));
         else if (portion instanceof Error) {
           this.reportDamage(portion.message);
           done();
@@ -148,7 +166,7 @@ export class LocalFiles {
   }
 
   #adopt({ copy, nowMs }: Head, done: () => void, isCancelled: () => boolean): void {
-    const { replica, tasks, host, outline } = this.parts;
+    const { replica, tasks, host, rules } = this.parts;
     const { version, operations } = copy.release;
     const view = { epochId: copy.epoch.id, members: [], operations };
     const parts = [{ source: 0, members: copy.members }];
@@ -158,10 +176,7 @@ export class LocalFiles {
         this.#refuse(result.failure, done);
         return;
       }
-      // With `requireQuorum`, one clock that is ahead must not move the agreed time, so the round catches up with the
-      // majority's clocks instead. Without `requireQuorum`, the node may run alone at first, and `merge` may compare
-      // times.
-      const startMs = outline.requireQuorum ? nowMs : Math.max(nowMs, host.timeOfDayMs());
+      const startMs = rules.restoredTimeMs(nowMs, host.timeOfDayMs());
       const { record } = replica;
       if (record !== null && !record.isCopied && !hasFormat3(record) && !coversRecord(copy, record))
         this.parts.status.reportIncident("damage", [
@@ -184,10 +199,10 @@ export class LocalFiles {
 
   /** Called if the journal is undamaged, but the service's code cannot load it. */
   #refuse(cause: string, done: () => void): void {
-    const { replica, tasks, status, outline } = this.parts;
+    const { replica, tasks, status, rules } = this.parts;
     const text = this.#describeUnloadable(cause);
-    // Without `requireQuorum`, the node would serve alone without its commands. So it stays out instead.
-    if (!outline.requireQuorum) tasks.runner.fail(text);
+    // A node that would serve alone without its commands stays out instead.
+    if (rules.servesAlone) tasks.failMachine(text);
     else {
       replica.mustKeepJournal = true;
       status.reportIncident("damage", [text, KEEPS_FILE]);
@@ -207,11 +222,11 @@ export class LocalFiles {
    * files hold this cluster's data.
    */
   #reportOtherFiles(files: readonly OtherFile[]): void {
-    const { replica, host, status, outline } = this.parts;
+    const { replica, host, status, rules } = this.parts;
     const listed = votersOf(host.map, []).map(({ nodeId }) => nodeId);
-    // With `requireQuorum`, a round finds out whether the files are needed. Without `requireQuorum`, a node that has no
-    // record simply starts afresh, which leaves data unused only if one of the files holds a state.
-    const beginsAnew = replica.record === null && !outline.requireQuorum;
+    // A node that serves alone and has no record simply starts afresh, which leaves data unused only if one of the files
+    // holds a state. For any other node, a round finds out whether the files are needed.
+    const beginsAnew = replica.record === null && rules.servesAlone;
     // Files of another node in this cluster's nodelist are usually harmless, because nodes on one machine may share a
     // state directory.
     const suspect = files.filter(
@@ -235,7 +250,7 @@ function isJournal(name: string): boolean {
  * Returns the log lines that report unused files. The list of files comes last, because the text is truncated in the
  * configuration map.
  */
-function describeOtherFiles(files: readonly OtherFile[], { host, outline }: ServiceParts): string[] {
+function describeOtherFiles(files: readonly OtherFile[], { host, outline }: FileParts): string[] {
   const names = files.map(({ name }) => name).sort();
   // Only a node can read the snapshot of format 3.
   const advice = names.some((name) => name.endsWith(".snapshot"))

@@ -164,7 +164,7 @@ describe("a snapshot", () => {
     replica.accept(copyOf("a"), 0);
     tasks.completed([null]);
     replica.replaceJournal(["old"], copyOf("a"));
-    replica.store({ type: "tick", nowMs: 0 }, copyOf("a"), ignore);
+    replica.store({ type: "tick", nowMs: 0 }, replica.copy!, ignore);
     replica.journal.flush();
     return { ...setting, text: () => Buffer.from(disk.journal.bytes!).toString() };
   }

@@ -1,6 +1,7 @@
 import { unreadableFormat } from "@corosync/codec/internal";
 import type { ServiceHost } from "@corosync/engine";
 import { MemoryJournalFile } from "@corosync/engine/internal";
+import { invariantViolated } from "@corosync/support";
 import * as v from "valibot";
 import type { TaskQueue } from "../process/task-queue.ts";
 import type { Entry } from "../protocol/entry.ts";
@@ -52,9 +53,9 @@ export class LocalReplica {
    * @throws Error if the record cannot be read
    */
   constructor(
-    readonly host: ServiceHost,
-    readonly tasks: TaskQueue,
-    readonly status: ServiceStatus,
+    private readonly host: Pick<ServiceHost, "storage" | "nowMs" | "timeOfDayMs" | "setTimer">,
+    private readonly tasks: Pick<TaskQueue, "run" | "repeat" | "loseMachine" | "busyMs">,
+    private readonly status: Pick<ServiceStatus, "log" | "reportKeptFile">,
     diskBlocked: (cause: string) => void,
   ) {
     this.record = parseRecord(host.storage.load(), host.storage.fileName);
@@ -110,6 +111,8 @@ export class LocalReplica {
 
   /** Adds an entry that has just been applied to `copy` to the journal; see `Journal.append`. */
   store(entry: Entry, copy: Copy, stored: () => void): void {
+    if (copy !== this.copy)
+      invariantViolated(`an entry of epoch ${copy.epoch.id} is added to the journal of another copy`);
     this.hasEntries = true;
     this.journal.append(entry, this.#headOf(copy), stored);
   }

@@ -15,6 +15,8 @@ import type { Runner } from "../process/runner.ts";
 import { ADMIN_REQUEST } from "../protocol/admin-requests.ts";
 import { MESSAGE } from "../protocol/messages.ts";
 import { REQUEST, REQUEST_FORMATS, SERVICE_FORMATS } from "../protocol/requests.ts";
+import { rulesOf } from "../rules/rules-of.ts";
+import type { ServiceRules } from "../rules/service-rules.ts";
 import { ServiceMember } from "./service-member.ts";
 
 /** The number of characters that a subsystem name has in the log. */
@@ -37,17 +39,18 @@ export class DefinedEngine implements ServiceEngine {
   readonly requestFormats = REQUEST_FORMATS;
   readonly requests: readonly RequestHandler[] = [...Object.values(REQUEST), ADMIN_REQUEST].map((id) => ({
     flowControl: id === REQUEST.command,
-    handle: (connection, request) => this.#member.request(connection, id, request),
+    handle: (connection, request) => this.#member.requests.handle(connection, id, request),
   }));
   readonly messages: readonly MessageHandler[] = Object.values(MESSAGE).map(
-    (fn) => (nodeId, message) => this.#member.receive(nodeId, fn, message),
+    (fn) => (nodeId, message) => this.#member.channel.receive(nodeId, fn, message),
   );
   readonly sync: SyncCallbacks = {
-    init: (start) => this.#member.ringFormed(start),
+    init: (start) => this.#member.channel.ringFormed(start),
     process: () => this.#member.sendIntroduction(),
     activate: () => undefined,
     abort: () => undefined,
   };
+  readonly #rules: ServiceRules;
   #started: ServiceMember | null = null;
   #stopWatching: readonly (() => void)[] = [];
 
@@ -60,7 +63,8 @@ export class DefinedEngine implements ServiceEngine {
     this.ipcName = outline.name;
     this.description = `${outline.name}, version ${outline.version}`;
     this.subsystem = outline.name.slice(0, SUBSYSTEM_CHARACTERS).toUpperCase();
-    this.needsGrowingRingSequence = outline.requireQuorum;
+    this.#rules = rulesOf(outline);
+    this.needsGrowingRingSequence = this.#rules.needsGrowingRingSequence;
   }
 
   get #member(): ServiceMember {
@@ -68,7 +72,7 @@ export class DefinedEngine implements ServiceEngine {
   }
 
   start(host: ServiceHost): void {
-    const member = new ServiceMember(this.outline, this.runner, host);
+    const member = new ServiceMember(this.outline, this.#rules, this.runner, host);
     const forceKey = FORCE_PREFIX + this.name;
     let cancelCheck = (): void => undefined;
     // A reload changes the nodelist one key at a time, so read the complete list in a later turn of the event loop.
@@ -77,7 +81,7 @@ export class DefinedEngine implements ServiceEngine {
       cancelCheck = host.setTimer(0, () => member.conditionsChanged());
     };
     const force = () => {
-      if (host.map.string(forceKey) === "yes") member.force();
+      if (host.map.string(forceKey) === "yes") member.rounds.force();
       host.map.delete(forceKey);
     };
     this.#started = member;
@@ -107,11 +111,11 @@ export class DefinedEngine implements ServiceEngine {
   }
 
   synchronized(): void {
-    this.#member.synchronized();
+    this.#member.channel.synchronized();
   }
 
   messageUnreadable(nodeId: number, reason: string): void {
-    this.#member.noteOtherFormat(nodeId, reason);
+    this.#member.channel.view.noteOtherFormat(nodeId, reason);
   }
 
   datagram(nodeId: number, bytes: Uint8Array): void {
@@ -119,6 +123,6 @@ export class DefinedEngine implements ServiceEngine {
   }
 
   connectionClosed(connection: ServerConnection): void {
-    this.#member.connectionClosed(connection);
+    this.#member.requests.connectionClosed(connection);
   }
 }

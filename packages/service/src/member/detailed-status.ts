@@ -1,25 +1,27 @@
 import type { DetailedServiceStatus } from "@corosync/engine";
-import type { ServiceParts } from "../protocol/round.ts";
+import type { Journal } from "../journal/journal.ts";
+import type { Round } from "../rounds/round.ts";
 import { STATE_BYTES_MAX } from "../serving/size-watch.ts";
-import type { Phase } from "./phase.ts";
+import type { ServiceStatus } from "../status/service-status.ts";
 
-/** Returns the status of a service that is in `phase` on this node. */
+/** Returns the status of a service on this node. `round` is null if the node is in no round. */
 export function detailedStatus(
-  { outline, status, replica }: ServiceParts,
-  phase: Phase,
+  status: ServiceStatus,
+  journal: Pick<Journal, "bytes" | "syncs">,
+  round: Round | null,
 ): DetailedServiceStatus {
-  const serving = phase.name === "serving" ? phase.serving : null;
-  const nodeIds = "round" in phase ? [...phase.round.members.keys()] : [];
+  const serving = round?.state.name === "serving" ? round.state.serving : null;
+  const nodeIds = [...(round?.context.members.keys() ?? [])];
   return {
     ...status.summary,
-    id: outline.id,
-    requireQuorum: outline.requireQuorum,
-    waitingFor: phase.name === "waiting" ? phase.absent : [],
+    id: status.outline.id,
+    requireQuorum: status.outline.requireQuorum,
+    waitingFor: round?.state.name === "waiting" ? round.state.absent : [],
     members: nodeIds.map((nodeId) => ({ nodeId, stored: serving?.commit.stored.get(nodeId) ?? null })),
     applied: serving?.copy.applied ?? null,
     limitBytes: STATE_BYTES_MAX,
-    journalBytes: replica.journal.bytes,
-    journalSyncs: replica.journal.syncs.read(),
+    journalBytes: journal.bytes,
+    journalSyncs: journal.syncs.read(),
     pendingTimers: status.pendingTimers,
     ...status.calls.read(),
     problems: status.problems,

@@ -5,12 +5,13 @@
  * start of each round, every member announces its copy and its record. All members receive the same announcements, and
  * `decide` is a pure function of them, so all members reach the same decision.
  *
- * With `requireQuorum`, the round uses the newest copy or waits; newest-copy.ts explains why that is safe. Without
- * `requireQuorum`, the round always serves, and merges the copies that have diverged.
+ * The kind of service selects the copies. With `requireQuorum`, the round uses the newest copy or waits;
+ * rules/newest-copy.ts explains why that is safe. Without `requireQuorum`, the round always serves, and merges the
+ * copies that have diverged (rules/partitions.ts).
  */
 
 import type { Voters } from "@corosync/engine/internal";
-import { describeNodes, isMajority } from "@corosync/engine/internal";
+import { describeNodes } from "@corosync/engine/internal";
 import { FIRST_VERSION } from "../definition/definition.ts";
 import {
   type Copy,
@@ -21,15 +22,12 @@ import {
   type Release,
   stateIdOf,
 } from "../protocol/messages.ts";
-import { chooseNewest } from "../rules/newest-copy.ts";
-import { selectParts } from "../rules/partitions.ts";
 import { startTimeMs } from "./agreed-time.ts";
 import { joinHistories } from "./history.ts";
 import {
   type Announced,
   absentOf,
   type Holder,
-  hasCommands,
   idsOf,
   isHolder,
   type RoundFacts,
@@ -76,42 +74,37 @@ export interface Plan {
   readonly passedOver: readonly number[];
 }
 
+/** The decision that a round waits. `isInactive` is true if that wait is a normal step of a rolling upgrade. */
+export type Waiting = { readonly type: "wait"; readonly isInactive: boolean } & Wait;
+
 export type Decision =
-  | Plan
-  | ({ readonly type: "wait"; readonly isInactive: boolean } & Wait)
-  | { readonly type: "exclude"; readonly nodeIds: readonly number[]; readonly reason: string };
+  Plan | Waiting | { readonly type: "exclude"; readonly nodeIds: readonly number[]; readonly reason: string };
+
+export interface PlanRules {
+  /** Selects the copies that a round starts from, or decides to wait. The result depends only on `facts`. */
+  select(facts: RoundFacts): Selection | Waiting;
+}
 
 /**
  * Decides from the members' announcements whether the round serves, waits, or first excludes members because of a
  * version conflict.
  */
-export function decide(facts: RoundFacts): Decision {
-  if (!facts.outline.requireQuorum) return planOf(facts, selectParts(facts));
-  const choice = chooseNewest(facts);
-  if ("reason" in choice) return { type: "wait", ...choice, isInactive: isInactive(facts) };
-  const { newest, intact, loss } = choice;
-  const doubtful = facts.members.filter(({ nodeId }) => loss !== null || !intact.includes(nodeId));
-  const passedOver = idsOf(doubtful.filter(isHolder).filter(hasCommands));
-  return planOf(facts, { ...choice, chosen: newest === undefined ? [] : [newest], passedOver });
+export function decide(facts: RoundFacts, rules: PlanRules): Decision {
+  const selection = rules.select(facts);
+  return "reason" in selection ? selection : planOf(facts, selection);
 }
 
 function planOf(facts: RoundFacts, selection: Selection): Decision {
-  const { members, chosen, loss, passedOver, recordedId, isOutdated = false } = selection;
-  const { requireQuorum } = facts.outline;
-  const holders = members.filter(isHolder);
+  const { members, chosen, served, loss, passedOver } = selection;
+  const { clusterId, isIdRecorded = false, isOutdated = false } = selection;
   const { voters, formerVoters } = votersFor(members, chosen[0]);
   const isComplete = absentOf(facts, voters).length === 0;
   const [first = initialPart(members), ...others] = chosen.map((holder) => partOf(holder, members));
   const conflict = versionConflict(members, first, others);
   if (conflict !== null) return conflict;
-  // A state that is left out of the merge has served callers too, and the agreed time must not go backwards for those
-  // callers.
-  const served = requireQuorum ? chosen : [...chosen, ...holders.filter(hasCommands)];
   const nowMs = startTimeMs(members, served, voters);
   const isRestored = !isComplete && chosen.length > 0 && chosen.every(({ copy }) => copy.isRestored);
   const result = resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss);
-  const proposedId = isMajority(voters, idsOf(members)) ? members[0]?.randomId : undefined;
-  const clusterId = requireQuorum ? (recordedId ?? first.copy?.clusterId ?? proposedId) : undefined;
   return {
     type: "serve",
     parts: [first, ...others],
@@ -120,7 +113,7 @@ function planOf(facts: RoundFacts, selection: Selection): Decision {
     seed: members[0]!.seed,
     voters,
     formerVoters,
-    isIdRecorded: recordedId !== undefined,
+    isIdRecorded,
     culprits: culpritsOf(members, [first, ...others]),
     passedOver,
   };
@@ -139,17 +132,6 @@ function culpritsOf(members: readonly Announced[], parts: readonly Part[]): Culp
   const isMembersChanged = ({ type }: Culprit) => type === "membersChanged";
   const hasHungInAll = byPart.every((culprits) => culprits.some(isMembersChanged));
   return byPart.flat().filter((culprit) => hasHungInAll || !isMembersChanged(culprit));
-}
-
-/**
- * Returns true if the ring is quorate, but the service lacks a majority while some voting nodes run without the service
- * or in another format. This is normal during a rolling upgrade, which must be able to continue.
- */
-function isInactive({ members, withoutService, withOtherFormat }: RoundFacts): boolean {
-  const { voters } = votersFor(members, undefined);
-  const leftOut = [...withoutService, ...withOtherFormat];
-  const isLeftOut = voters.some(({ nodeId, votes }) => votes > 0 && leftOut.includes(nodeId));
-  return isLeftOut && members.some(({ isQuorate }) => isQuorate) && !isMajority(voters, idsOf(members));
 }
 
 function partOf({ nodeId, copy }: Holder, members: readonly Announced[]): Part {

@@ -1,4 +1,4 @@
-/** What the members of a round have announced, and the questions about it that all rules of plan.ts share. */
+/** What the members of a round have announced, and the questions about it that plan.ts and the rules share. */
 
 import type { Voters } from "@corosync/engine/internal";
 import { invariantViolated } from "@corosync/support";
@@ -29,7 +29,7 @@ export interface Holder extends Announced {
 
 /** The input of `decide`. It is the same on all members of a round. */
 export interface RoundFacts {
-  readonly outline: ServiceOutline;
+  readonly outline: Pick<ServiceOutline, "name">;
   /** The announcements of all members of the round, in ascending order of node id. */
   readonly members: readonly Announced[];
   /**
@@ -51,10 +51,13 @@ export interface Selection {
   /** The members, without any files that the round must ignore. */
   readonly members: readonly Announced[];
   readonly chosen: readonly Holder[];
+  /** The members whose copies have served callers. The agreed time must not go backwards for those callers. */
+  readonly served: readonly Holder[];
   readonly loss: string | null;
   readonly passedOver: readonly number[];
-  /** The cluster id that a member has recorded. */
-  readonly recordedId?: string | undefined;
+  /** The state's cluster id. It is only proposed unless `isIdRecorded` is true. */
+  readonly clusterId?: string | undefined;
+  readonly isIdRecorded?: boolean;
   /** The value of the new copy's `isOutdated`. */
   readonly isOutdated?: boolean;
 }

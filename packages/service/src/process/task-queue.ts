@@ -46,10 +46,24 @@ export class TaskQueue {
 
   /** @param backlogChanged called when the backlog becomes full, or stops being full */
   constructor(
-    readonly host: ServiceHost,
-    readonly runner: Runner,
-    readonly backlogChanged: () => void,
+    private readonly host: Pick<ServiceHost, "nowMs">,
+    private readonly runner: Runner,
+    private readonly backlogChanged: () => void,
   ) {}
+
+  /** False from the loss of the state machine until `machineRestarted` is called. */
+  get hasMachine(): boolean {
+    return this.#hasMachine;
+  }
+
+  get commandTimeoutMs(): number {
+    return this.runner.commandTimeoutMs;
+  }
+
+  /** Discards the state machine, so that the node restarts it from the journal. */
+  failMachine(reason: string): void {
+    this.runner.fail(reason);
+  }
 
   /**
    * Queues a task for the state machine, and calls `done` with the result. `done` is not called if the state machine is

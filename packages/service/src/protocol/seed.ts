@@ -6,7 +6,7 @@ export const SEED_DIGITS = 32;
 const HEX_PAIRS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 
 /** Returns 128 random bits, from which all nodes derive the random values of an entry. */
-export function drawSeed(host: ServiceHost): string {
+export function drawSeed(host: Pick<ServiceHost, "random">): string {
   let seed = "";
   while (seed.length < SEED_DIGITS) {
     const bits = host.random();

@@ -1,19 +1,28 @@
+import type { ServiceHost } from "@corosync/engine";
+import type { ServiceOutline } from "../definition/definition.ts";
 import type { LocalFiles } from "../journal/local-files.ts";
+import type { LocalReplica } from "../journal/local-replica.ts";
 import type { Announcement } from "../protocol/messages.ts";
-import type { ServiceParts } from "../protocol/round.ts";
 import { drawSeed } from "../protocol/seed.ts";
+import type { Calls } from "../serving/calls.ts";
 import type { Culprits } from "./culprits.ts";
 import { low32Bits } from "./ring-view.ts";
 
 /** The fields of an announcement whose change begins another round. */
 export type Conditions = Pick<Announcement, "isQuorate" | "voters" | "isForced">;
 
+export interface AnnouncementParts {
+  readonly outline: Pick<ServiceOutline, "version" | "operations" | "hasCallerLeft" | "waitsAfterLoss">;
+  readonly host: Pick<ServiceHost, "random" | "timeOfDayMs">;
+  readonly replica: Pick<LocalReplica, "copy" | "record" | "nowMs">;
+  readonly files: Pick<LocalFiles, "hasBegunAnew" | "unusedNodeIds">;
+  readonly calls: Pick<Calls, "clients">;
+  readonly culprits: Pick<Culprits, "list">;
+}
+
 /** Describes this node's code, copy, files and clock for the start of a round. */
-export function announcementOf(
-  { outline, host, replica, calls }: ServiceParts,
-  files: LocalFiles,
-  culprits: Culprits,
-): Omit<Announcement, keyof Conditions> {
+export function announcementOf(parts: AnnouncementParts): Omit<Announcement, keyof Conditions> {
+  const { outline, host, replica, files, calls, culprits } = parts;
   const hasOwnRecord = replica.record !== null && !replica.record.isCopied;
   return {
     type: "announcement",

@@ -32,8 +32,8 @@ export class Culprits {
 
   /** @param expired called when `membersChanged` may run again, although some members have not returned */
   constructor(
-    readonly host: ServiceHost,
-    readonly expired: () => void,
+    private readonly host: Pick<ServiceHost, "setTimer">,
+    private readonly expired: () => void,
   ) {}
 
   /** Called when the state machine has failed in a function. Returns true if that function is now a culprit. */

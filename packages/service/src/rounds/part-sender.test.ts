@@ -8,13 +8,18 @@ import { PartSender } from "./part-sender.ts";
 
 function setUp(fields: Partial<Part> = {}) {
   const setting = idleRound();
-  const { round, replica, sent } = setting;
+  const { round, parts, replica, sent } = setting;
   /** The callbacks of the reads of the journal that have not finished. */
   const reads: ((portion: Portion | Error) => void)[] = [];
   replica.journal.readForTransfer = () => (done) => void reads.push(done);
   replica.copy = sampleCopy();
   replica.hasEntries = true;
-  const sender = new PartSender(round, new LocalFiles(round), { ...samplePlan().parts[0], ...fields }, 0);
+  const sender = new PartSender(
+    round,
+    { ...parts, files: new LocalFiles(parts) },
+    { ...samplePlan().parts[0], ...fields },
+    0,
+  );
   const texts = () => sent.map((message) => (message.type === "piece" ? message.text.trim() : message.type));
   return { ...setting, sender, reads, texts };
 }

@@ -1,8 +1,10 @@
 import type { JournalReader } from "../journal/journal.ts";
 import type { LocalFiles } from "../journal/local-files.ts";
+import type { LocalReplica } from "../journal/local-replica.ts";
 import type { Part } from "../plan/plan.ts";
+import type { TaskQueue } from "../process/task-queue.ts";
 import type { Piece } from "../protocol/messages.ts";
-import type { Round } from "../protocol/round.ts";
+import type { RoundContext } from "../protocol/round-context.ts";
 import { LAST_PIECE, piecesOf } from "../protocol/transfer-lines.ts";
 
 /**
@@ -10,6 +12,12 @@ import { LAST_PIECE, piecesOf } from "../protocol/transfer-lines.ts";
  * these messages delay other programs' messages.
  */
 const PIECES_IN_FLIGHT = 3;
+
+export interface SenderParts {
+  readonly tasks: Pick<TaskQueue, "repeat">;
+  readonly replica: Pick<LocalReplica, "journal" | "hasEntries" | "saveSnapshot">;
+  readonly files: Pick<LocalFiles, "reportDamage">;
+}
 
 /**
  * Multicasts a part of which this node is the sender. An existing copy is read from the journal, and not from the state
@@ -25,12 +33,12 @@ export class PartSender {
 
   /** @param nowMs the agreed time at which the round starts */
   constructor(
-    readonly round: Round,
-    readonly files: LocalFiles,
+    private readonly round: RoundContext,
+    private readonly parts: SenderParts,
     part: Part,
     nowMs: number,
   ) {
-    const { replica } = round;
+    const { replica } = parts;
     const begin = () => {
       this.#read = replica.journal.readForTransfer();
       this.#send();
@@ -55,7 +63,7 @@ export class PartSender {
   }
 
   #sendInitial(initialAtMs: number): void {
-    this.round.tasks.repeat({ type: "write", initialAtMs }, (result) => {
+    this.parts.tasks.repeat({ type: "write", initialAtMs }, (result) => {
       if ("failure" in result) {
         this.#fail(result.failure);
         return false;
@@ -88,8 +96,9 @@ export class PartSender {
 
   /** Replaces a journal that cannot be read with a snapshot of the state in memory, and requests another round. */
   #repairJournal(cause: string): void {
-    const { replica, send } = this.round;
-    this.files.reportDamage(cause);
+    const { send } = this.round;
+    const { replica } = this.parts;
+    this.parts.files.reportDamage(cause);
     replica.saveSnapshot("required", (failure) => {
       if (failure === null) send({ type: "nextRound" });
       else this.#fail(failure);

@@ -2,6 +2,9 @@ import type { ServiceOutline } from "../definition/definition.ts";
 import type { Member } from "../protocol/caller.ts";
 import type { Message, RoundTag } from "../protocol/messages.ts";
 
+/** A placeholder ring sequence number, lower than that of any real ring. */
+export const BEFORE_FIRST_RING = 0;
+
 /**
  * What this node knows about the service in the current ring. The node keeps this view up to date even while it takes
  * no part in the rounds.
@@ -48,6 +51,11 @@ export class RingView {
     this.tag = { ring: low32Bits(sequence), round: 0 };
   }
 
+  /** False until the node's first ring has formed. */
+  get hasFormed(): boolean {
+    return this.sequence !== BEFORE_FIRST_RING;
+  }
+
   /**
    * Notes that a node has a service with this id. Returns false if that was already known, or if it is too late because
    * the synchronization has ended.
@@ -59,7 +67,7 @@ export class RingView {
   noteIntroduction(
     nodeId: number,
     introduction: Extract<Message, { type: "hello" }>,
-    { name, requireQuorum }: ServiceOutline,
+    { name, requireQuorum }: Pick<ServiceOutline, "name" | "requireQuorum">,
   ): void {
     if (introduction.name !== name)
       this.#noteConflict(
@@ -76,6 +84,14 @@ export class RingView {
       this.peers.set(nodeId, peer);
       if (!introduction.hasStopped) this.members.set(nodeId, peer);
     }
+  }
+
+  noteWithdrawal(nodeId: number): void {
+    this.members.delete(nodeId);
+    this.congested.delete(nodeId);
+    // Cancel a forced start. The departing member may take a copy with it, and the administrator has not accepted the
+    // loss of that copy.
+    this.isForced = false;
   }
 
   noteOtherFormat(nodeId: number, reason: string): void {

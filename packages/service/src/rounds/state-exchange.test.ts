@@ -23,9 +23,15 @@ const partOf = (...holders: number[]): Part => ({
 });
 
 function begin(fields: Partial<Plan>, setting = idleRound()) {
-  const { round } = setting;
+  const { round, parts } = setting;
   const listener = { completed: ignore, failed: ignore };
-  const exchange = new StateExchange(round, samplePlan(fields), new LocalFiles(round), listener);
+  const exchange = new StateExchange(
+    round,
+    samplePlan(fields),
+    { ...parts, files: new LocalFiles(parts) },
+    listener,
+  );
+  exchange.start();
   return { ...setting, exchange };
 }
 

@@ -1,18 +1,42 @@
+import type { ServiceHost } from "@corosync/engine";
+import type { ServiceOutline } from "../definition/definition.ts";
 import { FIRST_VERSION } from "../definition/definition.ts";
 import { hasFormat3 } from "../journal/format-3.ts";
-import type { LocalFiles } from "../journal/local-files.ts";
+import type { LocalReplica } from "../journal/local-replica.ts";
 import { estimateTimeMs } from "../plan/agreed-time.ts";
 import { commonRelease, type Part, type Plan } from "../plan/plan.ts";
-import { backlogBytesOf } from "../process/task-queue.ts";
+import { backlogBytesOf, type TaskQueue } from "../process/task-queue.ts";
 import type { Member } from "../protocol/caller.ts";
 import { type Copy, compareEpochs, type Message, type Piece } from "../protocol/messages.ts";
-import type { Round } from "../protocol/round.ts";
+import type { RoundContext } from "../protocol/round-context.ts";
 import { LAST_PIECE, linesOf } from "../protocol/transfer-lines.ts";
-import { NOT_MEASURED } from "../status/service-status.ts";
-import { PartSender } from "./part-sender.ts";
+import type { Subscribers } from "../serving/subscribers.ts";
+import { NOT_MEASURED, type ServiceStatus } from "../status/service-status.ts";
+import { PartSender, type SenderParts } from "./part-sender.ts";
 
 /** A message from a member that is already serving, which this node handles once it has the state. */
-type HeldMessage = readonly [sender: Member, message: Message];
+export type HeldMessage = readonly [sender: Member, message: Message];
+
+export interface ExchangeRules {
+  /** Returns the problem that a node reports if the round passes over its copy, or null if it reports none. */
+  describePassedOver(serviceName: string): string | null;
+}
+
+export type ExchangeParts = SenderParts & {
+  readonly outline: Pick<ServiceOutline, "name">;
+  readonly rules: ExchangeRules;
+  readonly host: Pick<ServiceHost, "nowMs" | "timeOfDayMs">;
+  readonly tasks: Pick<TaskQueue, "run" | "addBacklog" | "failMachine">;
+  readonly replica: Pick<
+    LocalReplica,
+    "copy" | "record" | "mustKeepJournal" | "accept" | "saveSnapshot" | "replaceJournal"
+  >;
+  readonly subscribers: Pick<Subscribers, "stateAccepted">;
+  readonly status: Pick<
+    ServiceStatus,
+    "log" | "setNumber" | "setProblem" | "reportIncident" | "reportMistake" | "reportFailedCallback"
+  >;
+};
 
 export interface ExchangeListener {
   /**
@@ -38,7 +62,7 @@ export interface ExchangeListener {
 export class StateExchange {
   /** The parts whose last piece has not arrived yet. In a merge these are all parts, because no member holds two. */
   readonly #awaited: Part[];
-  readonly #sender: PartSender | null;
+  #sender: PartSender | null = null;
   /** The agreed time minus this node's monotonic clock. */
   readonly #clockOffsetMs: number;
   /** The texts of the pieces that become this node's journal. They are not needed for a merge. */
@@ -47,17 +71,21 @@ export class StateExchange {
   #hasEnded = false;
 
   constructor(
-    readonly round: Round,
+    private readonly round: RoundContext,
     readonly plan: Plan,
-    files: LocalFiles,
-    readonly listener: ExchangeListener,
+    private readonly parts: ExchangeParts,
+    private readonly listener: ExchangeListener,
   ) {
-    const { host, beganAtMs, members, self } = round;
+    const { beganAtMs, members } = round;
+    const { host } = parts;
     this.#awaited = plan.parts.filter(({ holders }) => holders.length < members.size);
     const agreedMs = estimateTimeMs(plan.nowMs, host.nowMs() - beganAtMs, host.timeOfDayMs());
     this.#clockOffsetMs = agreedMs - host.nowMs();
-    const own = this.#awaited.find(({ sender }) => sender === self.nodeId);
-    this.#sender = own === undefined ? null : new PartSender(round, files, own, plan.nowMs);
+  }
+
+  start(): void {
+    const own = this.#awaited.find(({ sender }) => sender === this.round.self.nodeId);
+    if (own !== undefined) this.#sender = new PartSender(this.round, this.parts, own, this.plan.nowMs);
     if (this.#awaited.length === 0 || this.#keepsJournal) this.#prepare();
   }
 
@@ -67,10 +95,10 @@ export class StateExchange {
     this.#takeHeld();
   }
 
-  /** Keeps a message for the phase `serving`. The backlog limit bounds these messages. */
+  /** Keeps a message until this node has the state. The backlog limit bounds these messages. */
   hold(sender: Member, message: Message): void {
     this.#held.push([sender, message]);
-    this.round.tasks.addBacklog(backlogBytesOf(message));
+    this.parts.tasks.addBacklog(backlogBytesOf(message));
   }
 
   receivePiece(sender: number, piece: Piece): void {
@@ -83,7 +111,7 @@ export class StateExchange {
     if (this.#awaited.length === 0) this.#prepare();
     else if (!isLast && !this.#keepsOwnState) {
       if (this.plan.parts.length === 1) this.#received.push(piece.text);
-      this.round.tasks.run({ type: "read", source: this.plan.parts.indexOf(part), piece });
+      this.parts.tasks.run({ type: "read", source: this.plan.parts.indexOf(part), piece });
     }
   }
 
@@ -92,15 +120,23 @@ export class StateExchange {
    * members that have the first part continue in the next round, without the other parts.
    */
   receiveFailure(reason: string): void {
-    if (!this.holdsFirstPart) this.listener.failed(reason);
+    if (!this.#holdsFirstPart) this.listener.failed(reason);
   }
 
-  get holdsFirstPart(): boolean {
+  /**
+   * True if this node's copy was outdated when the round began. Receiving a new initial state does not count. That state
+   * may replace one on which no command has run, but the replaced state was not outdated.
+   */
+  get isCatchingUp(): boolean {
+    return !this.#holdsFirstPart && this.plan.parts[0].copy !== null;
+  }
+
+  get #holdsFirstPart(): boolean {
     return this.plan.parts[0].holders.includes(this.round.self.nodeId);
   }
 
   get #keepsOwnState(): boolean {
-    return this.plan.parts.length === 1 && this.holdsFirstPart;
+    return this.plan.parts.length === 1 && this.#holdsFirstPart;
   }
 
   /** An upgrade may replace the journal with a snapshot, so an upgrade has to wait until the journal has been sent. */
@@ -110,12 +146,13 @@ export class StateExchange {
 
   #takeHeld(): HeldMessage[] {
     const held = this.#held.splice(0);
-    this.round.tasks.addBacklog(-held.reduce((sum, [, message]) => sum + backlogBytesOf(message), 0));
+    this.parts.tasks.addBacklog(-held.reduce((sum, [, message]) => sum + backlogBytesOf(message), 0));
     return held;
   }
 
   #prepare(): void {
-    const { tasks, send, members, status } = this.round;
+    const { send, members } = this.round;
+    const { tasks, status } = this.parts;
     const { epoch, release } = this.plan.copy;
     const parts = this.plan.parts.map(({ copy }, index) => ({
       source: this.#keepsOwnState ? null : index,
@@ -153,7 +190,7 @@ export class StateExchange {
 
   /** Returns the description of the prepared state, and reports what is new about that state. */
   #describe(upgradeFailure: string | null): Copy {
-    const { status, outline } = this.round;
+    const { status, outline } = this.parts;
     const { parts } = this.plan;
     const copy = { ...this.plan.copy };
     const before = parts[0].copy?.release ?? { ...copy.release, version: FIRST_VERSION };
@@ -167,7 +204,7 @@ export class StateExchange {
       copy.release = commonRelease(copy.release, before);
     }
     const loss = this.#newLoss();
-    this.round.subscribers.stateAccepted(copy.loss, loss !== null);
+    this.parts.subscribers.stateAccepted(copy.loss, loss !== null);
     if (loss !== null) status.reportIncident("loss", loss);
     else if (parts[0].copy === null)
       status.log("notice", `Service ${outline.name} is starting with its initial state.`);
@@ -179,13 +216,13 @@ export class StateExchange {
 
   /** @param isChanged true if `merge` or an upgrade has produced the state, so that no journal holds the state yet */
   #accept(copy: Copy, isChanged: boolean): void {
-    const { replica, tasks, status } = this.round;
-    if (!this.holdsFirstPart) this.#keepPassedOverJournal();
+    const { replica, tasks, status } = this.parts;
+    if (!this.#holdsFirstPart) this.#keepPassedOverJournal();
     if (isChanged || !this.#keepsOwnState) status.setNumber("bytes", NOT_MEASURED);
     replica.accept(copy, this.#clockOffsetMs);
     if (isChanged)
       replica.saveSnapshot("required", (failure) => {
-        if (failure !== null) tasks.runner.fail(`The state cannot be serialized: ${failure}.`);
+        if (failure !== null) tasks.failMachine(`The state cannot be serialized: ${failure}.`);
       });
     else if (!this.#keepsOwnState) replica.replaceJournal(linesOf(this.#received.splice(0)), copy);
     // The round has ended for this node if the disk has failed at once.
@@ -194,17 +231,14 @@ export class StateExchange {
 
   /** Keeps this node's journal under another name if the journal may have commands that the new state lacks. */
   #keepPassedOverJournal(): void {
-    const { replica, status, outline, self } = this.round;
+    const { self } = this.round;
+    const { replica, status, outline, rules } = this.parts;
     const isPassedOver = this.plan.passedOver.includes(self.nodeId);
     // The files of format 3 are kept in any case.
     if (hasFormat3(replica.record)) return;
     if (isPassedOver || (replica.copy !== null && this.#newLoss() !== null)) replica.mustKeepJournal = true;
-    // With `requireQuorum`, the new state descends from the backup, or else a loss is reported.
-    if (isPassedOver && !outline.requireQuorum)
-      status.reportIncident(
-        "backup",
-        `Service ${outline.name} is not using this node's files, which are outdated or restored from a backup, because other nodes have a current state. To return to a backup, use corosync-service restore.`,
-      );
+    const problem = isPassedOver ? rules.describePassedOver(outline.name) : null;
+    if (problem !== null) status.reportIncident("backup", problem);
   }
 
   /**
@@ -214,7 +248,7 @@ export class StateExchange {
   #newLoss(): string | null {
     const { loss, epoch } = this.plan.copy;
     if (loss === null) return null;
-    const known = this.round.replica.copy ?? this.round.replica.record;
+    const known = this.parts.replica.copy ?? this.parts.replica.record;
     const isNew = known === null ? loss.epoch.id === epoch.id : compareEpochs(loss.epoch, known.epoch) > 0;
     return isNew ? loss.text : null;
   }

@@ -28,6 +28,8 @@ export function selectParts(facts: RoundFacts): Selection {
   );
   const isLastResort = hasLostFiles && !current.some(hasCommands);
   const chosen = partitionsOf(isLastResort ? holders : current);
+  // A state that is left out of the merge has served callers too.
+  const served = [...chosen, ...holders.filter(hasCommands)];
   const isContained = ({ copy }: Holder) => chosen.some((part) => contains(part.copy.history, copy.history));
   const passedOver = idsOf(holders.filter((holder) => holder.copy.isOutdated && !isContained(holder)));
   const isComplete = absentOf(facts, votersFor(members, chosen[0]).voters).length === 0;
@@ -36,10 +38,10 @@ export function selectParts(facts: RoundFacts): Selection {
     .flatMap((member) => lostEpochOf(member) ?? [])
     .some((epoch) => !current.some(({ copy }) => compareEpochs(copy.epoch, epoch) >= 0));
   if (!(isLastResort || lacksRound) || !isComplete)
-    return { members, chosen, passedOver, loss: null, isOutdated: isLastResort };
+    return { members, chosen, served, passedOver, loss: null, isOutdated: isLastResort };
   const cause = "the service's files are missing, damaged or restored from a backup";
   const loss = `${LOSS_NOTICE}: ${cause}. The service is continuing with ${describeRemainder(chosen.find(hasCommands))}.`;
-  return { members, chosen, passedOver, loss };
+  return { members, chosen, served, passedOver, loss };
 }
 
 /** Returns the latest round whose state a member has stored and then lost, or null if its files show no such loss. */

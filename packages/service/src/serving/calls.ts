@@ -194,6 +194,12 @@ export class Calls {
     this.commands.set(number, client.awaited);
   }
 
+  /** Called when the ring has delivered this node's command, in the round in which the command was sent. */
+  noteOrdered(number: number): void {
+    const command = this.commands.get(number);
+    if (command !== undefined) command.isOrdered = true;
+  }
+
   /**
    * Returns true if a client is repeating by itself a command that may have hung or exhausted the heap. Such a client
    * has lost its connection before it could be told so.
@@ -264,6 +270,11 @@ export class Calls {
         if (call.id !== REQUEST.wait) this.answer(call, { kind: "deferred", text: reason });
     }
     this.#checkFinished();
+  }
+
+  /** Like `abandon`, for a node that cannot learn the next state. Every command that the ring has ordered may be applied. */
+  abandonOrdered(reason: string): void {
+    this.abandon(({ isOrdered }) => isOrdered, reason);
   }
 
   /**

@@ -2,13 +2,13 @@ import { describe, expect, it, vi } from "vitest";
 import { votersOf } from "../../test/announcements.ts";
 import { idleRound, ignore, type RoundOptions, samplePlan } from "../../test/idle-round.ts";
 import { BACKLOG_BYTES } from "../process/task-queue.ts";
-import { Commit, START_POSITION } from "./commit.ts";
+import { type Commit, START_POSITION } from "./commit.ts";
 
 const REPORT_PERIOD_MS = 20;
 
 function setUp(options?: RoundOptions, plan = samplePlan()) {
   const setting = idleRound(options);
-  return { ...setting, commit: new Commit(setting.round, plan) };
+  return { ...setting, commit: setting.rules.createCommit(setting.round, plan, setting.parts) };
 }
 
 describe("the report of a stored entry", () => {
@@ -52,7 +52,7 @@ describe("the report of a stored entry", () => {
 
 it("a majority needs a majority of the former nodelist too", () => {
   const { commit } = setUp({}, samplePlan({ formerVoters: [votersOf(2, 3, 4)] }));
-  expect([commit.isMajority([1, 2]), commit.isMajority([2, 3])]).toEqual([false, true]);
+  expect([commit.canContinueWith([1, 2]), commit.canContinueWith([2, 3])]).toEqual([false, true]);
 });
 
 describe("an output that follows the end of its round", () => {

@@ -1,50 +1,66 @@
-import { isMajority } from "@corosync/engine/internal";
-import type { Plan } from "../plan/plan.ts";
-import { encodeDatagram } from "../protocol/messages.ts";
-import type { Round } from "../protocol/round.ts";
+import type { ServiceHost } from "@corosync/engine";
+import { invariantViolated } from "@corosync/support";
+import type { LocalReplica } from "../journal/local-replica.ts";
+import type { TaskQueue } from "../process/task-queue.ts";
+import type { RoundContext } from "../protocol/round-context.ts";
 
 /** The position of the entry that starts a round. A member that has stored this entry has the round's state on disk. */
 export const START_POSITION = 1;
-/**
- * A member repeats its report through the ring when it has sent no newer datagram for one period, and at the latest
- * after `PERIODS_MAX` periods.
- */
-const REPORT_PERIOD_MS = 20;
-const PERIODS_MAX = 10;
-/** Without `requireQuorum`, no answer waits for a report. A member then reports this rarely, for the others' status. */
-const PROGRESS_PERIOD_MS = 1000;
+
+export interface CommitParts {
+  readonly host: Pick<ServiceHost, "setTimer" | "whenSafe" | "sendDatagram">;
+  readonly tasks: Pick<TaskQueue, "addBacklog">;
+  readonly replica: Pick<LocalReplica, "withhold">;
+}
+
+interface HeldOutput {
+  readonly position: number;
+  readonly bytes: number;
+  readonly output: () => void;
+}
 
 /**
- * Holds back the answers and events of a round until their entries are committed.
- *
- * With `requireQuorum`, an entry is committed when two things are true. A majority has the entry on disk, so the entry
- * survives any crash. And all members have received the entry, so a later query sees the entry on every node. Without
- * `requireQuorum`, an entry is committed when it is on this node's disk.
- *
- * A member reports how far it has stored the round's entries in a datagram, which does not wait for the token. The
- * member repeats its latest report through the ring, which does not lose messages.
- *
- * Example: nodes 1, 2 and 3 have stored the entries up to the positions 7, 9 and 4. The entries up to 7 are on a
- * majority, and are committed once the ring has shown that node 3 has received them.
+ * Tracks how far the members have stored the entries of a round, and holds back the round's answers and events until
+ * their entries are committed. When an entry is committed depends on the kind of service: see rules/majority-commit.ts
+ * and rules/local-commit.ts.
  */
-export class Commit {
+export abstract class Commit {
   /** For each member that has the round's state on disk, the position of the last entry that the member has stored. */
   readonly stored = new Map<number, number>();
   /** The position up to which enough members have stored the entries. */
   #durable = 0;
-  /** The position up to which all members have received the entries. */
-  #safe: number;
+  #committed = 0;
+  /** The position of the last entry that this node's journal has stored. */
+  #storedHere = 0;
   /** The outputs that are held back, in the order of their positions. */
-  readonly #held: { readonly position: number; readonly bytes: number; readonly output: () => void }[] = [];
+  readonly #held: HeldOutput[] = [];
   #cancelReport: (() => void) | null = null;
-  #hasEnded = false;
   #storedByAll: (() => void) | null = null;
 
   constructor(
-    readonly round: Round,
-    readonly plan: Plan,
-  ) {
-    this.#safe = round.outline.requireQuorum ? 0 : Number.POSITIVE_INFINITY;
+    protected readonly round: RoundContext,
+    protected readonly parts: CommitParts,
+  ) {}
+
+  /** Called when the ring has delivered the entry at `position` to this node. */
+  abstract received(position: number): void;
+  /** Returns true if an entry is durable once these members have stored it. */
+  abstract isEnough(nodeIds: readonly number[]): boolean;
+  /** Returns true if these other members can continue while this node pauses. */
+  abstract canContinueWith(nodeIds: readonly number[]): boolean;
+  /** Returns the committed position, given the position up to which the entries are durable. */
+  protected abstract committedOf(durable: number): number;
+  /** Tells the other members that this node has stored a position after the round's start. */
+  protected abstract report(position: number): void;
+
+  /** The position up to which the entries are committed. */
+  get committed(): number {
+    return this.#committed;
+  }
+
+  /** Returns true if the answer and the events of the entry at `position` may leave this node. */
+  mayReveal(position: number): boolean {
+    return position <= this.#committed;
   }
 
   /**
@@ -53,53 +69,23 @@ export class Commit {
    * @param bytes the size of the events that `output` sends. They count towards the backlog while they are held back.
    */
   after(position: number, output: () => void, bytes = 0): void {
-    if (this.#hasEnded) this.round.replica.withhold(output);
-    else {
-      this.round.tasks.addBacklog(bytes);
-      if (this.#held.push({ position, bytes, output }) === 1) this.#release();
-    }
-  }
-
-  /** Called when the ring has delivered the entry at `position` to this node. */
-  received(position: number): void {
-    if (!this.round.outline.requireQuorum) return;
-    this.round.host.whenSafe((isSafe) => {
-      if (!isSafe) return;
-      this.#safe = position;
-      this.#release();
-    });
+    const previous = this.#held.at(-1)?.position ?? 0;
+    if (position < previous)
+      invariantViolated(`the output of entry ${position} is held behind that of entry ${previous}`);
+    this.parts.tasks.addBacklog(bytes);
+    if (this.#held.push({ position, bytes, output }) === 1) this.release();
   }
 
   /** Called when this node has the entries up to `position` on disk. */
   storedHere(position: number): void {
-    const { outline, self, members, host, tag } = this.round;
-    if (this.#hasEnded) return;
-    // Report before answering, because other nodes are waiting for the report too.
-    if (members.size > 1 && outline.requireQuorum && position !== START_POSITION) {
-      const { incarnation } = self;
-      const datagram = encodeDatagram({ type: "stored", ...tag, incarnation, number: position });
-      let isSent = true;
-      for (const nodeId of members.keys())
-        if (nodeId !== self.nodeId) isSent &&= host.sendDatagram(nodeId, datagram);
-      if (!isSent) this.round.send({ type: "stored", position });
-      else if (this.#cancelReport === null) this.#reportLater(position, 1);
-    } else if (members.size > 1 && position === START_POSITION) this.round.send({ type: "stored", position });
-    else if (members.size > 1) this.#cancelReport ??= host.setTimer(PROGRESS_PERIOD_MS, () => this.#report());
+    const { self, members, send } = this.round;
+    if (position <= this.#storedHere)
+      invariantViolated(`the journal stores entry ${position} after entry ${this.#storedHere}`);
+    this.#storedHere = position;
+    // Report before answering, because other nodes may be waiting for the report too.
+    if (members.size > 1 && position === START_POSITION) send({ type: "stored", position });
+    else if (members.size > 1) this.report(position);
     this.noteStored(self.nodeId, position);
-  }
-
-  #reportLater(previous: number, periods: number): void {
-    const { host, self } = this.round;
-    this.#cancelReport = host.setTimer(REPORT_PERIOD_MS, () => {
-      const position = this.stored.get(self.nodeId)!;
-      if (position === previous || periods === PERIODS_MAX) this.#report();
-      else this.#reportLater(position, periods + 1);
-    });
-  }
-
-  #report(): void {
-    this.#cancelReport = null;
-    this.round.send({ type: "stored", position: this.stored.get(this.round.self.nodeId)! });
   }
 
   noteStored(nodeId: number, position: number): void {
@@ -107,7 +93,7 @@ export class Commit {
     this.stored.set(nodeId, position);
     for (const candidate of this.stored.values())
       if (candidate > this.#durable && this.isEnough(this.storedUpTo(candidate))) this.#durable = candidate;
-    this.#release();
+    this.release();
     if (this.#storedByAll !== null) this.whenStoredByAll(this.#storedByAll);
   }
 
@@ -129,43 +115,40 @@ export class Commit {
     return nodeIds;
   }
 
-  /** Returns true if these members are a majority of each nodelist that counts in this round. */
-  isMajority(nodeIds: readonly number[]): boolean {
-    const { voters, formerVoters } = this.plan;
-    return isMajority(voters, nodeIds) && formerVoters.every((list) => isMajority(list, nodeIds));
-  }
-
-  /**
-   * Called when the round ends. With `requireQuorum`, the remaining outputs are withheld until a later round is
-   * committed with the same state. Otherwise they still need only this node's disk.
-   */
+  /** Called when the round ends. */
   end(): void {
     this.#cancelReport?.();
-    if (!this.round.outline.requireQuorum) return;
-    this.#hasEnded = true;
-    for (const { bytes, output } of this.#held.splice(0)) {
-      this.round.replica.withhold(output);
-      this.round.tasks.addBacklog(-bytes);
-    }
   }
 
-  /** Returns true if an entry is durable once these members have stored it. */
-  isEnough(nodeIds: readonly number[]): boolean {
-    const { outline, self, members } = this.round;
-    if (!outline.requireQuorum) return nodeIds.includes(self.nodeId);
-    // After a forced start, the members may be fewer than a majority.
-    return nodeIds.length === members.size || this.isMajority(nodeIds);
+  /** Calls `due` with this node's stored position after `delayMs`, unless such a call is already scheduled. */
+  protected reportLater(delayMs: number, due: (position: number) => void): void {
+    this.#cancelReport ??= this.parts.host.setTimer(delayMs, () => {
+      this.#cancelReport = null;
+      due(this.#storedHere);
+    });
   }
 
-  #release(): void {
-    const committed = Math.min(this.#durable, this.#safe);
+  /** Advances the committed position, and calls the outputs that were waiting for it. */
+  protected release(): void {
+    const committed = this.committedOf(this.#durable);
+    if (committed < this.#committed)
+      invariantViolated(`the committed position moves back from ${this.#committed} to ${committed}`);
+    this.#committed = committed;
     const held = this.#held;
     let count = 0;
     while (count < held.length && held[count]!.position <= committed) count++;
     if (count === 0) return;
     for (const { bytes, output } of held.splice(0, count)) {
       output();
-      this.round.tasks.addBacklog(-bytes);
+      this.parts.tasks.addBacklog(-bytes);
+    }
+  }
+
+  /** Passes the outputs that are held back to the replica, for a later round. */
+  protected withholdAll(): void {
+    for (const { bytes, output } of this.#held.splice(0)) {
+      this.parts.replica.withhold(output);
+      this.parts.tasks.addBacklog(-bytes);
     }
   }
 }

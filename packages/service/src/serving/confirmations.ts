@@ -16,8 +16,11 @@
  * 3 notices that its ring has ended, and defers the query until it has the new state.
  */
 
+import type { ServiceHost } from "@corosync/engine";
+import { invariantViolated } from "@corosync/support";
+import type { LocalReplica } from "../journal/local-replica.ts";
 import { encodeDatagram } from "../protocol/messages.ts";
-import type { Round } from "../protocol/round.ts";
+import type { RoundContext } from "../protocol/round-context.ts";
 import type { Commit } from "./commit.ts";
 
 /** How long the node waits for the datagrams before it uses the ring. */
@@ -34,6 +37,11 @@ interface Question {
   cancelTimer?: () => void;
 }
 
+export interface ConfirmationParts {
+  readonly host: Pick<ServiceHost, "setTimer" | "whenSafe" | "sendDatagram">;
+  readonly replica: Pick<LocalReplica, "withhold">;
+}
+
 export class Confirmations {
   #open: Question | null = null;
   #lastNumber = 0;
@@ -43,8 +51,9 @@ export class Confirmations {
   #next: (() => void)[] = [];
 
   constructor(
-    readonly round: Round,
-    readonly commit: Commit,
+    private readonly round: RoundContext,
+    private readonly parts: ConfirmationParts,
+    private readonly commit: Pick<Commit, "isEnough">,
   ) {}
 
   /** Calls `confirmed` once this round is known to have been the latest one at the time of this call, if it was. */
@@ -71,7 +80,7 @@ export class Confirmations {
   delivered(number: number): void {
     if (number === MARKER) this.#afterMarkers.shift()?.();
     else
-      this.round.host.whenSafe(
+      this.parts.host.whenSafe(
         (isSafe) => isSafe && this.#open?.number === number && this.#settle(this.#open),
       );
   }
@@ -82,14 +91,17 @@ export class Confirmations {
    */
   end(): void {
     for (const confirmed of [...(this.#open?.waiting ?? []), ...this.#next])
-      this.round.replica.withhold(confirmed);
+      this.parts.replica.withhold(confirmed);
     this.#open?.cancelTimer?.();
     this.#open = null;
     this.#next = [];
   }
 
   #ask(): void {
-    const { host, members, self, tag, send } = this.round;
+    const { members, self, tag, send } = this.round;
+    const { host } = this.parts;
+    if (this.#open !== null)
+      invariantViolated(`a question is asked while question ${this.#open.number} is open`);
     const number = ++this.#lastNumber;
     const open: Question = { number, nodeIds: [self.nodeId], waiting: this.#next };
     this.#open = open;
@@ -107,6 +119,7 @@ export class Confirmations {
   }
 
   #settle(open: Question): void {
+    if (open !== this.#open) invariantViolated(`question ${open.number} is confirmed, but is not open`);
     open.cancelTimer?.();
     this.#open = null;
     if (this.#next.length > 0) this.#ask();

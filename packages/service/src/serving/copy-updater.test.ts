@@ -14,7 +14,7 @@ function setUp(fields: Partial<Copy> = {}, nodeIds = [1, 2, 3]) {
 }
 
 it("a copy counts as restored and outdated until a client's command has run on it", () => {
-  const { copy, updater } = setUp({ isRestored: true, isOutdated: true });
+  const { copy, updater } = setUp({ applied: 1, isRestored: true, isOutdated: true });
   updater.noteApplied(TICK, 2, {});
   expect(copy).toMatchObject({ isRestored: true, isOutdated: true });
   updater.noteApplied(COMMAND, 3, {});
@@ -53,7 +53,7 @@ describe("the history", () => {
   });
 
   it("keeps the state with which the round began, because a member may have stored no later command", () => {
-    const { copy, updater } = setUp({ history: history() });
+    const { copy, updater } = setUp({ applied: 1, history: history() });
     updater.noteApplied(COMMAND, 2, {});
     for (let count = 0; count < 2; count++) updater.trimHistory(3);
     expect(epochsOf(copy)).toEqual(["base", "epoch"]);

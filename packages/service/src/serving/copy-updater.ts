@@ -1,11 +1,12 @@
 import { namesAllNodes } from "@corosync/engine/internal";
+import { invariantViolated } from "@corosync/support";
 import { dropEarlierStates, noteCommand } from "../plan/history.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { Effects } from "../process/tasks.ts";
 import type { Member } from "../protocol/caller.ts";
 import type { Entry } from "../protocol/entry.ts";
 import type { Copy } from "../protocol/messages.ts";
-import type { Round } from "../protocol/round.ts";
+import type { RoundContext } from "../protocol/round-context.ts";
 
 /** Keeps the description of this node's copy up to date while a round is serving. The next round compares these. */
 export class CopyUpdater {
@@ -15,9 +16,9 @@ export class CopyUpdater {
   #earlierHistoryLength: number | null;
 
   constructor(
-    readonly copy: Copy,
-    readonly round: Round,
-    { voters }: Plan,
+    private readonly copy: Copy,
+    private readonly round: Pick<RoundContext, "members">,
+    { voters }: Pick<Plan, "voters">,
   ) {
     this.#hasAllNodes = namesAllNodes(voters) && voters.every(({ nodeId }) => round.members.has(nodeId));
     this.#earlierHistoryLength = copy.history.length;
@@ -26,6 +27,8 @@ export class CopyUpdater {
   /** Called after the entry at `position` has been applied. */
   noteApplied(entry: Entry, position: number, effects: Effects): void {
     const { copy } = this;
+    if (position !== copy.applied + 1)
+      invariantViolated(`entry ${position} is applied after entry ${copy.applied}`);
     copy.applied = position;
     copy.timeMs = Math.max(copy.timeMs, entry.nowMs);
     if (entry.type === "command") {

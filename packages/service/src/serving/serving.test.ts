@@ -18,12 +18,12 @@ const TICK: Message = { type: "tick", nowMs: 0, seed: "" };
 
 function setUp(options?: RoundOptions, fields?: Partial<Plan>) {
   const setting = idleRound(options);
-  const { round, node, replica, calls, answer, connect } = setting;
+  const { round, parts, node, replica, calls, answer, connect } = setting;
   const plan = samplePlan(fields);
   const listener = { recorded: ignore, established: ignore, differed: ignore, isCongested: () => false };
   replica.accept(plan.copy, 0);
   replica.replaceJournal(["state"], plan.copy);
-  const serving = new Serving(round, plan.copy, plan, listener);
+  const serving = new Serving(round, plan.copy, plan, parts, listener);
   /** Applies and stores the entry that starts the round. */
   const start = (effects: Effects = {}) => {
     serving.start();

@@ -1,7 +1,10 @@
+import type { ServiceHost } from "@corosync/engine";
 import { namesAllNodes } from "@corosync/engine/internal";
 import { invariantViolated } from "@corosync/support";
 import type { Caller } from "../definition/definition.ts";
+import type { LocalReplica } from "../journal/local-replica.ts";
 import type { Plan } from "../plan/plan.ts";
+import type { TaskQueue } from "../process/task-queue.ts";
 import type { Effects } from "../process/tasks.ts";
 import { callerOf, isCallerOn, type Member } from "../protocol/caller.ts";
 import type { Entry } from "../protocol/entry.ts";
@@ -15,17 +18,19 @@ import {
   type Message,
 } from "../protocol/messages.ts";
 import { encodeText, eventBytesOf, formatRequest, REQUEST, type Request } from "../protocol/requests.ts";
-import type { Round } from "../protocol/round.ts";
+import type { RoundContext } from "../protocol/round-context.ts";
 import { drawSeed } from "../protocol/seed.ts";
-import { type Call, type Client, NOT_REPEATED, type SentCommand } from "./calls.ts";
-import { Commit, START_POSITION } from "./commit.ts";
-import { Confirmations } from "./confirmations.ts";
+import type { ServiceStatus } from "../status/service-status.ts";
+import { type Call, type Calls, type Client, NOT_REPEATED, type SentCommand } from "./calls.ts";
+import { type Commit, type CommitParts, START_POSITION } from "./commit.ts";
+import { type ConfirmationParts, Confirmations } from "./confirmations.ts";
 import { CopyUpdater } from "./copy-updater.ts";
-import { SizeWatch } from "./size-watch.ts";
-import { SnapshotTurns } from "./snapshot-turns.ts";
-import { StateComparison } from "./state-comparison.ts";
-import { Ticker } from "./ticker.ts";
-import { ValidationQueue } from "./validation-queue.ts";
+import { type SizeParts, SizeWatch } from "./size-watch.ts";
+import { type SnapshotParts, SnapshotTurns } from "./snapshot-turns.ts";
+import { type ComparisonParts, StateComparison } from "./state-comparison.ts";
+import type { Subscribers } from "./subscribers.ts";
+import { Ticker, type TickerParts } from "./ticker.ts";
+import { type ValidationParts, ValidationQueue } from "./validation-queue.ts";
 
 /** How long after a write the record is brought up to date, so that the record reveals a journal that has lost its end. */
 const RECORD_DELAY_MS = 2000;
@@ -36,6 +41,45 @@ interface DeliveredCommand {
   readonly number: number;
   readonly own: SentCommand | undefined;
 }
+
+export interface ServingRules {
+  createCommit(round: RoundContext, plan: Plan, parts: CommitParts): Commit;
+  /** True if a client repeats a command that has an idempotency key when the command's outcome is unknown. */
+  readonly repeatsCommands: boolean;
+  /** True if the answer to a query waits for a confirmation, unless the caller has asked for a local answer. */
+  readonly confirmsQueries: boolean;
+  /** True if this node may collect the commands of other nodes for a while before it runs them. */
+  readonly mayDelayForeignCommands: boolean;
+  /**
+   * Returns true if some node may have applied a command that this node has sent in an earlier round.
+   *
+   * @param lastAppliedNumber the number of this node's last command in the new round's state, or null if it has none
+   */
+  mayBeApplied(command: SentCommand, lastAppliedNumber: number | null): boolean;
+}
+
+/** What `Serving` passes on to its components, and what it uses itself. */
+export type ServingParts = CommitParts &
+  ComparisonParts &
+  ConfirmationParts &
+  SizeParts &
+  SnapshotParts &
+  TickerParts &
+  ValidationParts & {
+    readonly rules: ServingRules;
+    readonly host: Pick<ServiceHost, "multicast" | "setTimer" | "random">;
+    readonly tasks: Pick<TaskQueue, "run">;
+    readonly replica: Pick<
+      LocalReplica,
+      "copy" | "nowMs" | "observeTime" | "store" | "saveRecord" | "releaseWithheld" | "journal"
+    >;
+    readonly calls: Calls;
+    readonly subscribers: Pick<Subscribers, "isEmpty" | "emit" | "lose">;
+    readonly status: Pick<
+      ServiceStatus,
+      "calls" | "pendingTimers" | "setMissingCommands" | "reportMistake" | "reportFailedCallback"
+    >;
+  };
 
 export interface ServingListener {
   /** Called when this node has the round's state and its record on disk. */
@@ -49,7 +93,7 @@ export interface ServingListener {
 }
 
 /**
- * The phase of a round in which all members have the same state. This class multicasts the commands of local clients,
+ * The state of a round in which all members have the same state. This class multicasts the commands of local clients,
  * and applies all members' commands in the ring's total order.
  *
  * A node applies each entry when the entry is delivered, and then stores it. The entry's answer and events wait until
@@ -81,18 +125,19 @@ export class Serving {
    *   applied.
    */
   constructor(
-    readonly round: Round,
+    readonly round: RoundContext,
     readonly copy: Copy,
     readonly plan: Plan,
-    readonly listener: ServingListener,
+    private readonly parts: ServingParts,
+    private readonly listener: ServingListener,
   ) {
-    this.commit = new Commit(round, plan);
-    this.#comparison = new StateComparison(round, listener.differed);
-    this.#snapshots = new SnapshotTurns(round, this.commit);
-    this.#size = new SizeWatch(round);
-    this.#ticker = new Ticker(round);
-    this.confirmations = new Confirmations(round, this.commit);
-    this.#validations = new ValidationQueue(round, (call, request) =>
+    this.commit = parts.rules.createCommit(round, plan, parts);
+    this.#comparison = new StateComparison(round, parts, listener.differed);
+    this.#snapshots = new SnapshotTurns(round, parts, this.commit);
+    this.#size = new SizeWatch(parts);
+    this.#ticker = new Ticker(round, parts);
+    this.confirmations = new Confirmations(round, parts, this.commit);
+    this.#validations = new ValidationQueue(parts, (call, request) =>
       this.#startCall(call.client, call.id, request, () => call),
     );
     this.#updater = new CopyUpdater(copy, round, plan);
@@ -128,8 +173,8 @@ export class Serving {
    * @param bytes the size of the request
    */
   accept(client: Client, id: number, request: Request, bytes: number): boolean {
-    const { calls, outline, status } = this.round;
-    const isRepeatable = id === REQUEST.command && outline.requireQuorum && request.options.key !== undefined;
+    const { calls, rules, status } = this.parts;
+    const isRepeatable = id === REQUEST.command && rules.repeatsCommands && request.options.key !== undefined;
     const register = () => calls.add(client, id, bytes, isRepeatable, status.calls.counterOf(request.text));
     if (calls.repeatsSuspect(request)) calls.answer(register(), NOT_REPEATED);
     else if (this.#validations.mustWait(client, request)) this.#validations.add(register(), request);
@@ -139,7 +184,8 @@ export class Serving {
 
   /** Returns false, and does not call `register`, if a command cannot be multicast now. */
   #startCall(client: Client, id: number, request: Request, register: () => Call): boolean {
-    const { calls, replica, host, tag } = this.round;
+    const { tag } = this.round;
+    const { calls, replica, host } = this.parts;
     if (id === REQUEST.query) {
       this.#startQuery(register(), request);
       return true;
@@ -162,19 +208,21 @@ export class Serving {
   }
 
   /**
-   * Runs a query after all commands that this node has received, and after the same client's earlier commands. With
-   * `requireQuorum`, the answer also waits for a confirmation, unless the caller has asked for a local answer.
+   * Runs a query after all commands that this node has received, and after the same client's earlier commands. The
+   * answer waits until those commands are committed, and for a confirmation if the rules require one.
    */
   #startQuery(call: Call, { options, text }: Request): void {
-    const { tasks, outline } = this.round;
+    const { tasks, rules } = this.parts;
     let effects: Effects;
-    let missing = outline.requireQuorum && !options.local ? 2 : 1;
-    const arrived = () => --missing === 0 && this.#output(effects, call);
+    let position: number;
+    let missing = rules.confirmsQueries && !options.local ? 2 : 1;
+    const arrived = () => --missing === 0 && this.#output(position, effects, call);
     const run = () => {
       this.#comparison.stateUsed();
       tasks.run({ type: "query", text }, (result) => {
         effects = result;
-        this.commit.after(this.copy.applied, arrived);
+        position = this.copy.applied;
+        this.commit.after(position, arrived);
       });
     };
     if (missing === 2) this.confirmations.confirm(arrived);
@@ -231,7 +279,7 @@ export class Serving {
     this.#updater.trimHistory(this.commit.stored.size);
     this.#snapshots.check();
     if (position === START_POSITION) return;
-    this.#cancelRecordTimer ??= this.round.host.setTimer(RECORD_DELAY_MS, () => {
+    this.#cancelRecordTimer ??= this.parts.host.setTimer(RECORD_DELAY_MS, () => {
       this.#cancelRecordTimer = null;
       this.#saveRecord();
     });
@@ -239,7 +287,7 @@ export class Serving {
 
   /** Stores the entry that starts the round. The entry counts as stored only together with the record. */
   #storeStart(entry: Entry): void {
-    const { replica } = this.round;
+    const { replica } = this.parts;
     replica.store(entry, this.copy, () => undefined);
     this.#saveRecord();
     replica.journal.afterWrites(() => {
@@ -257,7 +305,7 @@ export class Serving {
     const { voters, formerVoters, isIdRecorded } = this.plan;
     const lists = isCommitted && namesAllNodes(voters) ? [voters] : [voters, ...formerVoters];
     const voterLists = lists.filter(namesAllNodes);
-    this.round.replica.saveRecord({
+    this.parts.replica.saveRecord({
       epoch,
       applied,
       release,
@@ -269,6 +317,8 @@ export class Serving {
   #establish(): void {
     const { formerVoters, isIdRecorded } = this.plan;
     if (this.#hasEnded) return;
+    if (this.commit.committed < START_POSITION)
+      invariantViolated(`the round of epoch ${this.copy.epoch.id} serves before its start is committed`);
     if (formerVoters.length > 0 || (!isIdRecorded && this.copy.clusterId !== undefined))
       this.#saveRecord(true);
     this.#concludeEarlierCalls();
@@ -281,20 +331,20 @@ export class Serving {
    * which of those commands may have been applied.
    */
   #concludeEarlierCalls(): void {
-    const { replica, calls, self, outline } = this.round;
+    const { self } = this.round;
+    const { replica, calls, rules } = this.parts;
     replica.releaseWithheld();
     const last = this.copy.lastCommands.find(({ nodeId }) => nodeId === self.nodeId);
     const lastAppliedNumber = last?.incarnation === self.incarnation ? last.number : null;
-    const mayBeApplied = ({ number, isOrdered }: SentCommand): boolean => {
-      if (outline.requireQuorum) return lastAppliedNumber !== null && number <= lastAppliedNumber;
-      // Without `requireQuorum`, a command that is missing from this state may have been applied in another partition.
-      return isOrdered;
-    };
-    calls.abandon(mayBeApplied, "The membership changed before this node had the result.");
+    calls.abandon(
+      (command) => rules.mayBeApplied(command, lastAppliedNumber),
+      "The membership changed before this node had the result.",
+    );
   }
 
   #applyCommand(sender: Member, { number, nowMs, connection, seed, options, text }: CommandMessage): void {
-    const { self, calls } = this.round;
+    const { self } = this.round;
+    const { calls } = this.parts;
     const own = sender.nodeId === self.nodeId ? calls.commands.get(number) : undefined;
     const caller = callerOf(sender, connection);
     this.#apply(
@@ -308,10 +358,14 @@ export class Serving {
   }
 
   #apply(entry: Entry, command?: DeliveredCommand): void {
-    const { replica, tasks, calls, outline } = this.round;
+    const { replica, tasks, calls, rules } = this.parts;
     if (replica.copy !== this.copy)
       invariantViolated(`an entry of epoch ${this.copy.epoch.id} is applied to another copy of the state`);
+    if (this.#hasEnded)
+      invariantViolated(`an entry of epoch ${this.copy.epoch.id} is applied after its round`);
     const position = ++this.#delivered;
+    if ((entry.type === "start") !== (position === START_POSITION))
+      invariantViolated(`entry ${position} of a round has the type ${entry.type}`);
     const own = command?.own;
     this.commit.received(position);
     this.#comparison.stateUsed();
@@ -326,9 +380,9 @@ export class Serving {
       if (command !== undefined) this.#updater.noteLastCommand(command.sender, command.number);
       if (entry.type === "tick") this.#ticker.tickApplied();
       if (effects.nextTimerMs !== undefined) this.#ticker.tickAt(effects.nextTimerMs);
-      this.round.status.pendingTimers = effects.pendingTimers ?? 0;
+      this.parts.status.pendingTimers = effects.pendingTimers ?? 0;
       if (effects.missingCommands !== undefined)
-        this.round.status.setMissingCommands(effects.missingCommands);
+        this.parts.status.setMissingCommands(effects.missingCommands);
       if (effects.callers !== undefined) this.#reportClosedClients(effects.callers);
       // The other members may have committed the entry already, so queue its write before anything that follows it.
       if (entry.type !== "start") replica.store(entry, this.copy, () => this.#storedHere(position));
@@ -341,13 +395,12 @@ export class Serving {
           position,
           () => {
             if (own !== undefined) calls.commands.delete(own.number);
-            this.#output(effects, own?.call);
+            this.#output(position, effects, own?.call);
           },
           effects.events?.reduce((sum, text) => sum + eventBytesOf(text), 0),
         );
     };
-    // With `requireQuorum`, the caller is waiting for this node's disk too.
-    tasks.run(entry, applied, isUnwatched && !outline.requireQuorum);
+    tasks.run(entry, applied, isUnwatched && rules.mayDelayForeignCommands);
   }
 
   /**
@@ -355,11 +408,16 @@ export class Serving {
    * for their events, or if it watches the timers that those commands may set.
    */
   #watchesAllCommands(): boolean {
-    return !this.round.subscribers.isEmpty || (this.copy.hasTimers && this.#ticker.isWatching);
+    return !this.parts.subscribers.isEmpty || (this.copy.hasTimers && this.#ticker.isWatching);
   }
 
-  #output(effects: Effects, call: Call | undefined): void {
-    const { calls, subscribers, status } = this.round;
+  /** Sends the answer and the events of the entry at `position`, or the answer to a query that has seen that entry. */
+  #output(position: number, effects: Effects, call: Call | undefined): void {
+    const { calls, subscribers, status } = this.parts;
+    if (!this.commit.mayReveal(position))
+      invariantViolated(
+        `entry ${position} is revealed, but only ${this.commit.committed} entries are committed`,
+      );
     if (effects.events !== undefined) subscribers.emit(effects.events);
     if (effects.lostEvent !== undefined) subscribers.lose(effects.lostEvent);
     for (const mistake of effects.mistakes ?? []) status.reportMistake(mistake);
@@ -372,14 +430,16 @@ export class Serving {
    * disconnected while the service was not serving, or its `callerLeft` message was lost when a round ended.
    */
   #reportClosedClients(callers: readonly Caller[]): void {
-    const { self, calls } = this.round;
+    const { self } = this.round;
+    const { calls } = this.parts;
     const connected = new Set([...calls.clients.keys()].map(({ id }) => callerOf(self, id)));
     for (const caller of callers)
       if (isCallerOn(caller, self) && !connected.has(caller)) this.#sendCallerLeft(caller);
   }
 
   #sendCallerLeft(caller: Caller): void {
-    const { send, replica, host } = this.round;
+    const { send } = this.round;
+    const { replica, host } = this.parts;
     send({ type: "callerLeft", caller, nowMs: replica.nowMs, seed: drawSeed(host) });
   }
 }

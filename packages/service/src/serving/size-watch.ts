@@ -1,5 +1,6 @@
-import type { Round } from "../protocol/round.ts";
-import { NOT_MEASURED } from "../status/service-status.ts";
+import type { ServiceHost } from "@corosync/engine";
+import type { TaskQueue } from "../process/task-queue.ts";
+import { NOT_MEASURED, type ServiceStatus } from "../status/service-status.ts";
 
 /** The supported size of a serialized state. A larger state is reported, but is still stored and transferred. */
 export const STATE_BYTES_MAX = 256 * 1024 * 1024;
@@ -9,6 +10,12 @@ const STEP_PAUSE_MS = 40;
 const WALK_PAUSE_MS = { min: 1000, max: 10_000 };
 const PAUSE_PER_STEP_MS = 200;
 
+export interface SizeParts {
+  readonly host: Pick<ServiceHost, "setTimer">;
+  readonly tasks: Pick<TaskQueue, "run">;
+  readonly status: Pick<ServiceStatus, "summary" | "setProblem" | "setNumber">;
+}
+
 /** Measures the state while entries change it, publishes the size, and reports a state that has outgrown its limit. */
 export class SizeWatch {
   #pauseMs: number;
@@ -17,15 +24,15 @@ export class SizeWatch {
   #state: "idle" | "walking" | "ended" = "idle";
   #cancelTimer: (() => void) | null = null;
 
-  constructor(readonly round: Round) {
-    this.#pauseMs = round.status.summary.bytes === NOT_MEASURED ? 0 : WALK_PAUSE_MS.min;
+  constructor(private readonly parts: SizeParts) {
+    this.#pauseMs = parts.status.summary.bytes === NOT_MEASURED ? 0 : WALK_PAUSE_MS.min;
   }
 
   stateChanged(): void {
     this.#isChanged = true;
     if (this.#state !== "idle") return;
     this.#state = "walking";
-    this.#cancelTimer = this.round.host.setTimer(this.#pauseMs, () => {
+    this.#cancelTimer = this.parts.host.setTimer(this.#pauseMs, () => {
       this.#isChanged = false;
       this.#step(1);
     });
@@ -37,7 +44,7 @@ export class SizeWatch {
   }
 
   #step(count: number): void {
-    const { tasks, status, host } = this.round;
+    const { tasks, status, host } = this.parts;
     tasks.run({ type: "measure" }, (step) => {
       if (this.#state === "ended") return;
       const isTooLarge = "bytes" in step && step.bytes > STATE_BYTES_MAX;

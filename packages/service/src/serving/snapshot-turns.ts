@@ -1,8 +1,15 @@
-import type { Round } from "../protocol/round.ts";
+import type { LocalReplica } from "../journal/local-replica.ts";
+import type { TaskQueue } from "../process/task-queue.ts";
+import type { RoundContext } from "../protocol/round-context.ts";
 import { type Commit, START_POSITION } from "./commit.ts";
 
 /** The urgency from which a member takes its snapshot even if the other members are no majority without it. */
 const OVERDUE = 2;
+
+export interface SnapshotParts {
+  readonly tasks: Pick<TaskQueue, "run">;
+  readonly replica: Pick<LocalReplica, "snapshotUrgency" | "saveSnapshot" | "journal">;
+}
 
 /**
  * Lets the members of a round take their snapshots one at a time.
@@ -22,26 +29,28 @@ export class SnapshotTurns {
   #hasEnded = false;
 
   constructor(
-    readonly round: Round,
-    readonly commit: Commit,
+    private readonly round: RoundContext,
+    private readonly parts: SnapshotParts,
+    private readonly commit: Pick<Commit, "stored" | "storedUpTo" | "canContinueWith">,
   ) {}
 
   /** Asks for a turn if this node's snapshot is due. */
   check(): void {
-    const { replica, members, self, outline, send } = this.round;
+    const { members, self, send } = this.round;
+    const { replica } = this.parts;
     if (this.#hasAsked || this.#holder !== null || replica.snapshotUrgency < 1) return;
     if (this.commit.storedUpTo(START_POSITION).length < members.size) return;
     // Only the members that keep up can commit entries while this node pauses.
     this.#dueAt ??= this.commit.stored.get(self.nodeId)!;
     const others = this.commit.storedUpTo(this.#dueAt).filter((nodeId) => nodeId !== self.nodeId);
-    const isSpare = !outline.requireQuorum || this.commit.isMajority(others);
-    if (!isSpare && replica.snapshotUrgency < OVERDUE) return;
+    if (!this.commit.canContinueWith(others) && replica.snapshotUrgency < OVERDUE) return;
     this.#hasAsked = true;
     send({ type: "snapshot", isDone: false });
   }
 
   deliver(nodeId: number, isDone: boolean): void {
-    const { replica, self, send } = this.round;
+    const { self, send } = this.round;
+    const { replica } = this.parts;
     this.#dueAt = null;
     if (nodeId === self.nodeId) this.#hasAsked = false;
     if (isDone && this.#holder === nodeId) this.#holder = null;
@@ -52,7 +61,7 @@ export class SnapshotTurns {
     const endTurn = () => replica.journal.afterWrites(() => send({ type: "snapshot", isDone: true }));
     replica.saveSnapshot(
       "optional",
-      () => this.round.tasks.run({ type: "ping" }, endTurn),
+      () => this.parts.tasks.run({ type: "ping" }, endTurn),
       () => this.#hasEnded,
     );
   }

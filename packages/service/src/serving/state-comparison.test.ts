@@ -4,7 +4,7 @@ import { StateComparison } from "./state-comparison.ts";
 
 function setUp() {
   const setting = idleRound();
-  return { ...setting, comparison: new StateComparison(setting.round, ignore) };
+  return { ...setting, comparison: new StateComparison(setting.round, setting.parts, ignore) };
 }
 
 it("many uses of the state schedule one comparison", () => {

@@ -1,10 +1,21 @@
+import type { ServiceHost } from "@corosync/engine";
 import { describeNodes } from "@corosync/engine/internal";
-import type { Round } from "../protocol/round.ts";
+import type { LocalReplica } from "../journal/local-replica.ts";
+import type { TaskQueue } from "../process/task-queue.ts";
+import type { RoundContext } from "../protocol/round-context.ts";
+import type { ServiceStatus } from "../status/service-status.ts";
 
 /** The pause between two complete passes (walks) over the state, when the members compare their copies. */
 const WALK_PAUSE_MS = 1000;
 /** The pause between two steps of a walk over the state. It limits the comparison to about 2% of the time. */
 const STEP_PAUSE_MS = 300;
+
+export interface ComparisonParts {
+  readonly host: Pick<ServiceHost, "setTimer">;
+  readonly tasks: Pick<TaskQueue, "run">;
+  readonly replica: Pick<LocalReplica, "copy" | "saveSnapshot">;
+  readonly status: Pick<ServiceStatus, "setProblem">;
+}
 
 /**
  * Periodically checks that all members have the same state, while the service is in use.
@@ -38,8 +49,9 @@ export class StateComparison {
    * @param differed called when the states differed, so that some members need a state transfer
    */
   constructor(
-    readonly round: Round,
-    readonly differed: () => void,
+    private readonly round: RoundContext,
+    private readonly parts: ComparisonParts,
+    private readonly differed: () => void,
   ) {}
 
   /** Called whenever the service's code runs and so may change the state. Schedules a comparison if none is pending. */
@@ -55,7 +67,8 @@ export class StateComparison {
 
   compare(number: number): void {
     if (number !== this.#count) return;
-    const { tasks, status, send } = this.round;
+    const { send } = this.round;
+    const { tasks, status } = this.parts;
     this.#count++;
     this.#digests = new Map();
     if (!this.#isWalking) this.#isStateUsed = false;
@@ -85,7 +98,8 @@ export class StateComparison {
   }
 
   #schedule(pauseMs: number): void {
-    const { host, send } = this.round;
+    const { send } = this.round;
+    const { host } = this.parts;
     this.#cancelTimer = host.setTimer(pauseMs, () => send({ type: "compare", number: this.#count }));
   }
 
@@ -94,7 +108,8 @@ export class StateComparison {
    * that can be serialized. A tie goes to the group with the lowest node id. The other members replace their copies.
    */
   #resolveDifference(digests: ReadonlyMap<number, number | null>): void {
-    const { members, status, replica, self } = this.round;
+    const { members, self } = this.round;
+    const { status, replica } = this.parts;
     const nodeIds = [...members.keys()];
     let kept: number[] = [];
     for (const nodeId of nodeIds) {

@@ -15,9 +15,12 @@ const LARGE = "x".repeat(800_000);
 function setUp(count: number) {
   const { node, host, connect } = idleHost();
   const queue = { bytes: 0 };
-  const subscribers = new Subscribers(new ServiceStatus(OUTLINE, host), (bytes) => {
-    queue.bytes += bytes;
-  });
+  const subscribers = new Subscribers(
+    { outline: OUTLINE, host, status: new ServiceStatus(OUTLINE, host) },
+    (bytes) => {
+      queue.bytes += bytes;
+    },
+  );
   const clients = Array.from({ length: count }, connect);
   for (const client of clients) subscribers.add(client);
   return { node, subscribers, clients, queue, connect };

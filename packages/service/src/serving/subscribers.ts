@@ -1,5 +1,6 @@
+import type { ServiceHost } from "@corosync/engine";
 import type { ServerConnection } from "@corosync/ipc";
-import type { Synchronized, Unavailable } from "../definition/definition.ts";
+import type { ServiceOutline, Synchronized, Unavailable } from "../definition/definition.ts";
 import { type Copy, compareEpochs } from "../protocol/messages.ts";
 import {
   ENTRY_EVENT_BYTES_MAX,
@@ -39,6 +40,12 @@ interface Batch {
   next: Batch | null;
 }
 
+interface SubscriberParts {
+  readonly outline: Pick<ServiceOutline, "name">;
+  readonly host: Pick<ServiceHost, "setTimer">;
+  readonly status: Pick<ServiceStatus, "logRarely">;
+}
+
 /**
  * Sends a service's events to the subscribers on this node. Large bursts are spread over several turns of the event
  * loop, so that the ring keeps running.
@@ -68,8 +75,8 @@ export class Subscribers {
    *   the queue has shrunk
    */
   constructor(
-    readonly status: ServiceStatus,
-    readonly queued: (bytes: number) => void,
+    private readonly parts: SubscriberParts,
+    private readonly queued: (bytes: number) => void,
   ) {}
 
   get isEmpty(): boolean {
@@ -147,18 +154,18 @@ export class Subscribers {
    */
   lose(reason: string): void {
     const connections = [...this.#connections];
-    this.status.logRarely(`An event cannot be sent. ${reason}`);
+    this.parts.status.logRarely(`An event cannot be sent. ${reason}`);
     this.#connections.clear();
     this.#receivers = null;
     while (this.#first !== null) this.#dequeue(this.#first);
     for (const connection of connections)
-      connection.close(`An event of the service ${this.status.outline.name} cannot be sent.`);
+      connection.close(`An event of the service ${this.parts.outline.name} cannot be sent.`);
   }
 
   #writeTurn(): void {
     while (this.#first !== null && this.#turnBytes < TURN_BYTES) this.#writeEvent(this.#first);
     if (this.#turnBytes < TURN_BYTES) return;
-    this.status.host.setTimer(0, () => {
+    this.parts.host.setTimer(0, () => {
       this.#turnBytes = 0;
       this.#writeTurn();
     });

@@ -1,4 +1,6 @@
-import type { Round } from "../protocol/round.ts";
+import type { ServiceHost } from "@corosync/engine";
+import type { LocalReplica } from "../journal/local-replica.ts";
+import type { RoundContext } from "../protocol/round-context.ts";
 import { drawSeed } from "../protocol/seed.ts";
 
 type State =
@@ -10,6 +12,11 @@ type State =
   /** A `tick` has been multicast, and has not been applied yet. */
   | { readonly name: "sent" };
 
+export interface TickerParts {
+  readonly host: Pick<ServiceHost, "setTimer" | "random">;
+  readonly replica: Pick<LocalReplica, "nowMs">;
+}
+
 /**
  * Fires the service's timers. Only the member with the lowest node id watches the timers. When a timer is due, that
  * member multicasts a `tick`, which advances the agreed time on all members.
@@ -17,7 +24,10 @@ type State =
 export class Ticker {
   #state: State;
 
-  constructor(readonly round: Round) {
+  constructor(
+    private readonly round: RoundContext,
+    private readonly parts: TickerParts,
+  ) {
     const [lowest] = round.members.keys();
     this.#state = { name: lowest === round.self.nodeId ? "idle" : "off" };
   }
@@ -35,7 +45,8 @@ export class Ticker {
    * timers. An unnecessary tick, for a timer that has been cancelled, does no harm.
    */
   tickAt(atMs: number): void {
-    const { host, replica, send } = this.round;
+    const { send } = this.round;
+    const { host, replica } = this.parts;
     const state = this.#state;
     if (state.name === "off" || state.name === "sent") return;
     if (state.name === "armed") {

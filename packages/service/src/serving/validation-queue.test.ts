@@ -7,9 +7,9 @@ const VALID = { validate: { text: "add 1" } };
 
 /** A queue with one call, whose schema is running. */
 function setUp() {
-  const { round, node, calls, tasks, pending, connect, answer } = idleRound({ validated: ["add"] });
+  const { parts, node, calls, tasks, pending, connect, answer } = idleRound({ validated: ["add"] });
   const start = vi.fn(() => true);
-  const queue = new ValidationQueue(round, start);
+  const queue = new ValidationQueue(parts, start);
   const call = calls.add(calls.ensureClient(connect()), REQUEST.command, 1);
   queue.add(call, { options: {}, text: "add 1" });
   return { queue, node, tasks, pending, call, start, answer };

@@ -1,8 +1,11 @@
+import type { ServiceHost } from "@corosync/engine";
+import type { ServiceOutline } from "../definition/definition.ts";
+import type { TaskQueue } from "../process/task-queue.ts";
 import type { Verdict } from "../process/tasks.ts";
 import { invalid } from "../protocol/invalid-argument.ts";
 import { operationOf, type Request } from "../protocol/requests.ts";
-import type { Round } from "../protocol/round.ts";
-import type { Call, Client } from "./calls.ts";
+import type { ServiceStatus } from "../status/service-status.ts";
+import type { Call, Calls, Client } from "./calls.ts";
 
 /** The longest pause between two requests for the verdict of an asynchronous schema. */
 const POLL_MS_MAX = 50;
@@ -26,6 +29,14 @@ interface Waiting {
   next: Waiting | null;
 }
 
+export interface ValidationParts {
+  readonly outline: Pick<ServiceOutline, "validated">;
+  readonly host: Pick<ServiceHost, "nowMs" | "setTimer">;
+  readonly tasks: Pick<TaskQueue, "run" | "commandTimeoutMs">;
+  readonly calls: Pick<Calls, "answer">;
+  readonly status: Pick<ServiceStatus, "reportMistake">;
+}
+
 /**
  * Holds calls while the state machine validates their arguments. A client's calls leave the queue in their order, so a
  * call without a schema waits too if an earlier call of its client is here. Other clients do not wait.
@@ -39,8 +50,8 @@ export class ValidationQueue {
 
   /** @param start runs a valid call. It returns false if the call cannot be sent now. */
   constructor(
-    readonly round: Round,
-    readonly start: (call: Call, request: Request) => boolean,
+    private readonly parts: ValidationParts,
+    private readonly start: (call: Call, request: Request) => boolean,
   ) {}
 
   mustWait(client: Client, request: Request): boolean {
@@ -48,7 +59,7 @@ export class ValidationQueue {
   }
 
   add(call: Call, request: Request): void {
-    const { tasks } = this.round;
+    const { tasks } = this.parts;
     const state = this.#needsValidation(request) ? "validating" : "ready";
     const waiting: Waiting = {
       call,
@@ -74,11 +85,11 @@ export class ValidationQueue {
   }
 
   #needsValidation({ text }: Request): boolean {
-    return this.round.outline.validated.includes(operationOf(text));
+    return this.parts.outline.validated.includes(operationOf(text));
   }
 
   #receive(waiting: Waiting, { text, reply, mistakes, isPending, isKeyKnown }: Verdict): void {
-    const { calls, status, host } = this.round;
+    const { calls, status, host } = this.parts;
     const { call } = waiting;
     call.isValidating = isPending === true;
     if (isPending) waiting.sinceMs ??= host.nowMs();
@@ -103,7 +114,7 @@ export class ValidationQueue {
       if (first.state === "pending") this.#poll(first);
       if (first.state !== "ready") return;
       if (first.call.reply !== null || this.start(first.call, first.request)) continue;
-      this.round.host.setTimer(SEND_AGAIN_MS, () => this.#advance(client));
+      this.parts.host.setTimer(SEND_AGAIN_MS, () => this.#advance(client));
       return;
     }
     this.#lists.delete(client);
@@ -111,8 +122,8 @@ export class ValidationQueue {
 
   /** Asks for the verdict of an asynchronous schema, after a pause that grows with the time that the schema has taken. */
   #poll(waiting: Waiting): void {
-    const { tasks, host } = this.round;
-    const limitMs = tasks.runner.commandTimeoutMs;
+    const { tasks, host } = this.parts;
+    const limitMs = tasks.commandTimeoutMs;
     const waitedMs = host.nowMs() - waiting.sinceMs!;
     const isLast = waitedMs > limitMs;
     const late = `The schema did not finish within ${limitMs} ms (command_timeout).`;

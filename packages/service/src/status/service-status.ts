@@ -57,7 +57,10 @@ export class ServiceStatus {
 
   constructor(
     readonly outline: ServiceOutline,
-    readonly host: ServiceHost,
+    private readonly host: Pick<
+      ServiceHost,
+      "nodeId" | "map" | "nowMs" | "setTimer" | "log" | "logRarely" | "warn"
+    >,
   ) {
     this.calls = new CallStatistics(outline, () => host.nowMs());
     this.#publish();
