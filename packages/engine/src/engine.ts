@@ -155,14 +155,16 @@ export interface ServiceHost {
    * Multicasts a message to this service on every node, including this node. Returns false, and sends nothing, if the
    * send queue is full.
    *
-   * The host fills in the first 16 bytes of `header` with the id and size, and the service's own fields follow. This
-   * method may be called at any time, but a message sent while `synchronizing` is true can overtake messages that were
-   * sent before the configuration change.
+   * The host fills in the first 16 bytes of `header` with the id and size, and the service's own fields follow. The host
+   * copies the bytes, so the engine may reuse them. This method may be called at any time, but a message sent while
+   * `synchronizing` is true can overtake messages that were sent before the configuration change.
    *
    * @param fn the index in the engine's `messages` of the handler for this message
-   * @throws RangeError when the message is longer than `maxMessageBytes`
+   * @param payload further bytes of the message, which follow `header`
+   * @throws RangeError when `header` is shorter than 16 bytes, or the message is longer than `maxMessageBytes`;
+   *   TypeError when `header` or `payload` is neither a `Uint8Array` nor a `ByteSpan`
    */
-  multicast(fn: number, header: ByteSpan, payload?: ByteSpan): boolean;
+  multicast(fn: number, header: Uint8Array | ByteSpan, payload?: Uint8Array | ByteSpan): boolean;
   /**
    * Sends up to 500 bytes directly to this service on another node, without waiting for the token. The datagram may be
    * lost, duplicated or delayed. Returns false, and sends nothing, if this node cannot send datagrams to that node.

@@ -1,3 +1,4 @@
+export { ByteSpan } from "@corosync/codec";
 export type { Formats } from "@corosync/codec/internal";
 export { FORMATS } from "@corosync/codec/internal";
 export type { ClientConnection, ServerConnection } from "@corosync/ipc";

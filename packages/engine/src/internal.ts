@@ -10,6 +10,7 @@ export { type ErrorAdvice, encodeBareRequest, requireOk, withAdvice } from "./cl
 export { createEngineOf } from "./create-engine.ts";
 export { statusOfEngines } from "./engine.ts";
 export { functionOf, responseError, STAMP_AT, serviceOf, writeRequestHeader } from "./message-header.ts";
+export { headerSpanOf, payloadSpanOf } from "./multicast-arguments.ts";
 export { answer, answerWith, reserveEvent, reserveResponse, writeResponseHeader } from "./responses.ts";
 export { CLUSTER } from "./service-package.ts";
 export { SERVICE_STATES, summaryOf } from "./status.ts";

@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import { unreadableFormat, writeStamp } from "@corosync/codec/internal";
 import { messageId, requestHeader, type ServiceEngine } from "@corosync/engine";
-import { functionOf, STAMP_AT, serviceOf } from "@corosync/engine/internal";
+import { functionOf, headerSpanOf, payloadSpanOf, STAMP_AT, serviceOf } from "@corosync/engine/internal";
 import type { Icmap } from "@corosync/icmap";
 import type { ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import { ServiceKeys } from "./map-keys.ts";
@@ -61,7 +61,14 @@ export class MessageRouter {
   }
 
   /** Multicasts for an engine; id and size are written into its header. */
-  multicast(service: number, fn: number, header: ByteSpan, payload: ByteSpan | undefined): boolean {
+  multicast(
+    service: number,
+    fn: number,
+    headerBytes: Uint8Array | ByteSpan,
+    payloadBytes: Uint8Array | ByteSpan | undefined,
+  ): boolean {
+    const header = headerSpanOf(headerBytes);
+    const payload = payloadSpanOf(payloadBytes);
     const size = header.length + (payload === undefined ? 0 : payload.length);
     if (size > this.totem.maxMessageBytes)
       throw new RangeError(

@@ -4,6 +4,7 @@ import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { isAdministrator } from "../administrator.ts";
 import { type ServiceEngine, type ServiceHost, statusOfEngines } from "../engine.ts";
 import { messageId, writeRequestHeader } from "../message-header.ts";
+import { headerSpanOf, payloadSpanOf } from "../multicast-arguments.ts";
 import { QuorumState } from "../quorum-state.ts";
 import { memoryStorage } from "../storage/service-storage.ts";
 import type { OrderedNode, OrderedRing } from "./total-order.ts";
@@ -176,7 +177,9 @@ export class TestNode implements OrderedNode<RingMessage> {
         return node.synchronizing;
       },
       maxMessageBytes: 1024 * 1024,
-      multicast: (fn, header, payload) => {
+      multicast: (fn, headerBytes, payloadBytes) => {
+        const header = headerSpanOf(headerBytes);
+        const payload = payloadSpanOf(payloadBytes);
         if (this.room < 1) return false;
         this.room--;
         const bytes = new Uint8Array(header.length + (payload?.length ?? 0));
