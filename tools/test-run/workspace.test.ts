@@ -107,3 +107,36 @@ describe("turbo boundaries, with the rules of this repository", () => {
     expect(check(userLayer, usedLayer)).toEqual({ status: 1, output: expect.stringContaining("allowlist") });
   });
 });
+
+it("the linter keeps a service's state machine out of the code of the ring's thread", {
+  tags: "slow",
+}, () => {
+  const workspace = mkdtempSync(join(tmpdir(), "lint-"));
+  onTestFinished(() => rmSync(workspace, { recursive: true }));
+  for (const file of [
+    "biome.json",
+    ".gitignore",
+    "tools/test-run/pure-core.grit",
+    "tools/test-run/test-waits.grit",
+  ])
+    cpSync(join(root, file), join(workspace, file));
+  const source = "packages/service/src";
+  const files = execFileSync("git", ["ls-files", source], { cwd: root, encoding: "utf8" })
+    .split("\n")
+    .filter((file) => /(?<!\.test)\.ts$/.test(file));
+  for (const file of files) {
+    mkdirSync(dirname(join(workspace, file)), { recursive: true });
+    writeFileSync(join(workspace, file), 'import type { Snapshot } from "../machine/snapshot.ts";\n');
+  }
+  const args = ["lint", "--only=style/noRestrictedImports", "--reporter=github", "--max-diagnostics=none"];
+  const { stdout } = spawnSync(join(root, "node_modules/.bin/biome"), args, {
+    cwd: workspace,
+    encoding: "utf8",
+  });
+  const allowed = files.filter((file) => !stdout.includes(`${file},line=`));
+  expect(allowed.filter((file) => !file.startsWith(`${source}/machine/`))).toEqual(
+    ["define-service", "index", "internal", "service-main", "testing/index"].map(
+      (name) => `${source}/${name}.ts`,
+    ),
+  );
+});
