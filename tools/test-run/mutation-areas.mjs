@@ -109,7 +109,7 @@ export const AREAS = {
     files: [
       "packages/engine/src/voters.ts",
       "packages/service/src/plan/{plan,round-facts,history,agreed-time}.ts",
-      "packages/service/src/rules/newest-copy.ts",
+      "packages/service/src/rules/{newest-copy,partitions}.ts",
     ],
     tests: [
       "packages/engine/src/voters.test.ts",
@@ -123,7 +123,7 @@ export const AREAS = {
     files: [
       "packages/service/src/machine/{state-machine,entry-runner,state-builder,outcomes,walk,snapshot}.ts",
       "packages/service/src/definition/definition.ts",
-      "packages/service/src/protocol/caller.ts",
+      "packages/service/src/protocol/{caller,invalid-argument,transfer-lines}.ts",
       "packages/service/src/machine/{timer-queue,timer-changes,idempotency,validators}.ts",
     ],
     tests: [
@@ -164,14 +164,14 @@ export const AREAS = {
   "service-parts": {
     files: [
       "packages/service/src/journal/local-replica.ts",
-      "packages/service/src/process/{task-queue,tasks}.ts",
+      "packages/service/src/process/{task-queue,inline-runner}.ts",
       "packages/service/src/serving/{calls,subscribers}.ts",
       "packages/service/src/back-off.ts",
       "packages/service/src/status/service-status.ts",
     ],
     tests: [
       "packages/service/src/journal/local-replica.test.ts",
-      "packages/service/src/process/{task-queue,tasks}.test.ts",
+      "packages/service/src/process/{task-queue,inline-runner}.test.ts",
       "packages/service/src/serving/{calls,subscribers}.test.ts",
       "packages/service/src/back-off.test.ts",
       "packages/service/src/status/service-status.test.ts",
@@ -182,14 +182,15 @@ export const AREAS = {
   "service-rounds": {
     files: [
       "packages/service/src/rounds/{state-exchange,part-sender}.ts",
-      "packages/service/src/serving/{serving,copy-updater,commit,state-comparison}.ts",
-      "packages/service/src/serving/{confirmations,ticker,validation-queue}.ts",
+      "packages/service/src/serving/{serving,copy-updater,commit,state-comparison,confirmations,ticker,validation-queue}.ts",
+      "packages/service/src/rules/{quorum-rules,merge-rules,majority-commit,local-commit}.ts",
       "packages/service/src/protocol/seed.ts",
     ],
     tests: [
       "packages/service/src/rounds/{state-exchange,part-sender}.test.ts",
-      "packages/service/src/serving/{serving,copy-updater,commit,state-comparison}.test.ts",
-      "packages/service/src/serving/{confirmations,validation-queue}.test.ts",
+      "packages/service/src/serving/{serving,copy-updater,commit,state-comparison,confirmations,validation-queue}.test.ts",
+      "packages/service/src/plan/plan.test.ts",
+      "packages/service/src/rules/newest-copy.test.ts",
       "packages/service/src/protocol/seed.test.ts",
       "packages/service/test/!(*.long).test.ts",
     ],
@@ -197,11 +198,16 @@ export const AREAS = {
   },
   "service-member": {
     files: [
-      "packages/service/src/member/{service-member,phase,defined-engine}.ts",
-      "packages/service/src/rounds/{announcement,ring-view}.ts",
+      "packages/service/src/member/{service-member,availability,client-requests,defined-engine}.ts",
+      "packages/service/src/rounds/{participation,departure,round,rounds,transitions}.ts",
+      "packages/service/src/rounds/{ring-channel,ring-view,backlog-watch,announcement}.ts",
       "packages/service/src/journal/local-files.ts",
     ],
-    tests: ["packages/service/src/journal/local-files.test.ts", "packages/service/test/!(*.long).test.ts"],
+    tests: [
+      "packages/service/src/journal/local-files.test.ts",
+      "packages/service/src/rounds/transitions.test.ts",
+      "packages/service/test/!(*.long).test.ts",
+    ],
     maxTurns: 1000,
   },
   "failure-detector": {

@@ -1,3 +1,4 @@
+import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import { votersOf } from "../../test/announcements.ts";
 import { idleRound, ignore, type RoundOptions, samplePlan } from "../../test/idle-round.ts";
@@ -86,3 +87,52 @@ it.each<[string, RoundOptions, (commit: Commit) => void]>([
   end(commit);
   expect(tasks.isBacklogFull).toBe(false);
 });
+
+describe("the commit asserts that", () => {
+  it("its position never decreases", () => {
+    const { commit, node } = setUp({ nodeIds: [1] });
+    commit.storedHere(2);
+    for (const position of [2, 1]) commit.received(position);
+    expect(() => node.token()).toThrow("the committed position moves back from 2 to 1");
+  });
+
+  it("the journal stores the entries in order", () => {
+    const { commit } = setUp();
+    commit.storedHere(2);
+    expect(() => commit.storedHere(2)).toThrow("the journal stores entry 2 after entry 2");
+  });
+
+  it("outputs are held in the order of their entries", () => {
+    const { commit } = setUp();
+    commit.after(3, ignore);
+    expect(() => commit.after(2, ignore)).toThrow("the output of entry 2 is held behind that of entry 3");
+  });
+});
+
+it.each([true, false])(
+  "no report of a member violates an invariant (requireQuorum: %s)",
+  async (requireQuorum) => {
+    const report = fc.record({
+      nodeId: fc.integer({ min: 1, max: 3 }),
+      position: fc.oneof(fc.nat(9), fc.maxSafeNat()),
+    });
+    await fc.assert(
+      fc.property(fc.array(fc.option(report, { freq: 3 })), (steps) => {
+        const { commit, node } = setUp({ requireQuorum });
+        let position = 0;
+        let committed = 0;
+        // Null stands for this node's next entry. The reports may even claim to come from this node.
+        for (const step of steps) {
+          if (step !== null) commit.noteStored(step.nodeId, step.position);
+          else {
+            commit.received(++position);
+            commit.storedHere(position);
+            node.token();
+          }
+          expect(commit.committed).toBeGreaterThanOrEqual(committed);
+          committed = commit.committed;
+        }
+      }),
+    );
+  },
+);

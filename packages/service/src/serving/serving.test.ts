@@ -182,3 +182,60 @@ describe("events", () => {
     expect(tasks.isBacklogFull).toBe(true);
   });
 });
+
+describe("a serving round asserts that", () => {
+  /** Makes the commit release every output at once, as a faulty commit might. */
+  const releaseAtOnce = ({ commit }: Serving) => Object.assign(commit, { after: (_, output) => output() });
+
+  it("no event leaves before its entry is committed", () => {
+    const { serving, start, commit, answer } = setUp();
+    start();
+    commit(START_POSITION);
+    releaseAtOnce(serving);
+    serving.deliver(OTHER, TICK);
+    expect(() => answer({ tick: { events: ["event"] } })).toThrow(
+      "entry 2 is revealed, but the committed position is 1",
+    );
+  });
+
+  it("no query is answered before the entries that it has seen are committed", () => {
+    const { serving, client, start, answer } = setUp();
+    start();
+    releaseAtOnce(serving);
+    serving.accept(client, REQUEST.query, { options: { local: true }, text: "all " }, 1);
+    expect(() => answer({ query: { reply: { kind: "result", text: "" } } })).toThrow("entry 1 is revealed");
+  });
+
+  it("it accepts no calls before its start is committed", () => {
+    const { serving, start } = setUp();
+    releaseAtOnce(serving);
+    expect(start).toThrow("serves before its start is committed");
+  });
+
+  it("its first entry is the start", () => {
+    expect(() => setUp().serving.deliver(OTHER, TICK)).toThrow("entry 1 of a round has the type tick");
+  });
+
+  it("no entry follows its end", () => {
+    const { serving, start } = setUp();
+    start();
+    serving.end();
+    expect(() => serving.deliver(OTHER, TICK)).toThrow("is applied after its round");
+  });
+
+  it("the description of its copy skips no entry", () => {
+    const { serving, start, answer } = setUp();
+    start();
+    serving.copy.applied = 0;
+    serving.deliver(OTHER, TICK);
+    expect(() => answer({ tick: {} })).toThrow("entry 2 is applied after entry 0");
+  });
+
+  it("no entry goes into the journal of another copy", () => {
+    const { serving, replica, start, answer } = setUp();
+    start();
+    serving.deliver(OTHER, TICK);
+    replica.copy = sampleCopy();
+    expect(() => answer({ tick: {} })).toThrow("is added to the journal of another copy");
+  });
+});

@@ -416,7 +416,7 @@ export class Serving {
     const { calls, subscribers, status } = this.parts;
     if (!this.commit.mayReveal(position))
       invariantViolated(
-        `entry ${position} is revealed, but only ${this.commit.committed} entries are committed`,
+        `entry ${position} is revealed, but the committed position is ${this.commit.committed}`,
       );
     if (effects.events !== undefined) subscribers.emit(effects.events);
     if (effects.lostEvent !== undefined) subscribers.lose(effects.lostEvent);
