@@ -23,9 +23,8 @@ function nameModules(app) {
 }
 
 /** The sidebar lists these packages first, in the order of introduction.md. */
-const MAIN_PACKAGES = "totem crypto config ipc cpg sam executive client service embedded replica lock".split(
-  " ",
-);
+const MAIN_PACKAGES =
+  "totem crypto config ipc cpg sam executive client service engine embedded replica lock".split(" ");
 
 /** @type {Partial<import("typedoc").TypeDocOptions>} */
 export default {
