@@ -4,7 +4,7 @@ import { root } from "./commands.mjs";
 
 const ONLY_IMPORTS = "packages/totem/src/ring/rtt-estimator.test.ts";
 const STARTS_PROCESS = "apps/tools/src/closed-pipe.test.ts";
-const LONG = "packages/replica/test/exit-lock.long.test.ts";
+const LONG = "packages/replica/test/exit.long.test.ts";
 
 it("npm run test-file builds only for the files that may use the build", { tags: "slow" }, () => {
   // Turbo is replaced by a program that always fails, so a file fails if it asks for the build.

@@ -118,8 +118,6 @@ async function peerFailures() {
     const first = await peer(options, `${address}:${PORT + 1}`);
     return peer(options).finally(() => first.close());
   };
-  // From its first use, SQLite's binding keeps one pair of sockets for the whole process.
-  await (await peer({ stateDirectory: mkdtempSync(join(folder, "first-")) })).close();
   return [
     ["port in use", /^self: UDP port/, () => peer({}, `${address}:${TAKEN}`)],
     ["missing address", /timeout/, () => peer({ signal: AbortSignal.timeout(500) }, FOREIGN_ADDRESS)],

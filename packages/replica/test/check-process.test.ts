@@ -36,13 +36,15 @@ describe("the check of a database", () => {
   });
 
   it("does not call it damage when it could not be made", { tags: "slow" }, async () => {
-    const program = join(folder, "without-libsql.mjs");
+    const program = join(folder, "without-sqlite.mjs");
     writeFileSync(
       program,
-      `process.dlopen = () => { throw new Error("no addons") }; await import("${PROGRAM}")`,
+      `const { getBuiltinModule } = process;
+      process.getBuiltinModule = (name) => (name === "node:sqlite" ? undefined : getBuiltinModule(name));
+      await import("${PROGRAM}")`,
     );
     await expect(checkInProcess(program, file)).rejects.toThrow(
-      /^The package libsql cannot be loaded.*program$/,
+      /^The module node:sqlite is not available.*sqlite$/,
     );
   });
 

@@ -71,7 +71,7 @@ const FILLER_BYTES = 200_000;
 const sizeOf = (name: string) => statSync(join(path, name), { throwIfNoEntry: false })?.size ?? 0;
 
 function addFiller(directory: StoreDirectory) {
-  directory.connection.exec(`CREATE TABLE store.filler AS SELECT zeroblob(${FILLER_BYTES})`);
+  directory.connection.exec(`CREATE TABLE filler AS SELECT zeroblob(${FILLER_BYTES})`);
   directory.reserveForCheckpoint();
 }
 
@@ -105,7 +105,7 @@ it("has an entry on the medium before it counts as durable", async () => {
   expect(member.log.durableIndex).toBe(4);
   expect((await read(medium)).sequences).toEqual([1, 2, 3]);
   // Only then does SQLite sync a checkpoint before it reuses the write-ahead log.
-  expect(directory.connection.get("PRAGMA store.synchronous")).toEqual([1]);
+  expect(directory.connection.get("PRAGMA synchronous")).toEqual([1]);
   await directory.close();
 });
 
@@ -179,6 +179,7 @@ describe.each(["store.db", "store.db-wal"])("in use, notices that %s is", (name)
 describe("the check of a database", () => {
   it.each([
     ["UPDATE entries SET value = x'00' WHERE id = 2", "entry 2 has a wrong checksum"],
+    ["UPDATE entries SET revision = 9007199254740993 WHERE id = 2", "entry 2 has a wrong checksum"],
     ["UPDATE entries SET expires = 1 WHERE id = 3", "entry 3 has a wrong checksum"],
     ["DELETE FROM entries WHERE id = 2", "the entries do not add up to their checksum"],
     ["UPDATE maps SET count = 1", "map 1 has a wrong checksum"],
@@ -205,7 +206,7 @@ it.each([
     throw Object.assign(new Error("refused"), fields);
   });
   syncBuiltinESMExports();
-  expect(directory.probeForFullDisk({ code: "SQLITE_IOERR_WRITE" })).toEqual(isFull);
+  expect(directory.probeForFullDisk(errorWith("SQLITE_IOERR_WRITE"))).toEqual(isFull);
   expect(fs.existsSync(join(path, ".probe"))).toBe(false);
   await directory.close();
 });
@@ -214,14 +215,13 @@ it("reserves the room for a checkpoint, and releases it when the checkpoint find
   const { directory, member } = await open();
   member.database.commit();
   const { connection } = directory;
-  connection.exec("CREATE TABLE store.filler AS SELECT zeroblob(500000)");
+  connection.exec("CREATE TABLE filler AS SELECT zeroblob(500000)");
   directory.reserveForCheckpoint();
   const reserve = join(path, "reserve");
   const securedBytes = statSync(reserve).size + statSync(file).size;
   const { get } = connection;
   vi.spyOn(connection, "get").mockImplementation((sql) => {
-    if (sql.includes("checkpoint") && fs.existsSync(reserve))
-      throw Object.assign(new Error("full"), { code: "SQLITE_FULL" });
+    if (sql.includes("checkpoint") && fs.existsSync(reserve)) throw errorWith("SQLITE_FULL");
     return get(sql);
   });
   expect(directory.reclaimRoom()).toBe(true);
@@ -252,7 +252,7 @@ it("names the directory in an error of the system, once", () => {
 
 it("leaves no name of a temporary database, which goes on working", async () => {
   const directory = StoreDirectory.temporary();
-  directory.connection.exec("CREATE TABLE store.numbers (number)");
+  directory.connection.exec("CREATE TABLE numbers (number)");
   const reader = openSqlite(join(directory.path, "store.db"), "ro");
   directory.unlink();
   directory.connection.exec("INSERT INTO numbers VALUES (7)");
@@ -494,7 +494,7 @@ describe("the reserve", () => {
   it("is not made for a temporary database, whose directory is gone", async () => {
     const directory = StoreDirectory.temporary();
     onTestFinished(() => directory.close());
-    directory.connection.exec("CREATE TABLE store.numbers (number)");
+    directory.connection.exec("CREATE TABLE numbers (number)");
     directory.unlink();
     expect(() => addFiller(directory)).not.toThrow();
   });

@@ -74,7 +74,7 @@ it("keeps the layout of the files", async () => {
 
   const { connection } = directory;
   const schema = connection.all<[string, string, string]>(
-    "SELECT type, name, sql FROM store.sqlite_master WHERE sql IS NOT NULL ORDER BY name",
+    "SELECT type, name, sql FROM sqlite_master WHERE sql IS NOT NULL ORDER BY name",
   );
   const rowsOf = (table: string) =>
     connection

@@ -195,7 +195,7 @@ it("keeps a member whose disk refuses a write from counting, and gives its watch
   const changes = three.changes();
   const { connection } = (starting.mock.contexts[0] as Store).directory;
   const reclaimRoom = vi.spyOn(StoreDirectory.prototype, "reclaimRoom").mockReturnValue(false);
-  connection.exec("PRAGMA store.max_page_count = 1");
+  connection.exec("PRAGMA max_page_count = 1");
   const keys = Array.from({ length: 500 }, (_, i) => `key ${i}`);
   await Promise.all(keys.map((key, i) => one.set(key, i)));
   await waitFor(() => expect(three.replicated.readOnlyReason?.code).toBe("diskFull"));
@@ -205,7 +205,7 @@ it("keeps a member whose disk refuses a write from counting, and gives its watch
   await two.close();
   const [writing, reading] = [one.set("after", 1), three.read("key 499")];
   await waitFor(() => expect(one.replicated.writable).toBe(false));
-  connection.exec("PRAGMA store.max_page_count = 1000000");
+  connection.exec("PRAGMA max_page_count = 1000000");
   reclaimRoom.mockRestore();
   expect(await reading).toBe(499);
   expect(await writing).toBe(502);

@@ -21,7 +21,7 @@ import {
 } from "./package-closure.ts";
 
 /** Dependencies with a binary for each processor. npm installs them, and can do without them if it is offline. */
-const NATIVE = ["koffi", "libsql"];
+const NATIVE = ["koffi"];
 /** npm applies a library's `files` only when it packs that library. The sources are left out too, because of their size. */
 const LEFT_OUT = [/^(?!(bin|dist|LICENSE|package\.json)(\/|$))./, /\.d\.ts\.map$/, /\.tsbuildinfo$/];
 const SCOPE = "@corosync/";
@@ -60,8 +60,8 @@ export async function addLibraries(root: string, { folder, packages }: NpmPackag
  * that it has installed when it installs a git URL globally; see tools/start/git-clone.mjs.
  */
 export function addNativePackages(root: string, npmPackage: NpmPackage): void {
-  for (const [user, names] of Object.entries({ programs: ["koffi"], lib: NATIVE }))
-    for (const { folder, manifest } of packageClosure(root, names, true))
+  for (const user of ["programs", "lib"])
+    for (const { folder, manifest } of packageClosure(root, NATIVE, true))
       cpSync(folder, join(npmPackage.folder, user, "node_modules", manifest.name), { recursive: true });
 }
 

@@ -32,7 +32,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }), TIMEOUT_MS);
 
 const filesOf = (top: string) => readdirSync(top, { recursive: true, encoding: "utf8" }).sort();
 
-/** Checks that the daemon's bundle finds koffi, and that a replicated map, which needs libsql, works. */
+/** Checks that the daemon's bundle finds koffi, and that a replicated map works. */
 async function expectNativePackages(installed: string): Promise<void> {
   const program = `import "koffi";
     import { openCluster } from "corosync/embedded";
@@ -64,7 +64,7 @@ describe("a project that installs a git URL", { timeout: 60_000 }, () => {
 
   it("gets the status page", () => expectStatusPage(join(project(), "node_modules/.bin/corosync-exporter")));
 
-  it("gets koffi and libsql", () => expectNativePackages(join(project(), "node_modules/corosync")));
+  it("gets koffi, and opens a map", () => expectNativePackages(join(project(), "node_modules/corosync")));
 });
 
 it("a global installation from a git URL is complete, and runs the daemon", {

@@ -7,6 +7,7 @@ import type { ReplicaEvent } from "../protocol/host.ts";
 import { because, describe, type ReadOnlyReason } from "../protocol/read-only-reason.ts";
 import { SharedClock } from "../protocol/shared-clock.ts";
 import { damageOf } from "../storage/database.ts";
+import { lacksResultCode } from "../storage/sqlite.ts";
 import { type Clock, SYSTEM_CLOCK } from "../store/clock.ts";
 import { inMib } from "../store/store-limits.ts";
 import { linkStore } from "../store/store-link.ts";
@@ -152,17 +153,22 @@ export class StoreClient {
     return client;
   }
 
-  /** Reads the database, also after the store has stopped. If it is damaged, the member stops. @throws ClosedError then; otherwise CsError */
+  /**
+   * Reads the database, also after the store has stopped. The member stops if the database is damaged, or if SQLite fails
+   * and the runtime does not report why.
+   * @throws ClosedError if the member stops; otherwise CsError
+   */
   query<Result>(read: (reader: StoreReader) => Result): Result {
     if (this.#reader === null) throw this.error;
     try {
       return read(this.#reader);
     } catch (cause) {
       const damage = damageOf(cause);
-      const options = { advice: `${(damage ?? (cause as Error)).message}.`, cause };
+      const { message } = damage ?? (cause as Error);
+      const options = { advice: `${message}.`, cause };
       const error = new CsError("CS_ERR_FAILED_OPERATION", `store ${this.settings.store}`, options);
-      if (damage === null) throw error;
-      this.post({ type: "damaged", message: damage.message });
+      if (damage === null && !lacksResultCode(cause)) throw error;
+      this.post({ type: "damaged", message });
       throw new ClosedError(error);
     }
   }

@@ -16,7 +16,8 @@ export class DamageError extends Error {
 /** Returns the damage that an error proves, or null if it is no failed check, neither of ours nor of SQLite's. */
 export function damageOf(error: unknown): DamageError | null {
   if (error instanceof DamageError) return error;
-  return /^SQLITE_(CORRUPT|NOTADB)/.test(codeOf(error)) ? new DamageError((error as Error).message) : null;
+  const isDamage = ["SQLITE_CORRUPT", "SQLITE_NOTADB"].includes(codeOf(error));
+  return isDamage ? new DamageError((error as Error).message) : null;
 }
 
 /** The checksum of a row: its numbers as text, and its blobs. SQLite itself does not notice most damage to values. */
@@ -42,7 +43,7 @@ export class Database {
   define(schema: string): void {
     this.#begin();
     this.connection.exec(`
-      CREATE TABLE IF NOT EXISTS store.records (name BLOB PRIMARY KEY, json BLOB, checksum INTEGER) WITHOUT ROWID;
+      CREATE TABLE IF NOT EXISTS records (name BLOB PRIMARY KEY, json BLOB, checksum INTEGER) WITHOUT ROWID;
       ${schema}`);
   }
 

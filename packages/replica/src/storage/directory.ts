@@ -79,11 +79,11 @@ export class StoreDirectory implements Directory {
     this.connection = openSqlite(join(path, DATABASE));
     // With "normal", SQLite syncs only around a checkpoint. `sync` does the rest, without blocking this thread.
     this.connection.exec(`
-      PRAGMA store.page_size = ${PAGE_BYTES};
-      PRAGMA store.journal_mode = wal;
-      PRAGMA store.synchronous = ${isTemporary ? "off" : "normal"};
-      PRAGMA store.cache_size = -${CACHE_KIB}`);
-    [this.#pageBytes] = this.connection.get<[number]>("PRAGMA store.page_size")!;
+      PRAGMA page_size = ${PAGE_BYTES};
+      PRAGMA journal_mode = wal;
+      PRAGMA synchronous = ${isTemporary ? "off" : "normal"};
+      PRAGMA cache_size = -${CACHE_KIB}`);
+    [this.#pageBytes] = this.connection.get<[number]>("PRAGMA page_size")!;
   }
 
   /**
@@ -277,7 +277,7 @@ export class StoreDirectory implements Directory {
   }
 
   #emptyWal(mode: CheckpointMode): boolean {
-    const [isBlocked] = this.connection.get<[number]>(`PRAGMA store.wal_checkpoint(${mode})`)!;
+    const [isBlocked] = this.connection.get<[number]>(`PRAGMA wal_checkpoint(${mode})`)!;
     if (isBlocked || mode === "RESTART") return !isBlocked;
     this.#seen.delete(WAL);
     this.#releaseReserve();
@@ -290,7 +290,7 @@ export class StoreDirectory implements Directory {
   }
 
   #pagesInBytes(pragma: "page_count" | "freelist_count"): number {
-    return this.#pageBytes * this.connection.get<[number]>(`PRAGMA store.${pragma}`)![0];
+    return this.#pageBytes * this.connection.get<[number]>(`PRAGMA ${pragma}`)![0];
   }
 
   #sizeOf(name: string): number {
@@ -318,7 +318,7 @@ export function refusal(path: string, why: string): CsError {
 
 /** Turns any error of a directory into one that names it. */
 export function storageError(path: string, cause: unknown): CsError {
-  if (codeOf((cause as Error).cause ?? cause).startsWith("SQLITE_BUSY")) {
+  if (codeOf((cause as Error).cause ?? cause) === "SQLITE_BUSY") {
     const advice =
       "Another program has locked the database, as VACUUM does. Keep the directory as it is, and restart this program when the other program has ended.";
     return new CsError("CS_ERR_FAILED_OPERATION", `storage ${path}`, { advice });

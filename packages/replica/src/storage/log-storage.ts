@@ -17,7 +17,7 @@ import { STORE_FORMATS, unreadableStore } from "../protocol/store-format.ts";
 import { checksumOf, DamageError, type Database } from "./database.ts";
 import { DATABASE, type Directory, refusal } from "./directory.ts";
 
-const SCHEMA = "CREATE TABLE IF NOT EXISTS store.log (id INTEGER PRIMARY KEY, entry BLOB, checksum INTEGER)";
+const SCHEMA = "CREATE TABLE IF NOT EXISTS log (id INTEGER PRIMARY KEY, entry BLOB, checksum INTEGER)";
 /** The stamp is about this much older than the last write at most. Replacing it costs two syncs. */
 const STAMP_MS = 1000;
 /** Each text of the file `synced` covers the one before. */

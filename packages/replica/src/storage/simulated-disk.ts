@@ -85,9 +85,9 @@ export class SimulatedDisk {
       [...this.#files].map(([name, file]) => [name, isCopy ? newFile(file.text) : file]),
     );
     backup.#durableFiles = new Map(backup.#files);
-    const schema = "SELECT type, name, sql FROM store.sqlite_master WHERE sql IS NOT NULL ORDER BY type DESC";
+    const schema = "SELECT type, name, sql FROM sqlite_master WHERE sql IS NOT NULL ORDER BY type DESC";
     for (const [type, name, sql] of this.#sqlite.all<[string, string, string]>(schema)) {
-      backup.#sqlite.exec(sql.replace(/(TABLE|INDEX) /, "$1 store."));
+      backup.#sqlite.exec(sql);
       for (const row of type === "table" ? this.#sqlite.all<SqlValue[]>(`SELECT * FROM ${name}`) : [])
         backup.#sqlite.run(`INSERT INTO ${name} VALUES (${row.map(() => "?")})`, ...row);
     }

@@ -13,10 +13,10 @@ import { checkTables } from "./tables.ts";
 export function checkDatabase(file: string): void {
   const connection = openSqlite(file, "ro");
   try {
-    const [problem] = connection.get<[string]>("PRAGMA store.integrity_check(1)")!;
+    const [problem] = connection.get<[string]>("PRAGMA integrity_check(1)")!;
     if (problem !== "ok") throw new DamageError(problem.split("\n").at(-1)!);
     // The first transaction of a new database may have been lost.
-    if (connection.get("SELECT 1 FROM store.sqlite_master") === undefined) return;
+    if (connection.get("SELECT 1 FROM sqlite_master") === undefined) return;
     const database = new Database(connection);
     for (const [name] of connection.all<[Buffer]>("SELECT name FROM records")) database.record(`${name}`);
     // Another format is not damage, although its tables would fail the checks.

@@ -62,7 +62,8 @@ export function findEntries(
   condition: string,
   ...parameters: (number | Buffer)[]
 ): Entry[] {
-  const rows = `entries WHERE ${condition} LIMIT ?`;
+  // With a bare parameter as the limit, SQLite would compile the statement again at each call.
+  const rows = `entries WHERE ${condition} LIMIT CAST(? AS INTEGER)`;
   const heads: RowHead[] = [];
   let bytes = 0;
   for (let wanted = FIRST_ROWS; wanted > 0;) {

@@ -14,7 +14,7 @@ const ID_BYTES = 32;
 const KEPT_BYTES = 32 * 1024 * 1024;
 
 /** For each snapshot that is being sent, the entries that have changed since they were. */
-const OUTDATED = `CREATE TABLE IF NOT EXISTS store.outdated (
+const OUTDATED = `CREATE TABLE IF NOT EXISTS outdated (
   snapshot INTEGER, is_removed INTEGER, id INTEGER, PRIMARY KEY (snapshot, is_removed, id)) WITHOUT ROWID`;
 
 /**

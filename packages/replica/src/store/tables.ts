@@ -39,7 +39,7 @@ interface Incoming {
 export const SLICE_BYTES = 1024 * 1024;
 const CHECKSUM_MODULUS = 2 ** 48;
 
-const MAPS = `CREATE TABLE IF NOT EXISTS store.maps (
+const MAPS = `CREATE TABLE IF NOT EXISTS maps (
   id INTEGER PRIMARY KEY, name BLOB UNIQUE, is_cache INTEGER, count INTEGER, bytes INTEGER, checksum INTEGER)`;
 
 const SAVE_MAP = `INSERT INTO maps VALUES (?1, ?2, ?3, ?4, ?5, ?6)
@@ -47,11 +47,11 @@ const SAVE_MAP = `INSERT INTO maps VALUES (?1, ?2, ?3, ?4, ?5, ?6)
 
 /** The value comes last, so that the other columns can be read without its pages. Indexes keep their names for life. */
 const entriesSchema = (table: string, generation: number) => `
-  CREATE TABLE store.${table} (
+  CREATE TABLE ${table} (
     id INTEGER PRIMARY KEY, map INTEGER, key BLOB, revision INTEGER, expires REAL, checksum INTEGER, value BLOB);
-  CREATE UNIQUE INDEX store.by_key_${generation} ON ${table} (map, key);
-  CREATE INDEX store.by_age_${generation} ON ${table} (map);
-  CREATE INDEX store.by_expiry_${generation} ON ${table} (expires) WHERE expires IS NOT NULL`;
+  CREATE UNIQUE INDEX by_key_${generation} ON ${table} (map, key);
+  CREATE INDEX by_age_${generation} ON ${table} (map);
+  CREATE INDEX by_expiry_${generation} ON ${table} (expires) WHERE expires IS NOT NULL`;
 
 /** The data of a store. Changes become part of the database's open transaction; call `save` before that is committed. */
 export class Tables {
@@ -86,7 +86,7 @@ export class Tables {
     this.totals = database.record("totals")!;
     this.#savedTotals = JSON.stringify(this.totals);
     this.#setMaps(readMaps(database));
-    const others = "SELECT name FROM store.sqlite_master WHERE type = 'table' AND name GLOB 'entries_*'";
+    const others = "SELECT name FROM sqlite_master WHERE type = 'table' AND name GLOB 'entries_*'";
     this.#obsolete = database.connection.all<[string]>(others).flat();
   }
 
@@ -221,7 +221,7 @@ export class Tables {
         throw new Error("the snapshot of another member has a wrong checksum");
       const replaced = `entries_before_${generation}`;
       database.define(`
-        ALTER TABLE store.entries RENAME TO ${replaced}; ALTER TABLE store.${table} RENAME TO entries; DELETE FROM maps`);
+        ALTER TABLE entries RENAME TO ${replaced}; ALTER TABLE ${table} RENAME TO entries; DELETE FROM maps`);
       this.incoming = null;
       this.#obsolete.push(replaced);
       this.totals = totals;
@@ -249,7 +249,7 @@ export class Tables {
       bytes += length;
       return bytes >= SLICE_BYTES || i === rows.length - 1;
     });
-    if (last === undefined) this.database.define(`DROP TABLE store.${this.#obsolete.shift()}`);
+    if (last === undefined) this.database.define(`DROP TABLE ${this.#obsolete.shift()}`);
     else this.database.write(`DELETE FROM ${table} WHERE id <= ?`, last[0]);
   }
 

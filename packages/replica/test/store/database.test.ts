@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import { childEnvironment } from "@corosync/support/system";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { checksumOf, DamageError, Database, damageOf } from "../../src/storage/database.ts";
@@ -64,7 +65,7 @@ describe("a transaction", () => {
 
   it("can use a statement again that has failed", () => {
     const database = created();
-    database.define("CREATE TABLE store.numbers (number NOT NULL)");
+    database.define("CREATE TABLE numbers (number NOT NULL)");
     const insert = (number: number | null) => database.write("INSERT INTO numbers VALUES (?)", number);
     expect(() => insert(null)).toThrow("NOT NULL");
     insert(1);
@@ -124,12 +125,14 @@ describe("the check of a file", () => {
   });
 
   it("reports what SQLite's own check finds", () => {
-    create((database) =>
-      database.define(`
-        CREATE TABLE store.numbers (number); INSERT INTO numbers VALUES (NULL);
-        PRAGMA writable_schema = on;
-        UPDATE store.sqlite_master SET sql = 'CREATE TABLE numbers (number NOT NULL)' WHERE name = 'numbers'`),
-    );
+    create();
+    // The store's own connections are in defensive mode, which protects the schema.
+    const shell = new DatabaseSync(file, { defensive: false });
+    shell.exec(`
+      CREATE TABLE numbers (number); INSERT INTO numbers VALUES (NULL);
+      PRAGMA writable_schema = on;
+      UPDATE sqlite_master SET sql = 'CREATE TABLE numbers (number NOT NULL)' WHERE name = 'numbers'`);
+    shell.close();
     expect(answer()).toMatch(/damaged: NULL value/);
   });
 
@@ -141,7 +144,7 @@ describe("the check of a file", () => {
   it("leaves no connection open, which would keep the write-ahead log", () => {
     create();
     const writer = openSqlite(file);
-    writer.exec("PRAGMA store.journal_mode = wal; CREATE TABLE store.numbers (number)");
+    writer.exec("PRAGMA journal_mode = wal; CREATE TABLE numbers (number)");
     checkDatabase(file);
     writer.close();
     expect(existsSync(`${file}-wal`)).toBe(false);

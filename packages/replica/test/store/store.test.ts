@@ -170,12 +170,12 @@ describe("another program", () => {
     expect(statSync(group.file("store.db-wal")).size).toBeLessThan(300_000);
   });
 
-  it.each(["", "VACUUM store;"])(
+  it.each(["", "VACUUM;"])(
     "that runs %s a checkpoint costs a restart, but neither data nor the vote",
     async (sql) => {
       const { group, map, set } = await alone();
       const shell = openSqlite(group.file());
-      shell.exec(`${sql} PRAGMA store.wal_checkpoint(TRUNCATE)`);
+      shell.exec(`${sql} PRAGMA wal_checkpoint(TRUNCATE)`);
       shell.close();
       await expect(set("key", 1)).rejects.toThrow();
       expect(group.warnings).toEqual([expect.stringContaining("Keep the directory as it is, and restart")]);
@@ -198,9 +198,38 @@ describe("an error", () => {
     expect((await group.run(map.replicated.ended)).message).toContain("Keep the directory");
   });
 
+  it("of a read stops the member if the runtime reports no result code, but is not called damage", async () => {
+    const { group, map } = await alone();
+    vi.spyOn(StoreReader.prototype, "entry").mockImplementationOnce(failWith("ERR_SQLITE_ERROR"));
+    expect(() => map.get("first")).toThrow(/OPERATION\. it has failed with ERR_SQLITE_ERROR\.$/);
+    expect((await group.run(map.replicated.ended)).message).toContain("ERR_SQLITE_ERROR");
+  });
+
+  it("without a result code stops a member whose disk is full, and loses no acknowledged write", async () => {
+    const { group, map } = await alone();
+    const { connection } = group.store().directory;
+    const { run } = connection;
+    vi.spyOn(connection, "run").mockImplementation((...call) => {
+      try {
+        run(...call);
+      } catch (error) {
+        throw Object.assign(error as Error, { errcode: undefined });
+      }
+    });
+    connection.exec("PRAGMA max_page_count = 1");
+    const update = map.update({ delete: ["first"], set: { key: LARGE } });
+    await expect(group.run(update)).rejects.toThrow("may or may not");
+    expect((await group.run(map.replicated.ended)).message).toContain("disk is full");
+    await group.run(map.close());
+    const again = (await group.open()).map;
+    expect([...again]).toEqual([["first", 1]]);
+    expect(again.replicated.id).toEqual(map.replicated.id);
+  });
+
   it.each([
     ["SQLITE_IOERR_WRITE", "it has failed"],
     ["SQLITE_BUSY", "Another program has locked"],
+    ["ERR_SQLITE_ERROR", "it has failed"],
   ])("%s on a disk that has room stops the member, and half a command is not saved", async (code, text) => {
     const { group, map } = await alone();
     vi.spyOn(group.store().state.tables, "put").mockImplementationOnce(failWith(code));

@@ -11,7 +11,7 @@ export const sizeOf = (key: string, value: string) => entryBytes(encodeKey(key),
 
 /** A state in memory, with short ways to apply commands to it. */
 export function stateWith(limitBytes = NO_LIMIT, database = new Database(openSqlite(null))) {
-  database.connection.exec(`PRAGMA store.page_size = ${PAGE_BYTES}`);
+  database.connection.exec(`PRAGMA page_size = ${PAGE_BYTES}`);
   const changes: string[] = [];
   const state = new StoreState(database, (change) =>
     changes.push(change === null ? "snapshot" : `${change.type} ${decodeKey(change.key)}`),
@@ -31,7 +31,7 @@ export function stateWith(limitBytes = NO_LIMIT, database = new Database(openSql
     database.commit();
     checkTables(database);
   };
-  const pages = (pragma: string) => database.connection.get<[number]>(`PRAGMA store.${pragma}`)![0];
+  const pages = (pragma: string) => database.connection.get<[number]>(`PRAGMA ${pragma}`)![0];
   const usedBytes = () => PAGE_BYTES * (pages("page_count") - pages("freelist_count"));
   return { state, database, changes, apply, run, set, keysOf, entry, rows, commit, usedBytes };
 }

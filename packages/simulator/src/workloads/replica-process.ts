@@ -36,7 +36,7 @@ class OrderedState implements Application {
 
   constructor(readonly database: Database) {
     this.store = new StoreState(database);
-    database.define("CREATE TABLE IF NOT EXISTS store.writes (id INTEGER)");
+    database.define("CREATE TABLE IF NOT EXISTS writes (id INTEGER)");
     this.order = database.connection.all<[number]>("SELECT id FROM writes ORDER BY rowid").flat();
   }
 

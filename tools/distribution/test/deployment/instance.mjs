@@ -23,6 +23,16 @@ async function main() {
   const commands = {
     set: async (key, value) => (await map()).set(key, value),
     read: async (key) => (await map()).read(key),
+    /** Writes the keys 0, 1, ... until a write fails. Returns how many were acknowledged, and why the store is read-only. */
+    fill: async () => {
+      const shared = await map();
+      let count = 0;
+      try {
+        for (; ; count++) await shared.set(`${count}`, "x".repeat(10_000));
+      } catch {
+        return { count, reason: shared.replicated.readOnlyReason?.code };
+      }
+    },
     kill: async () => cluster.cfg.kill(await cluster.cfg.localNodeId(), "test").catch(() => undefined),
     health: () => cluster.health({ timeoutMs: 20_000 }),
   };

@@ -25,7 +25,7 @@ import { INSTANCE, Instance } from "./start-instance.ts";
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, "../../../..");
 const DOCUMENT = readFileSync(join(ROOT, "docs/programmers/embedded-deployment.md"), "utf8");
-const PROGRAMS = ["bun@1.5.0", "deno@2.9.10", "esbuild@0.28.2", "pm2@7.1.5"];
+const PROGRAMS = ["bun@1.5.0", "deno@2.9.11", "esbuild@0.28.2", "pm2@7.1.5"];
 const NPM_OPTIONS = ["--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
 const READY = { live: true, ready: true, reasons: [], services: [] };
 
@@ -59,6 +59,11 @@ function binary(scope: string, path: string): string {
   return join(installed, scope, name!, path);
 }
 
+const RUNTIMES = {
+  Bun: () => [binary("@oven", "bin/bun"), "--no-install"],
+  Deno: () => [binary("@deno", "deno"), "run", "--allow-all", "--no-lock", "--cached-only"],
+};
+
 function startInstance(command: readonly string[], self: string, peers: readonly string[]): Instance {
   const instance = new Instance(command, { self, peers, stateDirectory: join(folder, self), env });
   children.push(instance);
@@ -66,7 +71,7 @@ function startInstance(command: readonly string[], self: string, peers: readonly
 }
 
 describe("a program that esbuild has bundled", () => {
-  /** Runs the document's commands. The bundle is in a folder from which no other node_modules can be found. */
+  /** Runs the document's command. The bundle is in a folder from which no other node_modules can be found. */
   async function bundle(name: string, edit: (command: string) => string): Promise<string[]> {
     const command = edit(/^esbuild (.*)$/m.exec(DOCUMENT)![1]!);
     const args = command.split(" ").map((word) => {
@@ -74,8 +79,6 @@ describe("a program that esbuild has bundled", () => {
       return word === "--outdir=dist" ? `--outdir=${join(folder, name)}` : word;
     });
     await run(binary("@esbuild", "bin/esbuild"), args, { cwd: import.meta.dirname });
-    const libsql = /^npm install --prefix dist (\S+)$/m.exec(DOCUMENT)![1]!;
-    await run("npm", ["install", "--prefix", join(folder, name), ...NPM_OPTIONS, libsql], { cwd: folder });
     return [process.execPath, join(folder, name, name === "esm" ? "app.mjs" : "app.js")];
   }
 
@@ -107,11 +110,7 @@ describe("a program that esbuild has bundled", () => {
 
 it("forms one cluster of Node, Bun and Deno, which pass a large state to each other", async () => {
   const peers = await freePeers(3);
-  const runtimes = [
-    [process.execPath],
-    [binary("@oven", "bin/bun"), "--no-install"],
-    [binary("@deno", "deno"), "run", "--allow-all", "--no-lock", "--cached-only"],
-  ];
+  const runtimes = [[process.execPath], RUNTIMES.Bun(), RUNTIMES.Deno()];
   const start = (i: number) => startInstance([...runtimes[i]!, INSTANCE], peers[i]!, peers);
   const instances = [0, 1, 2].map(start);
   await Promise.all(instances.map((instance, i) => instance.call("set", `key ${i}`, i)));
@@ -129,6 +128,51 @@ it("forms one cluster of Node, Bun and Deno, which pass a large state to each ot
   }
   await Promise.all(instances.map((instance) => instance.close()));
 }, 300_000);
+
+describe.each([
+  ["Bun", "diskFull"],
+  // Deno's `truncate` reports no code, so the store cannot tell a limit on the size of files from a failing disk.
+  ["Deno", "stopped"],
+] as const)("the store on %s", (runtime, reasonAtLimit) => {
+  const LIMIT_FILES = ["-c", 'trap "" XFSZ; ulimit -f 1000; exec "$@"', "sh"];
+  const start = (peers: string[], ...wrapper: string[]) =>
+    startInstance([...wrapper, ...RUNTIMES[runtime](), INSTANCE], peers[0]!, peers);
+
+  it("gets SQLite's result code for a commit that the disk refuses", async () => {
+    const program = join(folder, `${runtime}-commit.mjs`);
+    writeFileSync(
+      program,
+      `import { codeOf, openSqlite } from ${JSON.stringify(join(ROOT, "packages/replica/dist/storage/sqlite.js"))};
+      const connection = openSqlite("${runtime}.db");
+      connection.exec("BEGIN; CREATE TABLE filler AS SELECT zeroblob(1500000)");
+      try {
+        connection.exec("COMMIT");
+      } catch (error) {
+        console.log(codeOf(error));
+      }`,
+    );
+    const args = [...LIMIT_FILES, ...RUNTIMES[runtime](), program];
+    const output = await run("/bin/sh", args, { cwd: folder, env });
+    expect(output).toEqual({ stdout: "SQLITE_IOERR_WRITE\n", stderr: "" });
+  });
+
+  it("keeps the acknowledged writes when its files may not grow", async () => {
+    const peers = await freePeers(1);
+    const limited = start(peers, "/bin/sh", ...LIMIT_FILES);
+    const { count, reason } = (await limited.call("fill")) as { count: number; reason: string };
+    expect(reason).toBe(reasonAtLimit);
+    await limited.kill();
+    expect(await start(peers).call("read", `${count - 1}`)).toHaveLength(10_000);
+  });
+
+  it("recognizes a damaged file", async () => {
+    const peers = await freePeers(1);
+    const store = join(folder, peers[0]!, "store-default");
+    mkdirSync(store, { recursive: true });
+    writeFileSync(join(store, "store.db"), "x".repeat(1024));
+    await expect(start(peers).call("read", "key")).rejects.toThrow("damaged: file is not a database");
+  });
+});
 
 describe("the document's workers", () => {
   /** Saves the document's programs with free ports, in a project that has the packages. */
