@@ -10,10 +10,10 @@ import { socketIoAdapter } from "@corosync/adapters/socket.io";
 import { openCluster } from "@corosync/embedded";
 import { leader } from "@corosync/lock";
 import { ChangesLostError, replicatedMap } from "@corosync/replica";
+import { Registry } from "@prometheus-io/client";
 import { Cron } from "croner";
 import express from "express";
 import session from "express-session";
-import { Registry } from "prom-client";
 import { Server } from "socket.io";
 
 const { SELF, PEERS, CLUSTER_SECRET, COOKIE_SECRET, STATE_DIRECTORY, STORE_MIB = "256" } = process.env;

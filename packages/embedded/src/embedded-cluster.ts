@@ -35,7 +35,7 @@ export interface EmbeddedCluster extends Cluster {
    */
   setPeers(peers: readonly string[], options?: { readonly signal?: AbortSignal }): Promise<void>;
   /**
-   * Adds the metrics that `corosync-exporter` provides, and gauges for the size of the store, to a prom-client
+   * Adds the metrics that `corosync-exporter` provides, and gauges for the size of the store, to a Prometheus
    * registry.
    * @returns a function that removes the metrics again
    * @throws the registry's error if the registry already has these metrics

@@ -1,9 +1,10 @@
-import type { Health } from "@corosync/client";
+import type { Health, MetricsRegistry } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
 import { replicatedMap } from "@corosync/replica";
 import type { OpenTransport } from "@corosync/totem";
-import { type OpenMetricsContentType, openMetricsContentType, Registry } from "prom-client";
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { type OpenMetricsContentType, openMetricsContentType, Registry } from "@prometheus-io/client";
+import { Registry as PromClientRegistry } from "prom-client";
+import { afterEach, beforeEach, describe, expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
 import { openCluster } from "../src/index.ts";
 import { memoryRing } from "./memory-ring.ts";
 
@@ -142,19 +143,31 @@ describe("registerMetrics", () => {
     expect(samples).toEqual(['corosync_up{app="web"} 0']);
   });
 
-  it("refuses a registry that has the metrics already", async () => {
-    const one = await open(1);
-    const registry = new Registry();
-    one.registerMetrics(registry);
-    expect(() => one.registerMetrics(registry)).toThrow("already been registered");
-  });
+  describe.each([
+    ["@prometheus-io/client", () => new Registry()],
+    ["prom-client", () => new PromClientRegistry()],
+  ])("with a registry of %s", (_, newRegistry) => {
+    it("serves the metrics", async () => {
+      const registry = newRegistry();
+      expectTypeOf(registry).toExtend<MetricsRegistry>();
+      (await open(1)).registerMetrics(registry);
+      expect(await registry.metrics()).toContain("# TYPE corosync_up gauge\ncorosync_up 1\n");
+    });
 
-  it("returns a function that removes the metrics", async () => {
-    const registry = new Registry();
-    const one = await open(1);
-    const remove = one.registerMetrics(registry);
-    remove();
-    expect(registry.getMetricsAsArray()).toEqual([]);
+    it("refuses a registry that has the metrics already", async () => {
+      const one = await open(1);
+      const registry = newRegistry();
+      one.registerMetrics(registry);
+      expect(() => one.registerMetrics(registry)).toThrow("already been registered");
+    });
+
+    it("returns a function that removes the metrics", async () => {
+      const registry = newRegistry();
+      const one = await open(1);
+      const remove = one.registerMetrics(registry);
+      remove();
+      expect(registry.getMetricsAsArray()).toEqual([]);
+    });
   });
 
   it("shows how full the store is", { tags: "slow" }, async () => {

@@ -1,6 +1,6 @@
 import { waitFor } from "@corosync/lab-process";
 import { defineService } from "@corosync/service";
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { connectNode } from "../src/embedded-cluster.ts";
 import { startNode } from "../src/start-node.ts";

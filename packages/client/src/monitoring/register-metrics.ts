@@ -8,7 +8,10 @@ import { readNodeStatus } from "./read-status.ts";
 /** How long a scrape waits for the node. Prometheus gives up after 10 s by default. */
 const TIMEOUT_MS = 2000;
 
-/** The methods of prom-client's `Registry` that are used, so that this package need not depend on prom-client. */
+/**
+ * A `Registry` of `@prometheus-io/client` or `prom-client`. Only the methods that are used are declared, so that this
+ * package depends on neither.
+ */
 export interface MetricsRegistry {
   /**
    * Adds a metric to the registry, and throws if the name is already taken. The parameter has the type `never` so that
@@ -20,7 +23,7 @@ export interface MetricsRegistry {
 }
 
 /**
- * Adds the metrics that `corosync-exporter` serves to a prom-client registry. The values are read from the node at each
+ * Adds the metrics that `corosync-exporter` serves to a Prometheus registry. The values are read from the node at each
  * scrape. If the node does not answer within 2 s, or `cluster` is closed, `corosync_up` is 0 and the node's other
  * metrics have no samples.
  *
@@ -55,7 +58,7 @@ export function registerMetrics(
         return { type, name: this.name, help, aggregator: this.aggregator, values: samples(await read()) };
       },
     };
-    // prom-client's types ask for one of its own classes, but its registry uses only these members.
+    // The types of both libraries ask for one of their own classes, but their registries use only these members.
     registry.registerMetric(metric as never);
   }
   return () => {
