@@ -7,6 +7,12 @@
 export interface Formats {
   readonly oldest: number;
   readonly newest: number;
+  /**
+   * A lower number with which a supported release stamps its messages of format `oldest`. Such a message is read only if
+   * its sender's newest format is at least `oldest`. With `{ oldest: 2, newest: 2, alias: 1 }`, the stamps (2, 2) and
+   * (1, 2) are read, and (1, 1) is refused.
+   */
+  readonly alias?: number;
 }
 
 /** For all but the store and defined services, which have ranges of their own. */
@@ -39,4 +45,11 @@ export function unreadableFormat(
   const known = oldest === newest ? `format ${newest}` : `formats ${oldest} to ${newest}`;
   const advice = format > newest ? "upgrade this installation" : adviceIfOlder;
   return `has format ${format}, which is from ${format > newest ? "a newer" : "an older"} release. This release reads ${known}; ${advice}`;
+}
+
+/** Like `unreadableFormat`, for the message or request that has its stamp at the offset `at`. */
+export function unreadableStamp(bytes: Uint8Array, at: number, formats: Formats): string | null {
+  const format = bytes[at];
+  const isAlias = format === formats.alias && (bytes[at + 1] ?? 0) >= formats.oldest;
+  return isAlias ? null : unreadableFormat(format, formats);
 }

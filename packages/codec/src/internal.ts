@@ -6,6 +6,7 @@ export {
   type Formats,
   STAMP_BYTES,
   unreadableFormat,
+  unreadableStamp,
   withStamp,
   writeStamp,
 } from "./format-version.ts";

@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import { unreadableFormat, writeStamp } from "@corosync/codec/internal";
+import { unreadableStamp, writeStamp } from "@corosync/codec/internal";
 import { messageId, requestHeader, type ServiceEngine } from "@corosync/engine";
 import { functionOf, headerSpanOf, payloadSpanOf, STAMP_AT, serviceOf } from "@corosync/engine/internal";
 import type { Icmap } from "@corosync/icmap";
@@ -102,7 +102,7 @@ export class MessageRouter {
       return;
     }
     const unreadable =
-      engine.formats && unreadableFormat(message.bytes[message.offset + STAMP_AT], engine.formats);
+      engine.formats && unreadableStamp(message.bytes, message.offset + STAMP_AT, engine.formats);
     if (unreadable) {
       const text = `A message from node ${nodeId} for the service ${engine.name} ${unreadable}.`;
       this.rareLog.write(engine.subsystem, "error", `format ${nodeId}`, text);

@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import { unreadableFormat, writeStamp } from "@corosync/codec/internal";
+import { unreadableStamp, writeStamp } from "@corosync/codec/internal";
 import { requestHeader, responseHeader, type ServiceEngine } from "@corosync/engine";
 import { answer, reserveResponse, STAMP_AT } from "@corosync/engine/internal";
 import type {
@@ -69,7 +69,7 @@ export class ServiceEndpoint implements ConnectionHandler {
     const formats = this.engine.requestFormats ?? this.engine.formats;
     const id = request.i32(requestHeader.at.id);
     const handler = this.engine.requests[id];
-    if (handler && formats && unreadableFormat(request.bytes[request.offset + STAMP_AT], formats)) {
+    if (handler && formats && unreadableStamp(request.bytes, request.offset + STAMP_AT, formats)) {
       // The stamp tells a newer client which format to use instead.
       const { bytes, offset } = reserveResponse(connection, id, "CS_ERR_VERSION", responseHeader.size);
       writeStamp(bytes, offset + STAMP_AT, formats);
