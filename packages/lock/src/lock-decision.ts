@@ -8,7 +8,6 @@ export const FORCE_KEY = `${FORCE_PREFIX}lock`;
 
 /** What the members of a ring have told each other. All members that run the service have the same facts. */
 export interface RingFacts {
-  readonly members: readonly number[];
   /** The latest state of each member that runs the lock service. */
   readonly states: ReadonlyMap<number, Message<"state">>;
   /** The members whose lock service has a format that this node cannot read. */
@@ -27,27 +26,19 @@ export interface Refusal {
  * Returns null if the ring grants locks. Whether the result is null depends only on `facts`, so all members agree. This
  * node's `majority` only chooses the explanation.
  */
-export function refusalOf({ members, states, unreadable }: RingFacts, majority: Majority): Refusal | null {
+export function refusalOf({ states, unreadable }: RingFacts, majority: Majority): Refusal | null {
   if (unreadable.size > 0)
     return refusal(
       `the lock service has an incompatible format on ${describeNodes([...unreadable])}. Upgrade or stop the nodes that have the older release.`,
-    );
-  const having = (test: (state: Message<"state">) => boolean) =>
-    [...states].filter(([, state]) => test(state)).map(([nodeId]) => nodeId);
-
-  // A member of format 1 needs a state from every ring member, and reads only `isQuorate`. The others must decide alike.
-  const older = having((state) => state.majority === undefined);
-  const absent = members.filter((nodeId) => !states.has(nodeId));
-  if (older.length > 0 && absent.length > 0)
-    return refusal(
-      `the lock service is not loaded on ${describeNodes(absent)}, and the older release on ${describeNodes(older)} needs it on all nodes. Load the service, or finish the upgrade.`,
     );
 
   // A member that missed the last ring that granted locks has outdated former nodelists.
   const lastRing = Math.max(...[...states.values()].map(({ lastGrantingRing }) => lastGrantingRing));
   const lacksFormer = (state: Message<"state">) =>
-    older.length === 0 && state.lastGrantingRing === lastRing && !state.majority?.ofFormerLists;
-  const refusing = having((state) => !state.isQuorate || lacksFormer(state));
+    state.lastGrantingRing === lastRing && !state.majority.ofFormerLists;
+  const refusing = [...states]
+    .filter(([, state]) => !state.isQuorate || lacksFormer(state))
+    .map(([nodeId]) => nodeId);
   return refusing.length === 0 ? null : lackOfMajority(refusing, majority);
 }
 

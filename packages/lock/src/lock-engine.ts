@@ -12,6 +12,7 @@ import {
   type Claim,
   type Format,
   LOCK_FORMATS,
+  LOCK_REQUEST_FORMATS,
   MESSAGE,
   type Message,
   REFUSAL,
@@ -28,6 +29,7 @@ export class LockEngine implements ServiceEngine {
   readonly ipcName = "lock";
   readonly unloadPriority = 0;
   readonly formats = LOCK_FORMATS;
+  readonly requestFormats = LOCK_REQUEST_FORMATS;
   readonly needsGrowingRingSequence = true;
   readonly sync = new LockTable(this);
   /** In the order of the ids, like `messages`. */
@@ -135,7 +137,7 @@ export class LockEngine implements ServiceEngine {
 
   /** A force on one member applies to the whole ring. */
   #stated(sender: number, state: Message<"state">): void {
-    const isNewForce = this.sync.stated(sender, state) && state.majority?.isForced && !this.majority.isForced;
+    const isNewForce = this.sync.stated(sender, state) && state.majority.isForced && !this.majority.isForced;
     if (isNewForce) this.#continueWithoutMajority();
   }
 

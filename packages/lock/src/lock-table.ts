@@ -147,15 +147,15 @@ export class LockTable implements SyncCallbacks {
 
   /** Locks are held and granted while all members that run the service say that the ring has quorum and a majority. */
   decide(): void {
-    const { leases, majority } = this.engine;
-    const facts = { members: leases.members, states: this.#states, unreadable: this.#unreadable };
+    const { majority } = this.engine;
+    const facts = { states: this.#states, unreadable: this.#unreadable };
     const refusal = refusalOf(facts, majority);
     this.engine.decided(refusal);
     this.#granting = refusal === null;
     if (this.#granting) {
       if (!this.#isIntact && this.#mayHaveMissedGrants()) this.engine.grantsMissed();
       this.#lastGrantingRing = this.#ring;
-      majority.remember([...this.#states.values()].map((state) => state.majority?.voters ?? []));
+      majority.remember([...this.#states.values()].map((state) => state.majority.voters));
     } else this.#rebuild([...this.#claims.values()], () => false);
     this.#isIntact = this.#granting;
     for (const name of this.#queues.keys()) this.#grant(name);
@@ -168,7 +168,7 @@ export class LockTable implements SyncCallbacks {
   #mayHaveMissedGrants(): boolean {
     const { leases, majority } = this.engine;
     const states = [...this.#states.values()];
-    if (states.some((state) => state.majority?.isForced)) return true;
+    if (states.some((state) => state.majority.isForced)) return true;
     if (leases.hasAllNodes() || majority.overlapsEarlierRings(leases.confirmers)) return false;
     return !states.some(({ isIntact }) => isIntact);
   }

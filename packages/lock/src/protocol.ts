@@ -1,7 +1,8 @@
 // The requests, answers, events and ring messages of the lock service. Requests and ring messages have a header of 16
 // bytes, answers and events one of 24. A lock's name follows the fields, in up to 255 bytes of UTF-8.
 import { CodecError, type Field, i32, list, type Struct, struct, u32, u64, u64Bits } from "@corosync/codec";
-import { FORMATS, stampRequest } from "@corosync/engine";
+import type { Formats } from "@corosync/engine";
+import { stampRequest } from "@corosync/engine";
 import type { Voters } from "@corosync/engine/internal";
 
 /** The limit on claims in a ring, far above normal use. A claim beyond it is lost at once. */
@@ -10,13 +11,12 @@ export const CLAIMS_MAX = 100_000;
 export const REQUESTS_MAX = 16_384;
 const NAME_BYTES_MAX = 255;
 
-/**
- * The formats of the ring messages. Format 2 only appends `MajorityReport` to the message `state`. A reader of format 1
- * ignores those bytes, so every message is stamped as format 1.
- */
-export const LOCK_FORMATS = { oldest: 1, newest: 2 };
+/** The formats of the ring messages. Release 0.3.0 stamps its messages of format 2 as format 1. */
+export const LOCK_FORMATS: Formats = { oldest: 2, newest: 2, alias: 1 };
+/** The formats of the programs' requests. */
+export const LOCK_REQUEST_FORMATS: Formats = { oldest: 1, newest: 1 };
 
-/** Drops a leading byte order mark, as members of format 1 do. */
+/** Drops a leading byte order mark. All members must do so, or they would disagree about a lock's name. */
 const decoder = new TextDecoder();
 
 /** One kind of message. */
@@ -64,10 +64,7 @@ const statusAnswer = struct("lock status answer", 40, {
 /** The answer to `status`: the holder's node and token, both 0 if there is none, and how many requests wait. */
 export const STATUS_ANSWER = unnamed(REQUEST.status.id, statusAnswer);
 
-/**
- * Why the ring grants no locks, as UTF-8 that follows a header or an answer. The text is empty while locks are granted.
- * Programs of earlier releases ignore both forms.
- */
+/** Why the ring grants no locks, as UTF-8 that follows a header or an answer. The text is empty while locks are granted. */
 export const REFUSAL = {
   /** Sent to a program that has asked for a lock, whenever the text changes. */
   event: explained(4, struct("lock refusal event", 24, {})),
@@ -87,7 +84,7 @@ export const EVENT = {
 /** A request for a lock is identified by its node, the connection there, and its number. */
 const REQUEST_KEY = { client: [16, u32], number: [20, u32] } as const;
 
-/** What a member of format 2 adds to its state; see lock-majority.ts. */
+/** The part of a member's state that concerns the majority; see lock-majority.ts. */
 export interface MajorityReport {
   /** Whether an administrator has forced the ring to continue without a majority. */
   readonly isForced: boolean;
@@ -133,7 +130,7 @@ export const MESSAGE = {
       /** The last ring in which the sender could see locks granted. */
       lastGrantingRing: [24, u64],
       highestToken: [32, token],
-      /** Whether the sender is quorate. From format 2 on, its ring must also be forced, or a majority of its nodelist. */
+      /** Whether the sender is quorate, and its ring is either forced or a majority of its nodelist. */
       isQuorate: [40, boolean],
       /** Whether the sender has been in a ring that granted locks, and no member has left since. */
       isIntact: [44, boolean],
@@ -169,7 +166,7 @@ const requestHeader = struct("request header", 16, { id: [0, i32], size: [8, i32
 /** Writes the header of a request. The service host replaces it in all other messages. */
 function withHeader(id: number, bytes: Uint8Array): Uint8Array {
   requestHeader.encodeInto({ id, size: bytes.length }, bytes);
-  return stampRequest(bytes, FORMATS);
+  return stampRequest(bytes, LOCK_REQUEST_FORMATS);
 }
 
 function unnamed<T>(id: number, layout: Struct<T>): Format<T> {
@@ -180,12 +177,11 @@ function unnamed<T>(id: number, layout: Struct<T>): Format<T> {
   };
 }
 
-function withMajority<T>(id: number, layout: Struct<T>): Format<T & { majority?: MajorityReport }> {
+function withMajority<T>(id: number, layout: Struct<T>): Format<T & { majority: MajorityReport }> {
   const votersAt = layout.size + majorityReport.size;
   return {
     id,
     encode(value) {
-      if (value.majority === undefined) return withHeader(id, layout.encode(value));
       const { voters } = value.majority;
       const bytes = layout.encode(value, majorityReport.size + voters.length * voter.size);
       majorityReport.encodeInto({ ...value.majority, count: voters.length }, bytes, layout.size);
@@ -193,8 +189,7 @@ function withMajority<T>(id: number, layout: Struct<T>): Format<T & { majority?:
       return withHeader(id, bytes);
     },
     decode(bytes) {
-      const value = layout.decode(bytes) as T & object;
-      if (bytes.length === layout.size) return value;
+      const value = layout.decode(bytes);
       const { count, ...flags } = majorityReport.decode(bytes, layout.size);
       return { ...value, majority: { ...flags, voters: list(voter, bytes, votersAt, count) } };
     },

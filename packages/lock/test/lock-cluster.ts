@@ -25,7 +25,8 @@ export const LEASE_MS = 13_750;
 /** Encodes the state of a quorate node that has seen no lock granted, with these changes. */
 export function stateMessage(changes: Partial<Message<"state">>): Uint8Array {
   const table = { ring: 0, lastGrantingRing: 0, highestToken: 0n, isIntact: false };
-  return MESSAGE.state.encode({ ...table, isQuorate: true, leaseMs: 0, knownForMs: 0, ...changes });
+  const majority = { isForced: false, ofFormerLists: true, voters: [] };
+  return MESSAGE.state.encode({ ...table, majority, isQuorate: true, leaseMs: 0, knownForMs: 0, ...changes });
 }
 
 let asked = 0;

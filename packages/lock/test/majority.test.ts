@@ -1,7 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { MESSAGE, type Message } from "../src/protocol.ts";
-import { LEASE_MS, LockCluster, LockNode, stateMessage, type Variant } from "./lock-cluster.ts";
+import { LEASE_MS, LockCluster, LockNode, type Variant } from "./lock-cluster.ts";
 import {
   cluster,
   exchange,
@@ -378,40 +377,6 @@ describe("a member without the lock service", () => {
     expect(await reasonOn(1)).toContain("incompatible format on node 2");
     await form([1, 3]);
     expect(await granting()).toEqual([1, 3]);
-  });
-});
-
-describe("a member of format 1", () => {
-  /** Forms a ring in which node 3 sends only a state of format 1. */
-  async function formWithOlderNode(
-    members: number[],
-    changes: Partial<Message<"state">> = {},
-  ): Promise<void> {
-    const { id, log } = cluster.install(members);
-    const bytes = stateMessage({ ring: id.sequence, ...changes });
-    log.push({ sender: 3, message: { fn: MESSAGE.state.id, bytes } });
-    await exchange();
-  }
-
-  it.each([true, false])("decides by its quorum (%s), which the others follow", async (isQuorate) => {
-    start(3, { withoutService: [3] });
-    await formWithOlderNode([1, 2, 3], { isQuorate });
-    expect(await granting()).toEqual(isQuorate ? [1, 2] : []);
-  });
-
-  it("grants nothing next to a member without the service, so the others do not either", async () => {
-    start(3, { withoutService: [2, 3] });
-    await formWithOlderNode([1, 2, 3]);
-    expect(await reasonOn(1)).toContain("not loaded on node 2, and the older release on node 3");
-  });
-
-  it("finds its own bytes at the start of a state of format 2, which must not be recorded again", () => {
-    const majority = { isForced: true, ofFormerLists: false, voters: [{ nodeId: 7, votes: 3 }] };
-    const [older, newer] = [stateMessage({}), stateMessage({ majority })];
-    expect(newer.subarray(16, older.length)).toEqual(older.subarray(16));
-    expect(Buffer.from(newer.subarray(older.length)).toString("hex")).toBe(
-      "0100000000000000010000000700000003000000",
-    );
   });
 });
 
