@@ -6,11 +6,9 @@ import {
   decodeJson,
   encodeJson,
   FILE_BYTES_MAX,
-  FORMAT_1_LENGTH_MAX,
   OUTCOME,
   type RolloutOutcome,
 } from "../src/rollout/messages.ts";
-import { describeRolloutReasons } from "../src/rollout/reasons.ts";
 import { MemoryDisk } from "../src/testing/index.ts";
 import { OLD, RolloutCluster, RolloutNode } from "./rollout-cluster.ts";
 
@@ -27,24 +25,6 @@ it("distributes the largest file, also to a node that was away", () => {
   cluster.run(5000);
   expect(cluster.files.map((one) => one === text)).toEqual([true, true, true]);
   expect(cluster.node(3).state().text).toHaveLength(FILE_BYTES_MAX);
-});
-
-it("keeps the limit of format 1 until the last member has been upgraded", () => {
-  const cluster = new RolloutCluster();
-  cluster.node(3).formats = { oldest: 1, newest: 1 };
-  cluster.split([1, 2, 3]);
-  const check = (length: number) => {
-    const outcome = cluster.node(1).propose(fileOf(length), { isDryRun: true });
-    cluster.run(1);
-    return outcome()!;
-  };
-  expect(check(FORMAT_1_LENGTH_MAX).result).toBe("checked");
-  expect(describeRolloutReasons(check(FORMAT_1_LENGTH_MAX + 1).reasons)).toContain(
-    "an older release runs on node 3, and the file has 131073 characters, but the limit of that release is 131072",
-  );
-  cluster.restart(3);
-  cluster.split([1, 2, 3]);
-  expect(check(FORMAT_1_LENGTH_MAX + 1).result).toBe("checked");
 });
 
 it.each([

@@ -1,6 +1,6 @@
-import { type Formats, requestHeader, responseHeader, stampRequest } from "@corosync/engine";
+import { requestHeader, responseHeader } from "@corosync/engine";
 import { writeRequestHeader } from "@corosync/engine/internal";
-import { type RingMessage, TestClient, TestNode, TestRing } from "@corosync/engine/testing";
+import { TestClient, TestNode, TestRing } from "@corosync/engine/testing";
 import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import {
   decodeJson,
@@ -8,7 +8,6 @@ import {
   OUTCOME,
   type Proposal,
   REQUEST_ID,
-  ROLLOUT_FORMATS,
   type RolloutOutcome,
   type RolloutState,
   STATE,
@@ -37,8 +36,6 @@ export class RolloutNode extends TestNode {
   acceptsFiles = true;
   isKeyChanging = false;
   hasStopped = false;
-  /** The formats that the executive stamps on this node's messages. */
-  formats: Formats = ROLLOUT_FORMATS;
 
   constructor(nodeId: number, disk: MemoryDisk) {
     super(nodeId);
@@ -69,11 +66,6 @@ export class RolloutNode extends TestNode {
     };
     this.ownerUid = 1000;
     this.engine = this.start(createRolloutEngine(environment));
-  }
-
-  protected override queue(message: RingMessage): void {
-    stampRequest(message.bytes, this.formats);
-    super.queue(message);
   }
 
   state(): RolloutState {

@@ -194,7 +194,7 @@ export function keyRotationErrors({ nodes, text }: ChangePlan): readonly string[
     if (state === "away" || state === "cut-off")
       return `${name} is unreachable, and would not be able to rejoin with the old key. Start or remove that node first.`;
     if (state !== "by-hand") return [];
-    return `${name} runs C Corosync, which cannot receive a key. Copy a new key to all nodes by hand; see corosync-cluster(8).`;
+    return `${name} runs C Corosync or an incompatible release, and cannot receive a key. Copy a new key to all nodes by hand; see corosync-cluster(8).`;
   });
   const listed = listNodes(text).length;
   if (listed === 0)

@@ -12,7 +12,6 @@ import {
   decodeJson,
   encodeJson,
   FILE_BYTES_MAX,
-  FORMAT_1_LENGTH_MAX,
   OUTCOME,
   type Proposal,
   REQUEST_ID,
@@ -22,6 +21,11 @@ import {
   STATE,
   sizeFault,
 } from "../rollout/messages.ts";
+
+const STATE_ADVICE: Partial<Record<CsError["code"], string>> = {
+  CS_ERR_TOO_BIG: `The daemon's corosync.conf exceeds the limit of ${FILE_BYTES_MAX} bytes. Shorten the file on every node, and run "corosync-cfgtool -R".`,
+  CS_ERR_VERSION: `This node's daemon cannot read rollout format ${ROLLOUT_FORMATS.oldest}. Use the tools of the daemon's release, or upgrade and restart the daemon, one release at a time.`,
+};
 
 /** Changes corosync.conf on all nodes. Only root may use it. */
 export class RolloutClient {
@@ -35,14 +39,16 @@ export class RolloutClient {
   /**
    * Returns the file that this node runs with, and the members.
    * @throws CsError CS_ERR_ACCESS unless the caller is root; CS_ERR_LIBRARY or CS_ERR_NOT_EXIST if the daemon does not
-   *   run the service; CS_ERR_TOO_BIG if the file is too large to distribute
+   *   run the service; CS_ERR_TOO_BIG if the file is too large to distribute; CS_ERR_VERSION if the daemon cannot read
+   *   the request's format
    */
   async state(signal?: AbortSignal): Promise<RolloutState> {
     const connection = await this.#connector.shared(signal);
     const request = stampRequest(encodeBareRequest(REQUEST_ID.state), ROLLOUT_FORMATS);
     const response = await ask(connection, request, "rollout state", signal).catch((cause: unknown) => {
-      if (!(cause instanceof CsError) || cause.code !== "CS_ERR_TOO_BIG") throw cause;
-      const advice = `The daemon's corosync.conf exceeds the limit of ${FILE_BYTES_MAX} bytes, or of ${FORMAT_1_LENGTH_MAX} characters if the daemon is from an older release. Shorten the file on every node, and run "corosync-cfgtool -R".`;
+      if (!(cause instanceof CsError)) throw cause;
+      const advice = STATE_ADVICE[cause.code];
+      if (advice === undefined) throw cause;
       throw new CsError(cause.code, "rollout state", { advice, cause });
     });
     return decodeJson(responseHeader.size, response, STATE);
@@ -50,24 +56,16 @@ export class RolloutClient {
 
   /**
    * Proposes a file, and resolves when the change has ended. The daemons go on with it if the signal aborts.
-   * @throws CsError as `state` does, and CS_ERR_VERSION if the file is too large for a daemon of format 1
+   * @throws CsError as `state` does
    */
   async propose(proposal: Proposal, signal?: AbortSignal): Promise<RolloutOutcome> {
     const operation = "rollout of corosync.conf";
     const fault = sizeFault(proposal);
     if (fault !== null)
       throw new CsError("CS_ERR_TOO_BIG", operation, { advice: `${fault}. Shorten the file.` });
-    const { length } = proposal.text;
-    const oldest = length > FORMAT_1_LENGTH_MAX ? 2 : 1;
-    const request = stampRequest(encodeJson(requestHeader.size, proposal), { ...ROLLOUT_FORMATS, oldest });
+    const request = stampRequest(encodeJson(requestHeader.size, proposal), ROLLOUT_FORMATS);
     writeRequestHeader(request, REQUEST_ID.propose);
-    const response = await ask(await this.#connector.shared(signal), request, operation, signal).catch(
-      (cause: unknown) => {
-        if (oldest === 1 || !(cause instanceof CsError) || cause.code !== "CS_ERR_VERSION") throw cause;
-        const advice = `The file has ${length} characters, but this node's daemon is from an older release, whose limit is ${FORMAT_1_LENGTH_MAX} characters. Upgrade and restart the daemons, or shorten the file.`;
-        throw new CsError(cause.code, operation, { advice, cause });
-      },
-    );
+    const response = await ask(await this.#connector.shared(signal), request, operation, signal);
     return decodeJson(responseHeader.size, response, OUTCOME);
   }
 }

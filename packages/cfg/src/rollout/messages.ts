@@ -1,4 +1,5 @@
 import { CodecError } from "@corosync/codec";
+import type { Formats } from "@corosync/engine";
 import { escapeControls, overLimit } from "@corosync/support";
 import { MAX_LINKS } from "@corosync/support/defaults";
 import * as v from "valibot";
@@ -6,18 +7,13 @@ import { REASON_CODES, type RolloutReason } from "./reasons.ts";
 
 // The messages of the rollout service. They are rare, so each is a header followed by JSON in UTF-8.
 
-/**
- * Format 2 only raises the limit of a file, and adds the reason `olderFormat`. All ring messages are stamped as format 1,
- * and a longer file is proposed only if every participant has announced format 2.
- */
-export const ROLLOUT_FORMATS = { oldest: 1, newest: 2 } as const;
+/** The formats of the ring messages and the requests. Release 0.3.0 stamps most of those of format 2 as format 1. */
+export const ROLLOUT_FORMATS: Formats = { oldest: 2, newest: 2, alias: 1 };
 /**
  * The largest corosync.conf that is distributed, in bytes. A file with 384 nodes and 8 links of IPv6 has about 200 kB
  * without comments.
  */
 export const FILE_BYTES_MAX = 768 * 1024;
-/** The longest corosync.conf of format 1, in UTF-16 code units. */
-export const FORMAT_1_LENGTH_MAX = 128 * 1024;
 /** The limit for a proposal or an outcome. It leaves room for the other fields of a ring message or a state, within 1 MiB. */
 const JSON_BYTES_MAX = 1000 * 1024;
 /** The most warnings, keys or programs that a node names, and the length of each. Longer texts are cut. */

@@ -22,6 +22,7 @@ const TEXTS = {
   loadFailed: (nodes: string, { error }: Fields) => `${nodes} could not load the file: ${error}`,
   writeFailed: (nodes: string, { error }: Fields) => `${nodes} could not write the file: ${error}`,
   writeUnconfirmed: (nodes: string) => `${nodes} has not reported that it has written the file`,
+  // Only a daemon of release 0.3.0 gives this reason, which is part of format 2.
   olderFormat: (nodes: string, { error }: Fields) =>
     `an older release runs on ${nodes}, and ${error}. Upgrade Corosync there, or shorten the file`,
 };

@@ -12,7 +12,6 @@ import {
   type SyncCallbacks,
   sendResponse,
 } from "@corosync/engine";
-import { STAMP_AT } from "@corosync/engine/internal";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { CatchUp } from "./catch-up.ts";
 import type { RolloutEnvironment } from "./environment.ts";
@@ -21,14 +20,12 @@ import {
   decodeJson,
   encodeJson,
   FILE_BYTES_MAX,
-  FORMAT_1_LENGTH_MAX,
   type MemberStatus,
   PROPOSAL,
   REQUEST_ID,
   RING_MESSAGE,
   type RingMessage,
   ROLLOUT_FORMATS,
-  type RolloutOutcome,
   type RolloutState,
   sizeFault,
 } from "./messages.ts";
@@ -68,7 +65,6 @@ class RolloutEngine implements RolloutServiceEngine {
   readonly sync: SyncCallbacks = {
     init: ({ members, ringId }) => {
       this.#forming = { members, sequence: ringId.sequence, statuses: new Map() };
-      this.#olderMembers.clear();
     },
     process: () => {
       const running = this.#environment.store.running.stamp;
@@ -83,8 +79,6 @@ class RolloutEngine implements RolloutServiceEngine {
   #rollout!: Rollout;
   #catchUp!: CatchUp;
   #forming = { members: [] as readonly number[], sequence: 0, statuses: new Map<number, MemberStatus>() };
-  /** The members of the latest ring whose rollout service has only format 1. */
-  readonly #olderMembers = new Set<number>();
   /** The clients that wait for an outcome. */
   readonly #waiting = new Set<ServerConnection>();
   #isRunning = false;
@@ -132,11 +126,7 @@ class RolloutEngine implements RolloutServiceEngine {
     const message = decodeJson(requestHeader.size, bytes, RING_MESSAGE);
     if (!this.#isRunning) return;
     if (message.type !== "status") this.#rollout.delivered(nodeId, message);
-    else if (this.#forming.members.includes(nodeId)) {
-      this.#forming.statuses.set(nodeId, message);
-      // The second byte of a stamp is the sender's newest format.
-      if (bytes[STAMP_AT + 1] === 1) this.#olderMembers.add(nodeId);
-    }
+    else if (this.#forming.members.includes(nodeId)) this.#forming.statuses.set(nodeId, message);
   }
 
   #admit(connection: ServerConnection): RequestResult | null {
@@ -160,13 +150,6 @@ class RolloutEngine implements RolloutServiceEngine {
   #propose(connection: ServerConnection, bytes: Uint8Array): RequestResult {
     const proposal = decodeJson(requestHeader.size, bytes, PROPOSAL);
     if (sizeFault(proposal) !== null) return "CS_ERR_TOO_BIG";
-    const { length } = proposal.text;
-    if (length > FORMAT_1_LENGTH_MAX && this.#olderMembers.size > 0) {
-      const error = `the file has ${length} characters, but the limit of that release is ${FORMAT_1_LENGTH_MAX} characters`;
-      const reason = { code: "olderFormat", nodeIds: [...this.#olderMembers], error } as const;
-      const outcome: RolloutOutcome = { result: "refused", reasons: [reason], votes: [] };
-      return encodeJson(responseHeader.size, outcome);
-    }
     this.#waiting.add(connection);
     this.#rollout.propose(proposal, (outcome) => {
       this.#waiting.delete(connection);
