@@ -1,22 +1,14 @@
 /**
- * Keeps a build without cluster identities from starting a service of `defineService` with an empty state.
+ * Recognizes the guard files that a state directory may contain.
  *
- * Such a build looks only for the record `service_NAME_NODEID`. Once a node has renamed that record to
- * `service_NAME_NODEID@CLUSTER`, the older build would find no files. So the node leaves a guard under the former name:
- * a record in a format that the older build refuses. The node itself treats a guard like a missing file.
+ * When release 0.3.0 renames the record `service_NAME_NODEID` to `service_NAME_NODEID@CLUSTER`, it may leave a guard
+ * under the former name: a fixed text that builds without cluster identities refuse. A guard has no data, so the node
+ * treats it like a missing file.
  */
 import { readFileSync, statSync } from "node:fs";
-import { replaceFileSync } from "@corosync/support/system";
 
 const GUARD =
   '{"format":4,"note":"The files of this service have been renamed. Older builds cannot read them."}\n';
-/** The beginning of a record that such a build has written for a service of `defineService`. */
-const OLDER_RECORD = /^\d+ \d*\n\{"format":3,/;
-
-/** Leaves a guard at `formerPath`, if the record that was renamed from there to `path` is that of an older build. */
-export function leaveGuard(formerPath: string, path: string, mode: number): void {
-  if (OLDER_RECORD.test(readFileSync(path, "utf8"))) replaceFileSync(formerPath, GUARD, mode);
-}
 
 export function isGuard(path: string): boolean {
   try {
