@@ -477,7 +477,7 @@ describe("system.accept_remote_config", () => {
     expect([alpha, beta].map(({ text }) => summarize(text).settings.string(KEY))).toEqual(["yes", "yes"]);
   });
 
-  it("is needed for an invitation, and in the file that a joining host receives", async () => {
+  it("is needed for an invitation, and still when a host joins", async () => {
     const { alpha, beta, token } = await invitedHosts();
     await installExample(beta);
     const { loaded } = beta;

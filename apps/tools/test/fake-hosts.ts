@@ -1,12 +1,14 @@
 import { appendFileSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { acceptsRemoteConfig } from "@corosync/config/internal";
 import { onTestFinished } from "vitest";
 import type { ChangeOptions } from "../src/cluster/change-configuration.ts";
 import { ChangeError } from "../src/cluster/change-error.ts";
 import type { Host } from "../src/cluster/host.ts";
 import type { DaemonStatus, LocalDaemon } from "../src/cluster/local-daemon.ts";
 import { NodeFiles, summarize } from "../src/cluster/node-files.ts";
+import { notAcceptedText } from "../src/cluster/remote-config.ts";
 import { ToolFailure } from "../src/tool-failure.ts";
 
 /**
@@ -90,6 +92,8 @@ export class FakeHost implements Host, LocalDaemon {
     const old = this.loaded!.text;
     const text = edit(old);
     const ring = this.#ring();
+    if (!acceptsRemoteConfig(summarize(old).settings))
+      throw new ChangeError("refused", notAcceptedText(ring.map(({ name }) => name)));
     const count = summarize(text).nodes.length;
     const hazards = count > 2 && 2 * ring.length <= count ? ["Quorum would be lost."] : [...this.hazards];
     const isPairSplit = old.includes("two_node") && ring.length === 1;

@@ -11,9 +11,7 @@ import {
   rollout,
 } from "@corosync/cfg/internal";
 import { type Cluster, CsError } from "@corosync/client";
-import type { ConfigMap } from "@corosync/config";
 import {
-  acceptsRemoteConfig,
   configVersion,
   disklessWatchdogS,
   isSbdInUse,
@@ -128,7 +126,7 @@ class Change {
     this.#firstDigest ??= state.stamp.digest;
     if (state.ring === 0) return "another change is in progress, or the membership keeps changing";
     if (!options.isWholeFile) await checkEditable(state);
-    // C Corosync and earlier releases refuse a file that begins with a byte order mark.
+    // C Corosync refuses a file that begins with a byte order mark.
     const edited = options.edit(state.text).replace(/^\ufeff/, "");
     const least = BigInt(state.highestVersion) + 1n;
     const given = parseText(edited).u64("totem.config_version") ?? 0n;
@@ -167,7 +165,7 @@ class Change {
       isProxmox,
       sbdWatchdogS: (await isSbdInUse()) ? await disklessWatchdogS() : null,
     });
-    checkAccepted(state, next, votes, plan);
+    checkAccepted(votes, plan);
     const copyTo = await this.#whileAnswering((signal) => this.#copyTo(plan, signal));
     const result = { changed: plan.changed, text: plan.text, copyTo, plan };
     if (!plan.changed) return result;
@@ -312,19 +310,8 @@ function newKeyFor(votes: readonly NodeVote[]): EncryptedKeys {
 }
 
 /** @throws ChangeError `refused`, even for a change that is forced or changes nothing, if a member accepts no files */
-function checkAccepted(
-  state: RolloutState,
-  next: ConfigMap,
-  votes: readonly NodeVote[],
-  plan: ChangePlan,
-): void {
-  // A daemon that does not know the setting votes for any file. Such a daemon may be given a file that adds the setting.
-  const isMissing = !acceptsRemoteConfig(parseText(state.text)) && !acceptsRemoteConfig(next);
-  const names = votes
-    .filter(
-      ({ error, running }) => error === NOT_ACCEPTED || (isMissing && running.digest === state.stamp.digest),
-    )
-    .map(({ nodeId }) => nameIn(plan)(nodeId));
+function checkAccepted(votes: readonly NodeVote[], plan: ChangePlan): void {
+  const names = votes.filter(({ error }) => error === NOT_ACCEPTED).map(({ nodeId }) => nameIn(plan)(nodeId));
   if (names.length > 0) throw new ChangeError("refused", `Nothing was changed. ${notAcceptedText(names)}`);
 }
 

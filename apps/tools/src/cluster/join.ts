@@ -1,6 +1,5 @@
 import { createReadStream } from "node:fs";
 import type { NewNode } from "@corosync/config";
-import { acceptsRemoteConfig } from "@corosync/config/internal";
 import { integer } from "../tool-command.ts";
 import { ToolFailure } from "../tool-failure.ts";
 import { type Host, thisHost, withHostLock } from "./host.ts";
@@ -8,10 +7,9 @@ import { connectToInviter } from "./join-connection.ts";
 import { type JoinRequest, keyDigest, MESSAGE_TIMEOUT_MS, readFiles, readRefusal } from "./join-messages.ts";
 import { type DaemonStatus, memberNames, waitForStatus } from "./local-daemon.ts";
 import { checkNodeId, isSameNode, nodeFromOptions, withNodeOptions } from "./new-node.ts";
-import { type ConfigurationSummary, NodeFiles, summarize } from "./node-files.ts";
+import { NodeFiles } from "./node-files.ts";
 import { checkPacemakerForJoin } from "./pacemaker.ts";
 import { readToken } from "./read-token.ts";
-import { notAcceptedText } from "./remote-config.ts";
 import { checkReplaceable, finishSetup, reportSetup, type SetupResult, undoSetup } from "./setup.ts";
 import { type Subcommand, usageFailure } from "./subcommand.ts";
 import { parseToken, type Token, tokenFault } from "./token.ts";
@@ -115,7 +113,6 @@ export async function joinCluster(
   const { connection } = received;
   try {
     try {
-      checkReceived(summarize(received.configuration), node);
       await install(host, files, received, status !== null);
     } catch (failure) {
       connection.send({ type: "started", ok: false });
@@ -135,14 +132,6 @@ export async function joinCluster(
   } finally {
     connection.close();
   }
-}
-
-/** An inviting host with an earlier release neither checks the setting, nor knows `--nodeid`. */
-function checkReceived({ nodes, settings }: ConfigurationSummary, node: NewNode): void {
-  checkNodeId(nodes, node);
-  if (acceptsRemoteConfig(settings)) return;
-  const others = nodes.filter((one) => !isSameNode(one, node)).map(({ name }) => name);
-  throw new ToolFailure(notAcceptedText(others), "CS_ERR_FAILED_OPERATION");
 }
 
 /** Writes the files and starts the daemon with them. @throws ToolFailure after undoing both */
