@@ -403,3 +403,12 @@ it("a clone is told about its host name, and not that it lacks the original's ad
   const { names } = diagnosed({ host: { interfaces: [] }, file: { findings: [finding] } });
   expect(names).toEqual(["wrong-host-name", "file-setting"]);
 });
+
+it("names a member without a readable report, and advises to upgrade an earlier build", () => {
+  const seen = evidence();
+  const daemon = seen.daemon as DaemonAnswers & { state: "answers" };
+  const others = daemon.others.filter(({ nodeId }) => nodeId !== 3);
+  expect(diagnose({ ...seen, daemon: { ...daemon, others } }).unknown).toEqual([
+    expect.stringMatching(/of node 3\b.*no report was received.*before release 0\.3\.0.*upgrade that node/),
+  ]);
+});

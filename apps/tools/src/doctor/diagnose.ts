@@ -189,7 +189,7 @@ function unasked(evidence: Evidence, daemon: DaemonAnswers): readonly string[] {
   const who = listed(silent.map(({ nodeId }) => nodeName(evidence, nodeId)));
   if (silent.length === 0) return [];
   return [
-    `the settings, pauses and links of ${who}: no report was received, which is normal for a node that runs C Corosync`,
+    `the settings, pauses and links of ${who}: no report was received, which is normal for a node that runs C Corosync. If a node runs a build before release 0.3.0, its report may be unreadable; upgrade that node`,
   ];
 }
 

@@ -63,15 +63,16 @@ const JOBS = {
   version: 1,
   declaredVersion: 2,
   bytes: 300,
+  errors: 4,
   reason: null,
   problem: null,
 };
 const parsedService = (service: object) =>
   parseNodeStatus(JSON.stringify({ ...statusOf(), services: [service] }))?.services[0];
 
-it("parses the status of an older build, whose services have no count of errors", () => {
-  expect(parsedService(JOBS)).toEqual({ ...JOBS, errors: 0 });
-  expect(parsedService({ ...JOBS, errors: 4 })?.errors).toBe(4);
+it("parses a service's status only if it has a count of errors", () => {
+  expect(parsedService(JOBS)).toEqual(JOBS);
+  expect(parsedService({ ...JOBS, errors: undefined })).toBeUndefined();
 });
 
 it("counts a service in an unknown state as waiting", () => {

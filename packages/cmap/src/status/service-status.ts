@@ -32,8 +32,7 @@ export const serviceSchema = v.object({
   version: number,
   declaredVersion: number,
   bytes: number,
-  // The status of an older build lacks this field.
-  errors: v.optional(number, 0),
+  errors: number,
   reason: v.nullable(text),
   problem: v.nullable(text),
 });
