@@ -38,6 +38,18 @@ export class ReplicaMembership {
   }
 
   /**
+   * The ids of the nodes that have a member from a build before release 0.3.0, as shown by a status without `hasServed`.
+   *
+   * Such a member cannot simply be ignored. It would count the other members' votes and acknowledgements for a log that
+   * they do not share, and confirm writes that only it has. So the local member does not vote while one is present.
+   */
+  get unsupportedNodes(): number[] {
+    return this.members
+      .filter(({ lastStatus }) => lastStatus !== null && lastStatus.hasServed === undefined)
+      .map(({ nodeId }) => nodeId);
+  }
+
+  /**
    * The lowest index after which a member that is catching up may still request log entries. Infinity if no member
    * needs any.
    */

@@ -80,8 +80,9 @@ const STATUS = v.object({
   /** True if the sender knows that a quorum has the entry `lastTerm`. */
   isEstablished: FLAG,
   /**
-   * True if the sender has been in sync with a quorum at some time since its program started. The earliest members of
-   * format 2 omit this field, which counts as false.
+   * True if the sender has been in sync with a quorum at some time since its program started. Every supported release
+   * sends this field. The schema admits a status without it only so that the sender can be named and refused; see
+   * `ReplicaMembership.unsupportedNodes`.
    */
   hasServed: v.optional(FLAG),
   hasWrites: FLAG,

@@ -19,6 +19,8 @@ const SENTENCES = {
     `there is no majority; waiting for a program on ${nodes} to open the store with the same "nodes" and "storage" options`,
   differentClusters: (nodes) =>
     `${nodes} have the stores of different clusters; start the absent voters, or stop the programs that have the wrong store`,
+  unsupportedRelease: (nodes) =>
+    `a build before release 0.3.0 has the store open on ${nodes}; stop the programs there, or upgrade them to release 0.3.0`,
   logsConflict: () => "the logs of the voters conflict; see recover()",
   copiesGone: (nodes) =>
     `the store's copies on ${nodes} are gone, and may have had later writes; see recover()`,

@@ -13,7 +13,7 @@ import { decodeMessage, encodeMessage, type Fetch, type Message, type Status } f
 import { type HardState, Persistence } from "./persistence.ts";
 import { type Election, type Normal, type Phase, planOf, type Recovery } from "./phase.ts";
 import { type Proposal, Proposals } from "./proposals.ts";
-import { describe, type ReadOnlyCause } from "./read-only-reason.ts";
+import { because, describe, type ReadOnlyCause } from "./read-only-reason.ts";
 import { Reads } from "./reads.ts";
 import { answer, fetchRequest, IncomingTransfer, transferHead } from "./recovery.ts";
 import { SharedClock } from "./shared-clock.ts";
@@ -516,6 +516,9 @@ export class Replica {
       sender.status = sender.lastStatus = message;
       this.#knowsOfState ||= message.lastTerm !== null;
       if (this.#phase.name === "normal") this.#report();
+      // The status may have come too late for this view's election, which then could not refuse its sender.
+      const isDecided = this.#phase.name !== "election" || planOf(this.#phase) !== null;
+      if (message.hasServed === undefined && isDecided) this.#requestView();
     }
     const phase = this.#phase;
     if (phase.name !== "election") return;
@@ -529,10 +532,29 @@ export class Replica {
     }
   }
 
+  /**
+   * Blocks the election while the group has a member of an unsupported release, and returns true if this member must not
+   * vote in this view. The other members may have planned a term with that member's status, so a new view is needed
+   * after that member has left.
+   */
+  #abstains(phase: Election): boolean {
+    const { unsupportedNodes } = this.#group;
+    if (unsupportedNodes.length > 0) {
+      phase.result = { reason: because("unsupportedRelease", unsupportedNodes), lost: null };
+      this.#report();
+      return true;
+    }
+    const { result } = phase;
+    const hasAbstained = result !== null && "reason" in result && result.reason.code === "unsupportedRelease";
+    if (hasAbstained) this.#requestView();
+    return hasAbstained;
+  }
+
   #elect(phase: Election): void {
     const { reports, members } = this.#group;
     const isComplete = reports.length === members.length;
     if (planOf(phase) !== null || reports.length === 0 || !(isComplete || phase.proceeds)) return;
+    if (this.#abstains(phase)) return;
     const { requestedVoters, isForced } = phase;
     phase.result = elect({ reports, isComplete, ringNodes: this.#ringNodes, requestedVoters, isForced });
     const entry = planOf(phase)?.entry;

@@ -46,7 +46,7 @@ it.each(MESSAGES)("reads a message of the kind $kind as it was written", (messag
   expect(decodeMessage(encodeMessage(message))).toEqual(message);
 });
 
-it("reads the status, the term and the snapshot head of a member that knows neither origin nor hasServed", () => {
+it("reads a stored term without origin, and a status without hasServed, whose sender must be named", () => {
   const { origin: _origin, ...lastTerm } = term(1);
   const { hasServed: _hasServed, ...status } = { ...STATUS, lastTerm };
   const head = { index: 1, digest: 2, terms: [{ ...lastTerm, index: 1 }], timeMs: 3, lastWrite: null };
