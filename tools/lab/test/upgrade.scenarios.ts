@@ -4,10 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { createLab, type Host, type LabProcess } from "../src/index.ts";
+import { createLab, type Host, type Lab, type LabProcess } from "../src/index.ts";
+import { etc, NEW_FILE } from "./cluster-command.ts";
 
-/** The commit that stands in for the previous release until there is one; see docs/administrators/upgrades.md. */
-const PINNED_COMMIT = "f70de4bc6eb7e272a70112c633606db7ec71e384";
+/** The previous release, 0.3.0; see docs/administrators/upgrades.md. */
+const PINNED_COMMIT = "9293590ef9a0681deb81aa43a824c82d9aca9e2b";
 const PRESENT = join(import.meta.dirname, "../../..");
 const MEMBER = join(import.meta.dirname, "upgrade-member.mjs");
 const CALLER = join(import.meta.dirname, "upgrade-caller.mjs");
@@ -33,6 +34,37 @@ beforeAll(() => {
 }, 600_000);
 afterAll(() => rmSync(folder, { recursive: true }), 60_000);
 
+/** Returns the restarts of an upgrade: two hosts are upgraded, `downgraded` go back, and then the upgrade is completed. */
+function restarts(downgraded: readonly number[]): { number: number; checkout: string }[] {
+  const to = (checkout: string, numbers: readonly number[]) =>
+    numbers.map((number) => ({ number, checkout }));
+  return [...to(PRESENT, [1, 2]), ...to(pinned, downgraded), ...to(PRESENT, [...downgraded, 3])];
+}
+
+/** Beside a daemon, host 1 always runs the previous release's client, and host 2 always runs the present client. */
+function clientCheckout(kind: string, host: Host, checkout: string): string {
+  return kind === "daemons" ? ([pinned, PRESENT][host.number - 1] ?? checkout) : checkout;
+}
+
+/** Changes corosync.conf with the tools of both releases, while only host 1 has been upgraded. */
+async function expectRollouts(lab: Lab): Promise<void> {
+  // The previous release stamps its request as format 1, unless the file has more than 131,072 characters.
+  const padding = "# padding\n".repeat(14_000);
+  const changes = [
+    { checkout: pinned, number: 1, tail: "" },
+    { checkout: pinned, number: 1, tail: padding },
+    { checkout: PRESENT, number: 1, tail: padding },
+    { checkout: PRESENT, number: 3, tail: "" },
+  ];
+  for (const [index, { checkout, number, tail }] of changes.entries()) {
+    const host = lab.host(number);
+    host.writeEtc("new.conf", `# Change ${index}\n${etc(host).replace(padding, "")}${tail}`);
+    const tool = join(checkout, "apps/tools/bin/corosync-cluster.cjs");
+    await host.run([process.execPath, tool, "apply", NEW_FILE, "--yes"], { timeoutMs: 60_000 });
+    expect(lab.hosts.map((one) => etc(one).split("\n", 1)[0])).toEqual(Array(3).fill(`# Change ${index}`));
+  }
+}
+
 const acknowledged = ({ log }: LabProcess) =>
   log.lines.flatMap((line) => /^acknowledged (.*)/.exec(line)?.[1] ?? []);
 
@@ -45,6 +77,7 @@ it.each(["daemons", "instances"])(
       transport: "knet",
       crypto: { cipher: "aes256", hash: "sha256" },
       votequorum: true,
+      system: { accept_remote_config: "yes" },
       service: "@corosync/lock",
     });
     const peers = kind === "instances" ? lab.hosts.map(({ address }) => address) : [];
@@ -53,7 +86,8 @@ it.each(["daemons", "instances"])(
       const directory = join(folder, `${kind}-${host.number}`);
       mkdirSync(directory, { recursive: true });
       if (kind === "daemons") await host.start("ts", { checkout }).waitForLog(/ready to provide service/);
-      all.push(host.spawn([process.execPath, MEMBER, checkout, directory, host.address, ...peers]));
+      const client = clientCheckout(kind, host, checkout);
+      all.push(host.spawn([process.execPath, MEMBER, client, directory, host.address, ...peers]));
       return all.at(-1)!;
     };
     // A member ends at the first call that fails.
@@ -67,17 +101,14 @@ it.each(["daemons", "instances"])(
 
     const members = await Promise.all(lab.hosts.map((host) => start(host, pinned)));
     await allWrite();
-    for (const [checkout, count] of [
-      [PRESENT, 2],
-      [pinned, 2],
-      [PRESENT, 3],
-    ] as const)
-      for (const [index, host] of lab.hosts.slice(0, count).entries()) {
-        expect(await members[index]!.kill("SIGTERM")).toMatchObject({ code: 0 });
-        if (kind === "daemons") await host.node.stop();
-        members[index] = await start(host, checkout);
-        await allWrite();
-      }
+    for (const [step, { number, checkout }] of restarts([1, 2]).entries()) {
+      const host = lab.host(number);
+      expect(await members[number - 1]!.kill("SIGTERM")).toMatchObject({ code: 0 });
+      if (kind === "daemons") await host.node.stop();
+      members[number - 1] = await start(host, checkout);
+      await allWrite();
+      if (kind === "daemons" && step === 0) await expectRollouts(lab);
+    }
 
     const written = all.flatMap(acknowledged);
     for (const member of members) {
@@ -118,7 +149,7 @@ async function expectServes(name: string, callers: readonly LabProcess[]): Promi
 }
 
 it.each(["daemons", "instances"])(
-  "%s with services are upgraded one by one under load, lose no command, and refuse a downgrade",
+  "%s with services are upgraded one by one under load, and downgraded before the last, and no command is lost",
   { timeout: 600_000 },
   async (kind) => {
     await using lab = await createLab(3);
@@ -132,32 +163,15 @@ it.each(["daemons", "instances"])(
     });
     const peers = kind === "instances" ? lab.hosts.map(({ address }) => address) : [];
     const all: LabProcess[] = [];
-    const startCaller = (host: Host, project: string) => {
+    const start = async (host: Host, checkout: string) => {
       const directory = join(folder, `services-${kind}-${host.number}`);
       mkdirSync(directory, { recursive: true });
+      if (kind === "daemons") await host.start("ts", { checkout }).waitForLog(/ready to provide service/);
+      const project = clientCheckout(kind, host, checkout) === pinned ? oldProject : newProject;
       all.push(host.spawn([process.execPath, CALLER, project, directory, host.address, ...peers]));
       return all.at(-1)!;
     };
-    const start = async (host: Host, checkout: string) => {
-      if (kind === "daemons") await host.start("ts", { checkout }).waitForLog(/ready to provide service/);
-      // The first daemon keeps its old client.
-      const isOld = checkout === pinned || (kind === "daemons" && host.number === 1);
-      return startCaller(host, isOld ? oldProject : newProject);
-    };
     const callers = await Promise.all(lab.hosts.map((host) => start(host, pinned)));
-    const stop = async (host: Host) => {
-      expect(await callers[host.number - 1]!.kill("SIGTERM")).toMatchObject({ code: 0 });
-      if (kind === "daemons") expect(await host.node.stop()).toMatchObject({ code: 0 });
-    };
-    const startUpgraded = async (host: Host) => {
-      const caller = await start(host, PRESENT);
-      callers[host.number - 1] = caller;
-      await waitFor(async () => expect(await ask(caller, "health")).toMatchObject({ ready: true }));
-    };
-    const expectProblems = async (caller: LabProcess, problem: unknown) =>
-      waitFor(async () =>
-        expect((await ask(caller, "health")).services).toMatchObject([{ problem }, { problem }]),
-      );
     const expectNoLoss = async () => {
       for (const name of names) {
         await expectServes(name, callers);
@@ -172,27 +186,19 @@ it.each(["daemons", "instances"])(
     };
 
     await expectNoLoss();
-    for (const host of lab.hosts) {
-      await stop(host);
-      await startUpgraded(host);
-      const [upgraded, others] = [callers.slice(0, host.number), callers.slice(host.number)];
-      await expectServes("strict", upgraded.length > others.length ? upgraded : others);
-      await expectServes("loose", callers);
-      for (const caller of others) await expectProblems(caller, expect.stringMatching(/format 5.*format 3/));
-      for (const caller of upgraded)
-        await expectProblems(caller, others.length > 0 ? expect.stringMatching(/format 3.*format 5/) : null);
+    for (const { number, checkout } of restarts([2])) {
+      const host = lab.host(number);
+      expect(await callers[number - 1]!.kill("SIGTERM")).toMatchObject({ code: 0 });
+      if (kind === "daemons") expect(await host.node.stop()).toMatchObject({ code: 0 });
+      callers[number - 1] = await start(host, checkout);
+      await expectNoLoss();
+      for (const caller of callers)
+        await waitFor(async () =>
+          expect(await ask(caller, "health")).toMatchObject({
+            ready: true,
+            services: [{ problem: null }, { problem: null }],
+          }),
+        );
     }
-    await expectNoLoss();
-
-    const first = lab.host(1);
-    await stop(first);
-    const downgraded =
-      kind === "daemons" ? first.start("ts", { checkout: pinned }).process : startCaller(first, oldProject);
-    expect((await downgraded.exited).code).toBeGreaterThan(0);
-    expect(downgraded.log.text + downgraded.errors.text).toMatch(
-      /service_strict_\S+ in the state directory has format 5, which is from a newer release/,
-    );
-    await startUpgraded(first);
-    await expectNoLoss();
   },
 );
