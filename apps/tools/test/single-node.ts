@@ -55,6 +55,7 @@ export class SingleNode implements AsyncDisposable {
       totem: this.ring,
       services,
       map,
+      storage: false,
       log: () => {},
       random: () => 1,
       nowMs: () => performance.now(),

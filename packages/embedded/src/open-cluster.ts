@@ -1,12 +1,14 @@
 import { resolve } from "node:path";
 import { checkSecrets } from "@corosync/crypto/internal";
-import { memoryStorage } from "@corosync/engine/internal";
+import type { ServiceEngine } from "@corosync/engine";
+import { checkMissingStorage, memoryStorage } from "@corosync/engine/internal";
 import { CsError } from "@corosync/ipc";
 import { storeDirectory, storeSettings } from "@corosync/replica/internal";
 import {
   BOOLEAN,
   CHECKED_LATER,
   checkOptions,
+  DIRECTORY_OR_FALSE,
   type OptionSchemas,
   SIGNAL,
   STRING,
@@ -143,7 +145,9 @@ const LEASE_MIN_MS = 100;
 const LEASE_MAX_MS = 9_999_999;
 
 /** The options of a cluster of one. */
-type AloneOptions = Pick<OpenClusterOptions, keyof typeof OF_ANY_NODE> & { readonly stateDirectory?: string };
+type AloneOptions = Pick<OpenClusterOptions, keyof typeof OF_ANY_NODE> & {
+  readonly stateDirectory?: string | false;
+};
 
 /** The kinds of node that `openCluster` describes, each with its options. */
 type NodeKind =
@@ -164,7 +168,7 @@ const WITH_PEERS: OptionSchemas<PeerOptions> = {
   peers: CHECKED_LATER,
   secret: CHECKED_LATER,
   insecure: BOOLEAN,
-  stateDirectory: STRING,
+  stateDirectory: DIRECTORY_OR_FALSE,
   maxStoreBytes: CHECKED_LATER,
   tcpPort: CHECKED_LATER,
   leaseMs: CHECKED_LATER,
@@ -172,7 +176,7 @@ const WITH_PEERS: OptionSchemas<PeerOptions> = {
   ...OF_ANY_NODE,
 };
 
-const ALONE: OptionSchemas<AloneOptions> = { stateDirectory: STRING, ...OF_ANY_NODE };
+const ALONE: OptionSchemas<AloneOptions> = { stateDirectory: DIRECTORY_OR_FALSE, ...OF_ANY_NODE };
 
 const WITH_MEMBERS: OptionSchemas<OpenClusterOptions> = {
   nodeId: v.number("a number"),
@@ -196,7 +200,8 @@ const WITH_MEMBERS: OptionSchemas<OpenClusterOptions> = {
  * - With `PeerOptions`, the node runs in its own thread, with encryption and the lock service.
  * - With no options, or only `services`, `settings`, `logger`, `socketDirectory` and `signal`, the node is a
  *   single-node cluster for development, with the lock service. This node uses no port, and keeps no data after it
- *   exits unless it is also given a `stateDirectory`.
+ *   exits unless it is also given a `stateDirectory`. If `NODE_ENV` is `production`, a service with `requireQuorum`
+ *   needs that directory, or an explicit `stateDirectory: false`.
  * - With `OpenClusterOptions`, the node shares the program's thread. If the program blocks that thread for longer than
  *   the failure timeout (0.8 s by default), the other nodes consider this node dead, and a process warning is emitted.
  * @throws TypeError or RangeError if an option is invalid; RingIdFileError if the file with the last ring id cannot be
@@ -220,8 +225,9 @@ export async function openCluster(
   options:
     | PeerOptions
     | OpenClusterOptions
-    | (Pick<OpenClusterOptions, "services" | "settings" | "logger" | "socketDirectory" | "signal"> &
-        Partial<Pick<PeerOptions, "stateDirectory">>) = {},
+    | (Pick<OpenClusterOptions, "services" | "settings" | "logger" | "socketDirectory" | "signal"> & {
+        readonly stateDirectory?: string | false;
+      }) = {},
 ): Promise<EmbeddedCluster> {
   const node = classify(options);
   switch (node.kind) {
@@ -230,6 +236,7 @@ export async function openCluster(
     case "alone":
       return await openAlone(node.options);
     case "inThisThread":
+      checkDirectory(node.options.ringIdDirectory, "ringIdDirectory");
       return await openInThisThread(node.options);
   }
 }
@@ -284,11 +291,9 @@ async function openPeer(options: PeerOptions): Promise<EmbeddedCluster> {
   );
 }
 
-function checkDirectory(path: string | undefined): string {
+function checkDirectory(path: string | false | undefined, option = "stateDirectory"): string {
   if (typeof path === "string" && path !== "") return resolve(path);
-  throw new TypeError(
-    "stateDirectory: is missing. Name a directory that persists when this instance restarts.",
-  );
+  throw new TypeError(`${option}: is missing. Name a directory that persists when this instance restarts.`);
 }
 
 function checkLease(leaseMs: number): void {
@@ -309,10 +314,15 @@ async function openAlone(common: AloneOptions): Promise<EmbeddedCluster> {
     ringIdDirectory: NO_DIRECTORY,
   };
   const engines = [lockService.createEngine(new Map())];
-  if (!("stateDirectory" in common)) {
+  const isOmitted = !("stateDirectory" in common);
+  if (isOmitted || common.stateDirectory === false) {
     const ringIds = () => ({ load: () => INITIAL_RING_SEQUENCE, store: () => undefined });
     const platform = { ringIds, serviceStorage: memoryStorage() };
-    return await openInThisThread(options, { engines, platform }, { isTemporary: true });
+    return await openInThisThread(
+      options,
+      { engines, platform, ...(isOmitted && { checkEngines: checkInProduction }) },
+      { isTemporary: true },
+    );
   }
   const path = checkDirectory(common.stateDirectory);
   const unlock = await lockDirectory(path).catch((error) => Promise.reject(refusal(path, error)));
@@ -320,6 +330,15 @@ async function openAlone(common: AloneOptions): Promise<EmbeddedCluster> {
   const opening = openInThisThread({ ...options, ringIdDirectory: path }, { engines }, { path, unlock });
   await opening.catch(unlock);
   return await opening;
+}
+
+/** A cluster of one without a directory is meant for development, so it may forget its services, except in production. */
+function checkInProduction(engines: readonly ServiceEngine[]): void {
+  if (process.env["NODE_ENV"] !== "production") return;
+  checkMissingStorage(
+    engines,
+    "NODE_ENV is production, so give openCluster a stateDirectory that persists across restarts, or stateDirectory: false for temporary data.",
+  );
 }
 
 async function openInThisThread(

@@ -87,6 +87,11 @@ export interface ServiceEngine {
    */
   readonly needsGrowingRingSequence?: boolean;
   /**
+   * True if the service promises its callers that their data survives a restart. A node without persistent storage then
+   * refuses to start, unless its program has explicitly chosen temporary data.
+   */
+  readonly needsStorage?: boolean;
+  /**
    * The range of message format versions that the service supports. Omit it if the service uses the formats of C
    * Corosync.
    *

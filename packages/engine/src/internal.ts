@@ -15,6 +15,7 @@ export { answer, answerWith, reserveEvent, reserveResponse, writeResponseHeader 
 export { CLUSTER } from "./service-package.ts";
 export { SERVICE_STATES, summaryOf } from "./status.ts";
 export { MemoryJournalFile } from "./storage/journal-file.ts";
+export { checkMissingStorage } from "./storage/missing-storage.ts";
 export { memoryStorage } from "./storage/service-storage.ts";
 export type { Voters } from "./voters.ts";
 export { describeNodes, FORCE_PREFIX, isMajority, namesAllNodes, votersOf } from "./voters.ts";

@@ -7,7 +7,12 @@ import {
   type ServiceStorage,
   type SyncCallbacks,
 } from "@corosync/engine";
-import { isAdministrator, memoryStorage, statusOfEngines } from "@corosync/engine/internal";
+import {
+  checkMissingStorage,
+  isAdministrator,
+  memoryStorage,
+  statusOfEngines,
+} from "@corosync/engine/internal";
 import { Icmap } from "@corosync/icmap";
 import type { ConnectionHandler, PeerCredentials, TransportServer } from "@corosync/ipc";
 import { ACCEPTED, Errno } from "@corosync/ipc/internal";
@@ -55,10 +60,11 @@ export interface ExecutiveOptions {
   /** Returns the wall-clock time, in milliseconds since 1970. Defaults to `nowMs`. */
   readonly timeOfDayMs?: () => number;
   /**
-   * Returns the storage in which the service with this name keeps data across restarts. Defaults to storage in memory,
-   * which does not survive a restart.
+   * Returns the storage in which the service with this name keeps data across restarts. With `false`, the data is kept
+   * in memory, and does not survive a restart. The option is required if a service has `requireQuorum`, and otherwise
+   * defaults to `false`.
    */
-  readonly storage?: (service: string) => ServiceStorage;
+  readonly storage?: ((service: string) => ServiceStorage) | false;
   /** The node's configuration map, which holds the keys that the services read and write. Defaults to an empty map. */
   readonly map?: Icmap;
   /** Decides which clients may connect. By default, all clients may. */
@@ -90,7 +96,10 @@ const OPTIONS: OptionSchemas<ExecutiveOptions> = {
   nowMs: FUNCTION,
   setTimer: FUNCTION,
   timeOfDayMs: FUNCTION,
-  storage: FUNCTION,
+  storage: expecting(
+    "a function, or false for temporary data",
+    (value) => value === false || typeof value === "function",
+  ),
   map: OBJECT,
   access: FUNCTION,
   ownerUid: expecting("a user id", Number.isInteger),
@@ -169,6 +178,8 @@ export interface Executive {
  */
 export function createExecutive(options: ExecutiveOptions): Executive {
   checkOptions(options, OPTIONS, ["totem", "services", "log", "random", "nowMs", "setTimer"]);
+  if (options.storage === undefined)
+    checkMissingStorage(options.services, "Pass the option storage, or storage: false for temporary data.");
   return new RunningExecutive(options);
 }
 
@@ -328,15 +339,7 @@ class RunningExecutive implements Executive {
   }
 
   #hostOf(engine: ServiceEngine): ServiceHost {
-    const {
-      totem,
-      log,
-      random,
-      nowMs,
-      setTimer,
-      timeOfDayMs = nowMs,
-      storage = memoryStorage(),
-    } = this.#options;
+    const { totem, log, random, nowMs, setTimer, timeOfDayMs = nowMs, storage } = this.#options;
     const timers = new ServiceTimers(setTimer);
     this.#timers.set(engine, timers);
     const { subsystem } = engine;
@@ -352,7 +355,7 @@ class RunningExecutive implements Executive {
         this.#options.datagrams?.send(nodeId, Uint8Array.of(engine.id, ...bytes)) ?? false,
       afterToken: (work) => totem.afterToken(work),
       whenSafe: (done) => totem.whenSafe(done),
-      storage: storage(engine.name),
+      storage: (storage || memoryStorage())(engine.name),
       timeOfDayMs,
       load: (below) => this.#start(below),
       serviceStatus: () => this.serviceStatus(),

@@ -36,6 +36,7 @@ export class BusCluster {
       random: () => 7,
       nowMs: () => 0,
       setTimer: () => () => undefined,
+      storage: false,
       ...options,
     });
     this.executives.set(nodeId, executive);

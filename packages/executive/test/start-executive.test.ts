@@ -120,7 +120,7 @@ const service = defineService({
 });
 
 it("counts a service's votes by the list that setMemberList has set", async () => {
-  const ring = await openRing(1);
+  const ring = await openRing(1, { ringIdDirectory: false });
   const { map } = await startExecutive({
     ring,
     services: [service.createEngine(new Map())],
@@ -136,7 +136,7 @@ it("counts a service's votes by the list that setMemberList has set", async () =
 it("runs a service that requires quorum, with the ring's members as its nodes", async () => {
   const start = async (nodeId: number) =>
     startExecutive({
-      ring: await openRing(nodeId),
+      ring: await openRing(nodeId, { ringIdDirectory: false }),
       services: [service.createEngine(new Map())],
       socketDirectory: join(folder, String(nodeId)),
     });

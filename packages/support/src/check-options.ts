@@ -11,6 +11,11 @@ export type Schema = v.GenericSchema;
 export type OptionSchemas<Options> = { readonly [Name in keyof Options]-?: v.GenericSchema };
 
 export const STRING = v.string("a string");
+/** Where data is kept. `false` is the explicit choice to keep the data only in memory. */
+export const DIRECTORY_OR_FALSE = v.message(
+  v.union([v.pipe(v.string(), v.nonEmpty()), v.literal(false)]),
+  "the path of a directory, or false for temporary data",
+);
 export const STRINGS = v.message(v.array(v.string()), "a list of strings");
 export const NUMBER = v.number("a number");
 export const FUNCTION = v.function("a function");

@@ -7,6 +7,7 @@ export {
   checkArgument,
   checkNestedOptions,
   checkOptions,
+  DIRECTORY_OR_FALSE,
   expecting,
   FUNCTION,
   FUNCTION_OR_NULL,

@@ -1,6 +1,6 @@
 import { clusterIdentitiesOf } from "@corosync/config/internal";
 import type { ServiceStorage } from "@corosync/engine";
-import { memoryStorage } from "@corosync/engine/internal";
+import { checkMissingStorage, memoryStorage } from "@corosync/engine/internal";
 import { Icmap, nodeKey } from "@corosync/icmap";
 import { listenStream, serviceAddress } from "@corosync/ipc";
 import { defaultSocketDirectory } from "@corosync/ipc/internal";
@@ -81,6 +81,9 @@ export interface StartedExecutive
   close(): Promise<void>;
 }
 
+const NO_DIRECTORY_ADVICE =
+  "Give createRing a ringIdDirectory that persists across restarts, or ringIdDirectory: false for temporary data.";
+
 const OPTIONS: OptionSchemas<StartExecutiveOptions> = {
   ring: CHECKED_LATER,
   services: expecting(
@@ -115,7 +118,7 @@ const OPTIONS: OptionSchemas<StartExecutiveOptions> = {
  * ```
  *
  * @throws TypeError for an invalid option, such as a ring that was created without `forExecutive` or already has an
- *   executive
+ *   executive; TypeError if a service has `requireQuorum`, but the ring has no `ringIdDirectory`
  * @throws ServiceLoadError, AddressInUseError, RingIdFileError, RingError, or the signal's reason. After any of these
  *   errors, the ring is closed.
  */
@@ -135,6 +138,7 @@ export async function startExecutive(options: StartExecutiveOptions): Promise<St
   let executive: Executive;
   try {
     signal?.throwIfAborted();
+    if (unstarted.directory === undefined) checkMissingStorage(services, NO_DIRECTORY_ADVICE);
     // Without a listener, the ring would queue its events for a reader that never comes.
     ring.on("membership", () => undefined);
     executive = createExecutive({
@@ -188,11 +192,11 @@ export async function startExecutive(options: StartExecutiveOptions): Promise<St
 
 /** Returns the storage of each service by its name: files in the ring's directory, or memory if it has none. */
 function storageIn(
-  path: string | undefined,
+  path: string | false | undefined,
   owner: FileOwner,
   log: ExecutiveLog,
 ): (service: string) => ServiceStorage {
-  if (path === undefined) return memoryStorage();
+  if (path === undefined || path === false) return memoryStorage();
   const directory = new StateDirectory(path, log);
   return (service) => serviceFile(directory, service, owner, log);
 }

@@ -34,6 +34,7 @@ export class DefinedEngine implements ServiceEngine {
   readonly subsystem: string;
   readonly unloadPriority = 0;
   readonly needsGrowingRingSequence: boolean;
+  readonly needsStorage: boolean;
   readonly isDurable = true;
   readonly formats = SERVICE_FORMATS;
   readonly requestFormats = REQUEST_FORMATS;
@@ -65,6 +66,7 @@ export class DefinedEngine implements ServiceEngine {
     this.subsystem = outline.name.slice(0, SUBSYSTEM_CHARACTERS).toUpperCase();
     this.#rules = rulesOf(outline);
     this.needsGrowingRingSequence = this.#rules.needsGrowingRingSequence;
+    this.needsStorage = this.#rules.needsStorage;
   }
 
   get #member(): ServiceMember {

@@ -9,6 +9,7 @@ import type { ServiceRules } from "./service-rules.ts";
  */
 export const MERGE_RULES: ServiceRules = {
   needsGrowingRingSequence: false,
+  needsStorage: false,
   // Without a quorum provider every ring counts as quorate, which must not influence the order of the parts in `merge`.
   announcedQuorum: ({ quorate, hasProvider }) => quorate && hasProvider,
   mayServe: () => true,

@@ -18,6 +18,7 @@ import type { ServiceRules } from "./service-rules.ts";
  */
 export const QUORUM_RULES: ServiceRules = {
   needsGrowingRingSequence: true,
+  needsStorage: true,
   announcedQuorum: ({ quorate }) => quorate,
   mayServe: ({ quorate }) => quorate,
   select: selectNewest,

@@ -19,4 +19,6 @@ export interface ServiceRules
     RestoreRules {
   /** True if the order of the epochs must not change when a node loses its ring id file. */
   readonly needsGrowingRingSequence: boolean;
+  /** True if the service promises that an acknowledged command survives a restart of all nodes. */
+  readonly needsStorage: boolean;
 }

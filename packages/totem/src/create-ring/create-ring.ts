@@ -4,6 +4,7 @@ import {
   BOOLEAN,
   CHECKED_LATER,
   checkOptions,
+  DIRECTORY_OR_FALSE,
   type LogLevel,
   NUMBER,
   OBJECT,
@@ -88,10 +89,13 @@ export interface CreateRingOptions {
   readonly settings?: TotemSettings;
   /**
    * The directory in which the node stores the sequence number of its latest ring, so that no ring id is reused after a
-   * restart. If omitted, ring sequence numbers start from the wall clock time in milliseconds. The clock must then not
-   * be set back between two runs.
+   * restart. If omitted or `false`, ring sequence numbers start from the wall clock time in milliseconds. The clock must
+   * then not be set back between two runs.
+   *
+   * An executive keeps the files of its services in this directory too. So a service with `requireQuorum` needs a
+   * directory, or an explicit `false` if its data may be lost at a restart.
    */
-  readonly ringIdDirectory?: string;
+  readonly ringIdDirectory?: string | false;
   /**
    * The maximum total size of the unread events, in bytes. Defaults to 64 MiB.
    *
@@ -118,7 +122,7 @@ const OPTIONS: OptionSchemas<CreateRingOptions> = {
   cryptoLibrary: STRING,
   forExecutive: BOOLEAN,
   settings: OBJECT,
-  ringIdDirectory: STRING,
+  ringIdDirectory: DIRECTORY_OR_FALSE,
   maxQueuedBytes: CHECKED_LATER,
   signal: SIGNAL,
   logger: LOGGER,
@@ -179,8 +183,7 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
   const log = (level: LogLevel, text: string) => logs("TOTEM", level, text);
   // A service may derive fencing tokens from the ring sequence, which must then survive a power cut.
   const mustGrow = forExecutive;
-  const ringIds =
-    ringIdDirectory === undefined ? FROM_THE_CLOCK : new RingIdFile(ringIdDirectory, nodeId, mustGrow);
+  const ringIds = ringIdDirectory ? new RingIdFile(ringIdDirectory, nodeId, mustGrow) : FROM_THE_CLOCK;
   // The window's scale depends on the packet length, which only the open transport knows. The transport may size its
   // buffers by the configuration that it is opened with, so the final one must not have a larger scale.
   const { netMtuBytes } = ringConfig(members.length, settings);

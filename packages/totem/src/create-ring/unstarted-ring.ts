@@ -13,7 +13,7 @@ export class UnstartedRing {
   constructor(
     driver: TotemDriver,
     notices: RingNotices,
-    readonly directory: string | undefined,
+    readonly directory: string | false | undefined,
   ) {
     this.#driver = driver;
     this.#notices = notices;
