@@ -236,7 +236,6 @@ export async function openCluster(
     case "alone":
       return await openAlone(node.options);
     case "inThisThread":
-      checkDirectory(node.options.ringIdDirectory, "ringIdDirectory");
       return await openInThisThread(node.options);
   }
 }
@@ -356,6 +355,7 @@ async function openInThisThread(
     options,
     wrongSecretWarner(() => options.members),
   );
+  if (!state.isTemporary) checkDirectory(options.ringIdDirectory, "ringIdDirectory");
   const { node, leave, open } = await startNode({ ...options, transport }, overrides);
   const { signal } = options;
   const { failureTimeoutMs, tokenTimeoutMs } = node.ringConfig;
