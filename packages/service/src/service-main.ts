@@ -16,9 +16,9 @@ import {
   LIFELINE_FD,
   type Load,
   type ToProcess,
-} from "./process/process-messages.ts";
-import type { Activity, Task, TaskResult } from "./process/tasks.ts";
+} from "./protocol/process-messages.ts";
 import { describeThrown, describeWithStack } from "./protocol/requests.ts";
+import type { Activity, Task, TaskResult } from "./protocol/tasks.ts";
 
 disableDebugSignal();
 // In a bundle this file has the name of the tool corosync-service, so `ps` and `pkill -f` would confuse the two.

@@ -24,13 +24,13 @@ import {
 } from "../src/internal.ts";
 import { Transaction } from "../src/machine/transaction/transaction.ts";
 import type { RunnerListener } from "../src/process/runner.ts";
-import type { Suspect } from "../src/process/tasks.ts";
 import {
   decodeMessage,
   encodeMessage,
   type Message,
   type ProtocolMessage,
 } from "../src/protocol/messages.ts";
+import type { Suspect } from "../src/protocol/tasks.ts";
 import { type Client, type Journal, type JournalService, journal } from "./journal-service.ts";
 import { TestDisk } from "./test-disk.ts";
 

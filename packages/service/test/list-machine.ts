@@ -1,8 +1,8 @@
 import { expect } from "vitest";
 import { type CommandContext, outlineOf, type ServiceDefinition } from "../src/definition/definition.ts";
 import { StateMachine } from "../src/machine/state-machine.ts";
-import type { Effects, Prepare, Task, TaskResult } from "../src/process/tasks.ts";
 import type { Culprit, Piece } from "../src/protocol/messages.ts";
+import type { Effects, Prepare, Task, TaskResult } from "../src/protocol/tasks.ts";
 import { piecesOf } from "../src/protocol/transfer-lines.ts";
 import { serialize } from "../src/values/state-slices.ts";
 

@@ -6,11 +6,11 @@ import {
   type ServiceDefinition,
 } from "../definition/definition.ts";
 import { crc32 } from "../node-library.ts";
-import type { Activity, Effects } from "../process/tasks.ts";
 import { isCallerOn, NO_CALLER, nodeOfCaller } from "../protocol/caller.ts";
 import type { CommandEntry, Entry, RoundView } from "../protocol/entry.ts";
 import type { Culprit } from "../protocol/messages.ts";
 import { argumentOf, operationOf, RETRY_WINDOW_MS, type Reply } from "../protocol/requests.ts";
+import type { Activity, Effects } from "../protocol/tasks.ts";
 import { deserialize } from "../values/state-slices.ts";
 import { aged, isFull, recall, remember, TABLE_FULL, tableKeyOf } from "./idempotency.ts";
 import { changeOf } from "./known-members.ts";

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { SEED } from "../../test/list-machine.ts";
 import type { ServiceDefinition } from "../definition/definition.ts";
-import type { Task } from "../process/tasks.ts";
+import type { Task } from "../protocol/tasks.ts";
 import { serialize } from "../values/state-slices.ts";
 import { GuardedMachine } from "./guarded-machine.ts";
 

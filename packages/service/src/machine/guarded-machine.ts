@@ -1,10 +1,10 @@
 import { createContext, Script } from "node:vm";
 import type { ServiceSettings } from "@corosync/engine";
 import type { ServiceDefinition } from "../definition/definition.ts";
-import { BATCH_MS, timeoutMsOf } from "../process/process-messages.ts";
-import type { Activity, Task, TaskResult } from "../process/tasks.ts";
 import { invalid } from "../protocol/invalid-argument.ts";
+import { BATCH_MS, timeoutMsOf } from "../protocol/process-messages.ts";
 import { operationOf } from "../protocol/requests.ts";
+import type { Activity, Task, TaskResult } from "../protocol/tasks.ts";
 import { failureOf, replyOf } from "./outcomes.ts";
 import { StateMachine } from "./state-machine.ts";
 

@@ -1,8 +1,8 @@
 /** Turns what a service's functions return, throw and emit into the effects that the ring's thread receives. */
 import type { TypedEvent } from "@corosync/engine/internal";
 import { RESERVED_EVENT_TYPES } from "../definition/definition.ts";
-import type { Effects } from "../process/tasks.ts";
 import { describeThrown, MAX_BYTES, type Reply, type ThrownError, withStack } from "../protocol/requests.ts";
+import type { Effects } from "../protocol/tasks.ts";
 import { serialize } from "../values/state-slices.ts";
 
 /** JavaScript throws these for mistakes in the code. A service refuses a call with an error of any other class. */

@@ -1,6 +1,6 @@
-import type { Report } from "../process/process-messages.ts";
-import type { Effects, TaskResult } from "../process/tasks.ts";
+import type { Report } from "../protocol/process-messages.ts";
 import { ENTRY_EVENT_BYTES_MAX, eventBytesOf } from "../protocol/requests.ts";
+import type { Effects, TaskResult } from "../protocol/tasks.ts";
 
 /** The ring's thread reads each report in one step, so a report ends when it has this size. */
 const REPORT_BYTES = 1024 * 1024;

@@ -1,7 +1,7 @@
 import type { ServiceSettings } from "@corosync/engine";
 import { FIRST_VERSION, type ServiceDefinition, type SetupContext } from "../definition/definition.ts";
-import type { Activity, Prepare } from "../process/tasks.ts";
 import { NO_CALLER } from "../protocol/caller.ts";
+import type { Activity, Prepare } from "../protocol/tasks.ts";
 import { dropCulprits, EntryRunner, tellsMembers } from "./entry-runner.ts";
 import { mergeTables } from "./idempotency.ts";
 import { mergeKnownMembers } from "./known-members.ts";

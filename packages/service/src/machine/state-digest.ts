@@ -13,7 +13,7 @@
  * walk by its full length each time it is referenced. A large object advances the walk only once, because the walk
  * might otherwise never end.
  */
-import type { DigestStep } from "../process/tasks.ts";
+import type { DigestStep } from "../protocol/tasks.ts";
 import { VALUES } from "../values/serializer.ts";
 import {
   assertOnlyValue,

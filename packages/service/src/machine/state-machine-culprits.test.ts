@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { schemaOf } from "../../test/bank-ring.ts";
 import { ABSENT, type Lines, Machine, ONE } from "../../test/list-machine.ts";
-import type { Activity } from "../process/tasks.ts";
 import type { Culprit } from "../protocol/messages.ts";
+import type { Activity } from "../protocol/tasks.ts";
 import { serialize } from "../values/state-slices.ts";
 import { Transaction } from "./transaction/transaction.ts";
 

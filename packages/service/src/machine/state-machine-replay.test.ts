@@ -12,9 +12,9 @@ import {
 } from "../../test/list-machine.ts";
 import { sampleCopy } from "../../test/sample-copy.ts";
 import type { ServiceDefinition } from "../definition/definition.ts";
-import type { Activity } from "../process/tasks.ts";
 import type { Entry, RoundView } from "../protocol/entry.ts";
 import type { Culprit, Piece } from "../protocol/messages.ts";
+import type { Activity } from "../protocol/tasks.ts";
 import { type Batch, packBatches, piecesOf } from "../protocol/transfer-lines.ts";
 import { serialize } from "../values/state-slices.ts";
 

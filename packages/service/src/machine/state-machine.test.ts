@@ -12,8 +12,8 @@ import {
   type Work,
 } from "../../test/list-machine.ts";
 import { MEMBERS_CHANGED, type ServiceDefinition } from "../definition/definition.ts";
-import type { Effects } from "../process/tasks.ts";
 import { MAX_BYTES } from "../protocol/requests.ts";
+import type { Effects } from "../protocol/tasks.ts";
 import { deserialize, serialize } from "../values/state-slices.ts";
 
 const thrownBy = ({ reply }: Effects) => (reply?.kind === "thrown" ? deserialize(reply.text) : reply);

@@ -1,9 +1,9 @@
 import type { ServiceSettings } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
 import { FIRST_VERSION, type ServiceDefinition } from "../definition/definition.ts";
-import type { Activity, Effects, Failure, Prepare, Task, TaskResult } from "../process/tasks.ts";
 import type { RoundView } from "../protocol/entry.ts";
 import { argumentOf, describeThrown, describeWithStack, operationOf } from "../protocol/requests.ts";
+import type { Activity, Effects, Failure, Prepare, Task, TaskResult } from "../protocol/tasks.ts";
 import type { Batch } from "../protocol/transfer-lines.ts";
 import { deserialize } from "../values/state-slices.ts";
 import { EntryRunner } from "./entry-runner.ts";

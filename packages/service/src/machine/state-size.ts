@@ -3,7 +3,7 @@
  * the estimate does not read the characters of strings, and need not be the same on all nodes. So it is many times
  * faster.
  */
-import type { SizeStep } from "../process/tasks.ts";
+import type { SizeStep } from "../protocol/tasks.ts";
 import { sourceOf } from "../values/guards/guard.ts";
 
 /** The number of values that one step visits, which takes about 2 ms. */

@@ -1,8 +1,8 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { ServiceDefinition } from "../definition/definition.ts";
-import type { Effects, Verdict } from "../process/tasks.ts";
 import { invalid, TOO_LARGE_ARGUMENT } from "../protocol/invalid-argument.ts";
 import { argumentOf, describeThrown, MAX_BYTES, operationOf } from "../protocol/requests.ts";
+import type { Effects, Verdict } from "../protocol/tasks.ts";
 import { deserialize, serialize } from "../values/state-slices.ts";
 import { failureOf, noteMistake } from "./outcomes.ts";
 

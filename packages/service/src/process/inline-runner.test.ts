@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { idleHost } from "../../test/idle-host.ts";
+import type { Effects } from "../protocol/tasks.ts";
 import { InlineRunner } from "./inline-runner.ts";
-import type { Effects } from "./tasks.ts";
 
 /** A started runner. Each of its machines answers a query with its own number and the query's text. */
 function setUp(delayMs?: () => number) {

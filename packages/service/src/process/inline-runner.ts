@@ -1,6 +1,6 @@
 import type { ServiceHost } from "@corosync/engine";
+import type { Suspect, Task, TaskResult } from "../protocol/tasks.ts";
 import { DEFAULT_COMMAND_TIMEOUT_MS, type Runner, type RunnerListener } from "./runner.ts";
-import type { Suspect, Task, TaskResult } from "./tasks.ts";
 
 export interface Machine {
   run(task: Task): TaskResult;

@@ -1,10 +1,10 @@
 import type { ServiceHost, ServiceSettings } from "@corosync/engine";
 import type { ServiceOutline } from "../definition/definition.ts";
+import { BATCH_MS, isLongTask, type Load, type Report, timeoutMsOf } from "../protocol/process-messages.ts";
 import { describeThrown, operationOf } from "../protocol/requests.ts";
-import { BATCH_MS, isLongTask, type Load, type Report, timeoutMsOf } from "./process-messages.ts";
+import type { Activity, Suspect, Task } from "../protocol/tasks.ts";
 import { DEFAULT_COMMAND_TIMEOUT_MS, type Runner, type RunnerListener } from "./runner.ts";
 import { ServiceProcess } from "./service-process.ts";
-import type { Activity, Suspect, Task } from "./tasks.ts";
 
 const DEFAULT_HEAP_MB = 2048;
 /** The time that the process has after a limit to report the interruption. */

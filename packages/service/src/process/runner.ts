@@ -1,5 +1,5 @@
 import type { ServiceHost } from "@corosync/engine";
-import type { Suspect, Task, TaskResult } from "./tasks.ts";
+import type { Suspect, Task, TaskResult } from "../protocol/tasks.ts";
 
 export const DEFAULT_COMMAND_TIMEOUT_MS = 10_000;
 

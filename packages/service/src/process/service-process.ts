@@ -9,8 +9,8 @@ import {
   type Load,
   type Report,
   type ToProcess,
-} from "./process-messages.ts";
-import type { Activity } from "./tasks.ts";
+} from "../protocol/process-messages.ts";
+import type { Activity } from "../protocol/tasks.ts";
 
 /** A module may loop, or wait for something at its top level. */
 const LOAD_TIMEOUT_MS = 30_000;

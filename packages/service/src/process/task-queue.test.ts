@@ -2,9 +2,9 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { describe, expect, it } from "vitest";
 import { idleHost } from "../../test/idle-host.ts";
+import type { Task } from "../protocol/tasks.ts";
 import type { Runner } from "./runner.ts";
 import { backlogBytesOf, TaskQueue } from "./task-queue.ts";
-import type { Task } from "./tasks.ts";
 
 const MIB = 2 ** 20;
 

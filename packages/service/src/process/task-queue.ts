@@ -1,7 +1,7 @@
 import type { ServiceHost } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
+import type { Task, TaskResult } from "../protocol/tasks.ts";
 import type { Runner } from "./runner.ts";
-import type { Task, TaskResult } from "./tasks.ts";
 
 /**
  * The backlog limit. When a member's backlog exceeds this size, all members stop sending commands until that backlog has

@@ -15,8 +15,8 @@
 
 import type { ServiceHost } from "@corosync/engine";
 import { isDeepStrictEqual } from "../node-library.ts";
-import type { Suspect } from "../process/tasks.ts";
 import type { Culprit } from "../protocol/messages.ts";
+import type { Suspect } from "../protocol/tasks.ts";
 
 /**
  * The members of a round in which `membersChanged` has hung return one by one, and each return would call the function

@@ -6,7 +6,7 @@ import type { LocalFiles } from "../journal/local-files.ts";
 import type { LocalReplica } from "../journal/local-replica.ts";
 import type { Runner } from "../process/runner.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
-import type { Suspect } from "../process/tasks.ts";
+import type { Suspect } from "../protocol/tasks.ts";
 import type { Calls } from "../serving/calls.ts";
 import type { ServiceStatus } from "../status/service-status.ts";
 import type { Culprits } from "./culprits.ts";

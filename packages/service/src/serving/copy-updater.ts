@@ -2,11 +2,11 @@ import { namesAllNodes } from "@corosync/engine/internal";
 import { invariantViolated } from "@corosync/support";
 import { dropEarlierStates, noteCommand } from "../plan/history.ts";
 import type { Plan } from "../plan/plan.ts";
-import type { Effects } from "../process/tasks.ts";
 import type { Member } from "../protocol/caller.ts";
 import type { Entry } from "../protocol/entry.ts";
 import type { Copy } from "../protocol/messages.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
+import type { Effects } from "../protocol/tasks.ts";
 
 /** Keeps the description of this node's copy up to date while a round is serving. The next round compares these. */
 export class CopyUpdater {

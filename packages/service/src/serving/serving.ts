@@ -5,7 +5,6 @@ import type { Caller } from "../definition/definition.ts";
 import type { LocalReplica } from "../journal/local-replica.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
-import type { Effects } from "../process/tasks.ts";
 import { callerOf, isCallerOn, type Member } from "../protocol/caller.ts";
 import type { Entry } from "../protocol/entry.ts";
 import { TOO_LARGE_ARGUMENT } from "../protocol/invalid-argument.ts";
@@ -20,6 +19,7 @@ import {
 import { encodeText, eventBytesOf, formatRequest, REQUEST, type Request } from "../protocol/requests.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
 import { drawSeed } from "../protocol/seed.ts";
+import type { Effects } from "../protocol/tasks.ts";
 import type { ServiceStatus } from "../status/service-status.ts";
 import { type Call, type Calls, type Client, NOT_REPEATED, type SentCommand } from "./calls.ts";
 import { type Commit, type CommitParts, START_POSITION } from "./commit.ts";

@@ -1,9 +1,9 @@
 import type { ServiceHost } from "@corosync/engine";
 import type { ServiceOutline } from "../definition/definition.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
-import type { Verdict } from "../process/tasks.ts";
 import { invalid } from "../protocol/invalid-argument.ts";
 import { operationOf, type Request } from "../protocol/requests.ts";
+import type { Verdict } from "../protocol/tasks.ts";
 import type { ServiceStatus } from "../status/service-status.ts";
 import type { Call, Calls, Client } from "./calls.ts";
 

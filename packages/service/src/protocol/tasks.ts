@@ -4,9 +4,9 @@
  */
 
 import type { Caller } from "../definition/definition.ts";
-import type { Entry, RoundView } from "../protocol/entry.ts";
-import type { Culprit, Piece } from "../protocol/messages.ts";
-import type { Reply } from "../protocol/requests.ts";
+import type { Entry, RoundView } from "./entry.ts";
+import type { Culprit, Piece } from "./messages.ts";
+import type { Reply } from "./requests.ts";
 
 /** The output of an entry or a query. Empty fields are omitted, because most fields are usually empty. */
 export interface Effects {
