@@ -8,7 +8,6 @@ import {
   BOOLEAN,
   CHECKED_LATER,
   checkOptions,
-  DIRECTORY_OR_FALSE,
   type OptionSchemas,
   SIGNAL,
   STRING,
@@ -155,6 +154,9 @@ type NodeKind =
   | { readonly kind: "alone"; readonly options: AloneOptions }
   | { readonly kind: "inThisThread"; readonly options: OpenClusterOptions };
 
+/** `checkDirectory` refuses an empty path, and `false` where a node needs a directory. */
+const STATE_DIRECTORY = v.message(v.union([STRING, v.literal(false)]), "a string");
+
 const OF_ANY_NODE = {
   services: CHECKED_LATER,
   settings: CHECKED_LATER,
@@ -168,7 +170,7 @@ const WITH_PEERS: OptionSchemas<PeerOptions> = {
   peers: CHECKED_LATER,
   secret: CHECKED_LATER,
   insecure: BOOLEAN,
-  stateDirectory: DIRECTORY_OR_FALSE,
+  stateDirectory: STATE_DIRECTORY,
   maxStoreBytes: CHECKED_LATER,
   tcpPort: CHECKED_LATER,
   leaseMs: CHECKED_LATER,
@@ -176,7 +178,7 @@ const WITH_PEERS: OptionSchemas<PeerOptions> = {
   ...OF_ANY_NODE,
 };
 
-const ALONE: OptionSchemas<AloneOptions> = { stateDirectory: DIRECTORY_OR_FALSE, ...OF_ANY_NODE };
+const ALONE: OptionSchemas<AloneOptions> = { stateDirectory: STATE_DIRECTORY, ...OF_ANY_NODE };
 
 const WITH_MEMBERS: OptionSchemas<OpenClusterOptions> = {
   nodeId: v.number("a number"),
@@ -292,7 +294,8 @@ async function openPeer(options: PeerOptions): Promise<EmbeddedCluster> {
 
 function checkDirectory(path: string | false | undefined, option = "stateDirectory"): string {
   if (typeof path === "string" && path !== "") return resolve(path);
-  throw new TypeError(`${option}: is missing. Name a directory that persists when this instance restarts.`);
+  const fault = path === false ? "may be false only in a cluster of one" : "is missing";
+  throw new TypeError(`${option}: ${fault}. Name a directory that persists when this instance restarts.`);
 }
 
 function checkLease(leaseMs: number): void {

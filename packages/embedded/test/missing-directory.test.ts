@@ -51,7 +51,7 @@ it.each([undefined, ""])("a node with members refuses the directory %j", async (
 
 it("a node with peers refuses stateDirectory: false", async () => {
   const options = { self: "localhost", peers: ["localhost"], insecure: true, stateDirectory: false };
-  await expect(openCluster(options)).rejects.toThrow("stateDirectory: is missing. Name a directory");
+  await expect(openCluster(options)).rejects.toThrow("stateDirectory: may be false only in a cluster of one");
 });
 
 describe("startExecutive", () => {
