@@ -53,8 +53,8 @@ const NETWORKS: Readonly<Record<StressTransport, ConfigOptions>> = {
 const TOKEN_MS = 1000;
 /** The time allowed for the ring to merge and deliver pending messages. An idle machine needs five seconds. */
 const SETTLE_MS = 120_000;
-/** How long the daemons rest before their resident memory is judged. */
-const IDLE_MS = 10_000;
+/** How long the daemons rest before their resident memory is judged. V8 shrinks its young generation in that time. */
+const IDLE_MS = 45_000;
 const PAUSE_MAX_MS = 150;
 const SMALL_BATCH = 8;
 const LARGE_BATCH = 120;
