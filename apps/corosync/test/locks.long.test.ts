@@ -62,8 +62,11 @@ describe("the lock service, loaded by its name", () => {
     await waitFor(async () =>
       expect((await locks.status("a")).reason).toContain("runtime.force_service.lock"),
     );
+    const health = () => clusters[1]!.health({ timeoutMs: 60_000 });
+    expect(await health()).toMatchObject({ ready: true, warnings: [(await locks.status("a")).reason] });
     await clusters[1]!.cmap.set("runtime.force_service.lock", "str", "yes");
     expect((await next).token).toBeGreaterThan(held.token);
+    expect(await health()).not.toHaveProperty("warnings");
     expect(performance.now() - requestedMs).toBeGreaterThan(1500);
     for (const cluster of clusters) await cluster.close();
   });

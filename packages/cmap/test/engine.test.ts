@@ -168,6 +168,7 @@ describe("keys that clients may not change (spec quorum 4.6)", () => {
     "runtime.config.totem.token",
     "runtime.totem.pg.msg_reserved",
     "runtime.defined_services.jobs.state",
+    "runtime.lock.reason",
     "uidgid.config.uid.0",
     "system.x",
     "nodelist.node.0.name",

@@ -2,6 +2,7 @@ import { ByteSpan } from "@corosync/codec";
 import type { RequestResult, ServerConnection, ServiceEngine, ServiceHost } from "@corosync/engine";
 import { messageHandler, Outbox, requestHandler } from "@corosync/engine";
 import type { ConfigurationChange } from "@corosync/engine/internal";
+import { LOCK_REFUSAL_KEY } from "@corosync/support";
 import { FORCE_KEY, type Refusal } from "./lock-decision.ts";
 import { LeaseTable } from "./lock-leases.ts";
 import { Majority } from "./lock-majority.ts";
@@ -89,6 +90,7 @@ export class LockEngine implements ServiceEngine {
 
   stop(): void {
     for (const stop of this.#stopWatching) stop();
+    this.host.map.delete(LOCK_REFUSAL_KEY);
   }
 
   claimChanged(claim: Claim, event: "granted" | "lost"): void {
@@ -105,6 +107,8 @@ export class LockEngine implements ServiceEngine {
   decided(refusal: Refusal | null): void {
     if (refusal?.text === this.#refusal?.text) return;
     this.#refusal = refusal;
+    if (refusal === null) this.host.map.delete(LOCK_REFUSAL_KEY);
+    else this.host.map.setString(LOCK_REFUSAL_KEY, refusal.text);
     this.host.log(refusal?.level ?? "notice", refusal?.text ?? "This ring is granting locks.");
     for (const session of this.#sessions.values()) session.explain(refusal?.text ?? "");
   }

@@ -145,6 +145,20 @@ describe("without a nodelist", () => {
   });
 });
 
+it("says in the map why no locks are granted, until they are granted or the service stops", async () => {
+  const published = () => [1, 2].map((nodeId) => cluster.node(nodeId).map.string("runtime.lock.reason"));
+  start(2);
+  await form([1], [2]);
+  await exchange();
+  expect(published()).toEqual([undefined, expect.stringContaining("without node 1")]);
+  await form([1, 2]);
+  await exchange();
+  expect(published()).toEqual([undefined, undefined]);
+  await form([1], [2]);
+  cluster.node(2).engine.stop?.();
+  expect(published()).toEqual([undefined, undefined]);
+});
+
 describe("a forced ring", () => {
   it("grants a higher token after one lease, until the absent node returns with lower ones", async () => {
     start(2, {}, (node) => Object.assign(node, { startedAtMs: TIME_OF_DAY_MS }));

@@ -31,6 +31,7 @@ export { Fifo } from "./fifo.ts";
 export { type CommandLine, type FoundOption, getopt, type OptionSyntax } from "./getopt.ts";
 export { InvariantError, invariantViolated } from "./invariant.ts";
 export { onceItLasts } from "./lasting-fault.ts";
+export { LOCK_REFUSAL_KEY } from "./lock-refusal-key.ts";
 export { LOG_LEVELS, type LogLevel } from "./log-level.ts";
 export { LogLimiter, type PeerError } from "./log-limiter.ts";
 export { overLimit } from "./over-limit.ts";

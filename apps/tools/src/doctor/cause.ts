@@ -84,6 +84,7 @@ export const CAUSES = {
   "daemon-paused": "past",
   // Faults that have not disturbed the ring.
   "key-change-blocked": "none",
+  "locks-waiting": "none",
   "service-stopped": "none",
   "service-waiting": "none",
   "service-problem": "none",

@@ -5,6 +5,7 @@ import type { DaemonAnswers, Evidence } from "./evidence.ts";
 import { causesInFiles } from "./file-causes.ts";
 import { failureCounts } from "./history.ts";
 import { causesOnHost } from "./host-causes.ts";
+import { causesInLocks } from "./lock-causes.ts";
 import { causesInOwnNetwork } from "./network-causes.ts";
 import { causesOnPaths } from "./path-causes.ts";
 import { causesBetweenNodes } from "./peer-causes.ts";
@@ -71,6 +72,7 @@ export function diagnose(evidence: Evidence): Diagnosis {
     ...causesInSettings(evidence),
     ...causesInVotes(evidence),
     ...causesInServices(evidence),
+    ...causesInLocks(evidence),
     ...causesOnPaths(evidence, symptoms),
   ];
   // That a ring lacks a majority is worth saying only if nothing says why nodes are missing.

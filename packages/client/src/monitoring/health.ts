@@ -4,6 +4,7 @@ import { checkOptions, NOT_NEGATIVE } from "@corosync/support";
 import {
   type CheckedServices,
   isQuorate,
+  lockWarning,
   noQuorumReason,
   quarantineNotice,
   ringReason,
@@ -36,8 +37,8 @@ export interface Health {
   /** The reasons why the program is not ready. The list is empty exactly when `ready` is true. */
   readonly reasons: string[];
   /**
-   * Problems that need attention but do not affect `ready`, such as a nearly full store or a quarantined node. Absent
-   * if there are no such problems.
+   * Problems that need attention but do not affect `ready`, such as a nearly full store, a quarantined node, or a
+   * quorate ring that grants no locks. Absent if there are no such problems.
    */
   readonly warnings?: string[];
   /**
@@ -141,8 +142,12 @@ export class HealthMonitor {
       const live = reconnects || performance.now() - this.#silentSinceMs < SILENCE_MS;
       return notReady(`this node did not answer within ${timeoutMs} ms`, { live });
     }
-    const node: ReadinessCheck = () =>
-      quorate ? ringReason(this.#services, signal, timeoutMs) : noQuorumReason(this.#services, signal);
+    const node: ReadinessCheck = async () => {
+      if (!quorate) return await noQuorumReason(this.#services, signal);
+      // The lock service learns of a new quorum through the ring, so its state is read after the ring has delivered.
+      const reason = await ringReason(this.#services, signal, timeoutMs);
+      return reason ?? (await lockWarning(this.#services, signal));
+    };
     const quarantine: ReadinessCheck = () => quarantineNotice(this.#services, quorate, signal);
     const checking = [node, quarantine, ...this.#checks].map((check) => runCheck(check, signal));
     const defined = await definedServices(this.#services, signal);

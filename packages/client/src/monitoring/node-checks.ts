@@ -1,5 +1,6 @@
-/** The questions that a health check asks of the node: about its quorum, its ring and its quarantines. */
+/** The questions that a health check asks of the node: about its quorum, its ring, its locks and its quarantines. */
 import { abortable } from "@corosync/engine";
+import { LOCK_REFUSAL_KEY } from "@corosync/support";
 import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
 import type { Cpg } from "../cpg.ts";
 import type { OptionalServices } from "./optional-services.ts";
@@ -63,6 +64,18 @@ export async function ringReason(
     if (!signal.aborted) throw error;
     return `the ring did not deliver a message within ${timeoutMs} ms: the membership is changing, or the ring is overloaded`;
   }
+}
+
+/**
+ * Warns while the ring grants no locks. The program stays ready, because it may not use locks. A failed request gives no
+ * warning, because a node may lack the cmap service, and the other checks report a node that does not answer.
+ */
+export async function lockWarning(
+  { cmap }: CheckedServices,
+  signal: AbortSignal,
+): Promise<{ readonly warning: string } | null> {
+  const found = await abortable(cmap.find(LOCK_REFUSAL_KEY, signal), signal).catch(() => null);
+  return found?.type === "str" ? { warning: found.value } : null;
 }
 
 /** Says that there is no quorum, and names the absent nodes if they can be read in time. */

@@ -89,6 +89,7 @@ const PREFIXES = [
   "runtime.totem.",
   "runtime.state_dir.",
   "runtime.defined_services.",
+  "runtime.lock.",
   "uidgid.config.",
   "system.",
   "nodelist.",

@@ -138,3 +138,9 @@ it("reads from last_exits which node had the daemon killed", () => {
   const [exit] = parseExits([`2027-01-02T03:00:00.000Z 255 ${killedText(12)}`], Date.now(), null);
   expect(exit).toMatchObject({ code: 255, killedBy: 12 });
 });
+
+it("passes the reason why no locks are granted to other nodes", () => {
+  const sent = JSON.stringify(statusOf({ "runtime.lock.reason": "Start node 1." }));
+  expect(parseNodeStatus(sent)).toHaveProperty("lockRefusal", "Start node 1.");
+  expect(statusOf()).not.toHaveProperty("lockRefusal");
+});

@@ -127,6 +127,8 @@ const schema = v.object({
   stall: v.nullable(v.object({ path: text, ms: number })),
   /** The mistakes in its options that a node inside a program has noticed. */
   problems: v.array(text),
+  /** Why its ring grants no locks. Absent while locks are granted, and without the lock service. */
+  lockRefusal: v.optional(text),
   /** The quarantines in which it takes part, on either side. Absent if there has never been one. */
   quarantines: v.optional(v.array(QUARANTINE_REPORT)),
 

@@ -1,4 +1,5 @@
 import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
+import { LOCK_REFUSAL_KEY } from "@corosync/support";
 import { LINK_DEFAULTS, QUORUM_DEFAULTS, TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { type NodeStatus, parseQuarantines, QUARANTINES_KEY, STATISTICS } from "./node-status.ts";
 
@@ -39,6 +40,7 @@ export const STATUS_KEYS = {
     "runtime.config.totem.",
     "runtime.state_dir.",
     "runtime.problems.",
+    LOCK_REFUSAL_KEY,
     "stats.schedmiss.",
     "stats.ipcs.service",
   ],
@@ -71,6 +73,7 @@ export function statusFromMaps(nodeId: number, values: MapValues, now: number): 
   const stalledPath = text("runtime.state_dir.stalled_path");
   const stalledMs = Math.max(0, now - number("runtime.state_dir.stalled_since"));
   const blockedBy = text(BLOCKED_CRYPTO_KEYS.nodeIds)?.match(/\d+/g)?.map(Number);
+  const lockRefusal = text(LOCK_REFUSAL_KEY);
   return {
     nodeId,
     isC: !values.has("stats.srp.token_retx"),
@@ -109,6 +112,7 @@ export function statusFromMaps(nodeId: number, values: MapValues, now: number): 
       .filter(({ agoMs }) => agoMs >= 0),
     stall: stalledPath ? { path: stalledPath, ms: stalledMs } : null,
     problems: matching(values, /^runtime\.problems\..*/).map(([key]) => text(key)!),
+    ...(lockRefusal && { lockRefusal }),
     ...parseQuarantines(text(QUARANTINES_KEY)),
     ...{ quorate: null, ringId: null, uptimeMs: null, cpuWaitMs: 0, rings: null, file: null },
     ...{ services: [], refusals: [], excluded: {}, interfaces: [], exits: [] },
