@@ -7,11 +7,12 @@ import {
   checkOptions,
   checkWellFormed,
   NOT_NEGATIVE,
+  overLimit,
   SIGNAL,
   STRING,
 } from "@corosync/support";
 import { type Clock, SYSTEM_CLOCK } from "./clock.ts";
-import { CLAIMS_MAX, EVENT, REFUSAL, REQUEST, REQUESTS_MAX } from "./protocol.ts";
+import { CLAIMS_MAX, EVENT, NAME_BYTES_MAX, REFUSAL, REQUEST, REQUESTS_MAX } from "./protocol.ts";
 
 /** The longest delay of a Node timer, about 24 days. A timer with a longer one expires at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
@@ -141,7 +142,7 @@ export class Locks {
    * no locks at all, `reason` says why, and what an administrator can do.
    */
   async status(name: string, signal?: AbortSignal) {
-    checkName(name);
+    checkName(name, "status of lock");
     if (signal !== undefined) checkArgument("signal", signal, SIGNAL);
     const request = REQUEST.status.encode({ name });
     const answer = await ask(await this.#connection.get(signal), request, `status of lock ${name}`, signal);
@@ -151,7 +152,8 @@ export class Locks {
   }
 
   async #request(name: string, waits: boolean, options: AcquireOptions): Promise<Lock> {
-    checkName(name);
+    checkName(name, "lock");
+    if (name === "") throw new CsError("CS_ERR_INVALID_PARAM", "lock", { advice: "The name is empty." });
     checkOptions(options, { waitMs: NOT_NEGATIVE, signal: SIGNAL });
     const { signal, waitMs = Infinity } = options;
     signal?.throwIfAborted();
@@ -269,14 +271,18 @@ export class Locks {
   }
 }
 
-/** Refuses a name that would reach the other nodes as a different name. */
-function checkName(name: string): void {
+/** Refuses a name that would reach the other nodes as a different name, or that is too long. */
+function checkName(name: string, operation: string): void {
   checkArgument("name", name, STRING);
   checkWellFormed("the lock name", name);
   if (name.startsWith("\ufeff"))
     throw new TypeError(
       "the lock name must not begin with a byte order mark (U+FEFF). If the name is from a file, call trim() on it.",
     );
+  const bytes = new TextEncoder().encode(name).length;
+  if (bytes <= NAME_BYTES_MAX) return;
+  const advice = `${overLimit("The name", bytes, NAME_BYTES_MAX)}.`;
+  throw new CsError("CS_ERR_INVALID_PARAM", `${operation} ${name}`, { advice });
 }
 
 /** A broken connection is reported on its own. */

@@ -9,7 +9,8 @@ import type { Voters } from "@corosync/engine/internal";
 export const CLAIMS_MAX = 100_000;
 /** The maximum number of locks that the clients of one node may hold or wait for. */
 export const REQUESTS_MAX = 16_384;
-const NAME_BYTES_MAX = 255;
+/** The maximum length of a lock's name in UTF-8. */
+export const NAME_BYTES_MAX = 255;
 
 /** The formats of the ring messages. Release 0.3.0 stamps its messages of format 2 as format 1. */
 export const LOCK_FORMATS: Formats = { oldest: 2, newest: 2, alias: 1 };

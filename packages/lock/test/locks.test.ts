@@ -142,7 +142,11 @@ describe("Locks", () => {
     await expect(locks.status("x".repeat(256))).rejects.toMatchObject({ code: "CS_ERR_INVALID_PARAM" });
     await expect(locks.acquire("x".repeat(256))).rejects.toThrow(/^lock xxx/);
     await expect(locks.status("x".repeat(256))).rejects.toThrow(/^status of lock xxx/);
-    expect((await locks.acquire("é".repeat(127))).token).toBeGreaterThan(0n);
+    await expect(locks.acquire("")).rejects.toThrow("The name is empty");
+    const overLimit = "The name has 256 bytes, but the limit is 255 bytes";
+    await expect(locks.acquire("é".repeat(128))).rejects.toThrow(overLimit);
+    await expect(locks.status("é".repeat(128))).rejects.toThrow(overLimit);
+    expect((await locks.acquire(`${"é".repeat(127)}x`)).token).toBeGreaterThan(0n);
   });
 
   it("reports when a lock is lost, and ignores a later release", async () => {
