@@ -22,6 +22,7 @@ import { AddressBinding, whyUnbound } from "./sockets/address-binding.ts";
 import type { OpenDatagramSocket } from "./sockets/native-peer-socket.ts";
 import { openPeerSocket } from "./sockets/open-peer-socket.ts";
 import type { DatagramBatch, Endpoint, PeerSocket } from "./sockets/peer-socket.ts";
+import { checkProtection } from "./sockets/protection.ts";
 import { trafficClassOf } from "./sockets/traffic-class.ts";
 
 /** The interval between attempts to bind an address that this machine does not have yet. */
@@ -69,10 +70,16 @@ export interface KnetOptions extends KnetNetwork, HostEvents {
   readonly hostId: number;
   /**
    * The envelope that encrypts and authenticates every datagram. Create it with `createEnvelope` of `@corosync/crypto`
-   * in the format "knet", with the same settings on all hosts. Without an envelope, messages are sent unprotected. Pass
-   * a `ChangingEnvelope` if you need to change the key or the algorithms at run time.
+   * in the format "knet", with the same settings on all hosts. Pass a `ChangingEnvelope` if you need to change the
+   * key or the algorithms at run time. An envelope is required unless all addresses are loopback addresses, or
+   * `insecure` is set.
    */
   readonly envelope?: PacketEnvelope | null;
+  /**
+   * If true, hosts on other machines are allowed without an `envelope`. Anyone who can reach a link can then read and
+   * forge messages. Defaults to false.
+   */
+  readonly insecure?: boolean;
   readonly compression?: CompressionSettings;
   /**
    * A function that provides the compression formats that Node does not include. Pass `compressionCodec` of
@@ -126,7 +133,7 @@ const NO_COMPRESSION: CompressionSettings = { model: "none", level: 0, threshold
  * ```ts
  * import { openKnet } from "@corosync/knet";
  *
- * // The two hosts normally run on different machines, and pass an `envelope` for encryption.
+ * // Hosts on different machines also need an `envelope` for encryption.
  * const network = {
  *   hosts: [
  *     { hostId: 1, addresses: ["127.0.0.1", "127.0.1.1"] },
@@ -147,6 +154,7 @@ const NO_COMPRESSION: CompressionSettings = { model: "none", level: 0, threshold
  * one.send(2, Buffer.from("hello"));
  * ```
  * @throws RangeError if the hosts, the links, an address or `dscp` is invalid
+ * @throws TypeError if a host has a non-loopback address, and there is neither `envelope` nor `insecure`
  * @throws CompressionError if the compression format is not available
  * @throws the system's error if a port is in use
  */
@@ -332,12 +340,14 @@ export class Knet implements AsyncDisposable {
   /**
    * Replaces the hosts and the links at run time. Traffic on unchanged links is not interrupted.
    * @throws RangeError if the hosts, the links or an address is invalid
+   * @throws TypeError if a host has a non-loopback address, and `openKnet` got neither `envelope` nor `insecure`
    * @throws the system's error if a port is in use
    */
   async setNetwork(network: KnetNetwork): Promise<void> {
     checkNetwork(network);
     const { hostId } = this.#options;
     const hosts = checkedHosts(network, hostId);
+    checkProtection(this.#options, hosts);
     this.#network = { ...network, hosts };
     const own = hosts.find((host) => host.hostId === hostId)!;
     const openings: Promise<void>[] = [];

@@ -1,4 +1,5 @@
 import {
+  BOOLEAN,
   CHECKED_LATER,
   checkNestedOptions,
   checkOptions,
@@ -24,6 +25,7 @@ export const KNET_OPTIONS = {
   mtuSearchIntervalMs: NUMBER,
   hostId: NUMBER,
   envelope: CHECKED_LATER,
+  insecure: BOOLEAN,
   compression: OBJECT,
   findCodec: FUNCTION,
   received: FUNCTION_OR_NULL,

@@ -195,3 +195,30 @@ it("reports invalid hosts and links", async () => {
   const nine = Array.from({ length: 9 }, () => links[0]!);
   await expect(open(1, { hosts: [host(1)], links: nine })).rejects.toThrow("at most 8 links");
 });
+
+describe("clear text", () => {
+  /** The other host has its address on a link that is not configured, so nothing is sent to it. */
+  async function networkWith(address: string): Promise<KnetNetwork> {
+    const { hosts, links } = await networkOf(1, 1);
+    return { hosts: [...hosts, { hostId: 2, addresses: [null, address] }], links };
+  }
+
+  it.each(["192.0.2.2", "2001:db8::2"])("is refused for a host at %s", async (address) => {
+    const network = await networkWith(address);
+    const text = `envelope: is missing, so anyone who can reach ${address} could read`;
+    await expect(openKnet({ ...network, hostId: 1 })).rejects.toThrow(text);
+    await expect(open(1, network, { envelope: null, insecure: false })).rejects.toThrow(text);
+  });
+
+  it("is allowed on loopback, until a host of another machine is added", async () => {
+    const { knet } = await open(1, await networkWith("::1"), { envelope: null });
+    await expect(knet.setNetwork(await networkWith("192.0.2.2"))).rejects.toThrow("envelope: is missing");
+  });
+
+  it("is allowed with insecure, which excludes an envelope", async () => {
+    const network = await networkWith("192.0.2.2");
+    await expect(open(1, network, { insecure: true })).rejects.toThrow("cannot be combined with envelope");
+    const { knet } = await open(1, network, { envelope: null, insecure: true });
+    expect(knet.core.hosts.get(2)).toBeDefined();
+  });
+});

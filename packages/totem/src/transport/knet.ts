@@ -55,6 +55,7 @@ export interface KnetSettings
       KnetOptions,
       | keyof KnetNetwork
       | "hostId"
+      | "insecure"
       | "received"
       | "reachable"
       | "oneWay"
@@ -158,6 +159,8 @@ export class KnetTransport implements Transport {
       ...settings,
       openDatagramSocket,
       envelope,
+      // The ring's owner decides whether clear text is allowed.
+      insecure: envelope === null,
       hostId: input.nodeId,
       hosts: hostsOf(input.members),
       received: (message, from) => {
