@@ -1,5 +1,6 @@
 import { isIP, isIPv6 } from "node:net";
 import type { PacketEnvelope } from "@corosync/crypto";
+import { withoutZone } from "@corosync/knet/internal";
 import { BOOLEAN, expecting, type LogLevel, NUMBER, type OptionSchemas, STRING } from "@corosync/support";
 import type { Member, TransportInput } from "./transport.ts";
 
@@ -100,7 +101,7 @@ function peersOf(own: string, defaultPort: number, members: readonly Member[]): 
         `address "${address}" of node ${nodeId} is not an IPv${family} address, but this node uses ${own}`,
       );
     }
-    return { nodeId, address, port };
+    return { nodeId, address: withoutZone(address), port };
   });
 }
 
@@ -159,7 +160,8 @@ export function udpOptions(settings: SocketSettings, input: TransportInput): Udp
   return {
     nodeId,
     peers,
-    bindAddress: own,
+    // The sockets take the zone from the interface that has this address, and report senders without a zone.
+    bindAddress: withoutZone(own),
     waitForAddress: settings.waitForAddress ?? false,
     downcheckMs: config.downcheckMs,
     port: self?.port ?? port,
