@@ -438,6 +438,38 @@ describe("Pacemaker's configuration", () => {
   });
 });
 
+describe("Pacemaker's fencing", () => {
+  /** What stonith_admin 2.1.5 prints when an administrator has confirmed that the target of an action is off. */
+  const history = (target: string, status: string) => async () =>
+    `<pacemaker-result api-version="2.25" request="stonith_admin --history * --verbose --output-as xml">
+  <list name="fencing history" count="2">
+    <fence_event action="reboot" target="${target}" client="pacemaker-controld.20359" origin="alpha" status="${status}" extended-status="1"/>
+    <fence_event action="off" target="${target}" client="stonith_admin.20704" origin="alpha" status="success" delegate="a human" completed="2027-01-09 12:31:20Z"/>
+  </list>
+  <status code="0" message="OK"/>
+</pacemaker-result>`;
+
+  it.each([
+    ["is pending for its name", history("beta", "pending"), /still fencing beta, .* Wait until/],
+    ["is pending for an absent node", history("delta", "pending"), /still fencing delta, .* Wait until/],
+    ["cannot be checked", () => Promise.reject(new Error("of this")), /cannot check .* because of this/],
+  ])("refuses a host while it %s, and the token stays valid", async (_title, fencingHistory, message) => {
+    const { alpha, beta, token } = await invitedHosts();
+    const before = alpha.text;
+    alpha.pacemaker.fencingHistory = fencingHistory;
+    await expect(join(beta, token)).rejects.toThrow(message);
+    expect([alpha.text, readdirSync(beta.configDirectory)]).toEqual([before, []]);
+    alpha.pacemaker.fencingHistory = history("beta", "failed");
+    expect(await join(beta, token)).toMatchObject({ members: ["alpha", "beta"] });
+  });
+
+  it("does not delay a join if its target is a member", async () => {
+    const { alpha, beta, token } = await invitedHosts();
+    alpha.pacemaker.fencingHistory = history("Alpha", "pending");
+    expect(await join(beta, token)).toMatchObject({ members: ["alpha", "beta"] });
+  });
+});
+
 describe("the id of a joining host", () => {
   const ids = ({ text }: FakeHost) => listNodes(text).map(({ nodeId }) => nodeId);
   async function withoutBeta() {

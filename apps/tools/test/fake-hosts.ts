@@ -23,6 +23,7 @@ export class FakeHost implements Host, LocalDaemon {
     cibDirectory: join(this.configDirectory, "cib"),
     stopCommand: "true",
     isRunning: () => this.runsPacemaker,
+    fencingHistory: async (): Promise<string | null> => null,
   };
   runsPacemaker = false;
   loaded: { text: string; key: string } | null = null;

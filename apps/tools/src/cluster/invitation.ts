@@ -16,6 +16,7 @@ import { type JoinRequest, keyDigest, MESSAGE_TIMEOUT_MS, readRequest, refusal }
 import { type DaemonStatus, memberNames, waitForStatus } from "./local-daemon.ts";
 import { checkNodeId, isSameNode } from "./new-node.ts";
 import { NodeFiles, summarize } from "./node-files.ts";
+import { checkPendingFencing } from "./pending-fencing.ts";
 import { notAcceptedText } from "./remote-config.ts";
 import { newSecret, type Token } from "./token.ts";
 
@@ -176,6 +177,7 @@ export class Invitation {
       };
       const status = await waitForStatus(daemon, isSettled, this.#options.memberTimeoutMs);
       const members = memberNames(status);
+      await checkPendingFencing(this.#host.pacemaker.fencingHistory(), members);
       const edit = (text: string) => {
         if (status !== null && summarize(text).nodes.length !== status.nodes.length)
           throw new ChangeError("busy", "The cluster's nodelist is being changed. Try again.");

@@ -10,7 +10,12 @@ it("prints a command that moves the configuration aside, whatever the name of it
   const cibDirectory = join(folder.path, "it's $(true)");
   mkdirSync(cibDirectory);
   writeFileSync(join(cibDirectory, "cib.xml"), "");
-  const pacemaker = { cibDirectory, stopCommand: "", isRunning: () => false };
+  const pacemaker = {
+    cibDirectory,
+    stopCommand: "",
+    isRunning: () => false,
+    fencingHistory: async () => null,
+  };
   const { message } = await Promise.try(checkPacemakerForJoin, pacemaker, false).catch((error) => error);
   execFileSync("sh", ["-c", /mkdir .*/.exec(message)![0]], { cwd: folder.path });
   expect(readdirSync(cibDirectory)).toEqual([]);

@@ -10,9 +10,12 @@ import { join } from "node:path";
 import { shellPath } from "@corosync/support";
 import { ToolFailure } from "../tool-failure.ts";
 import { readHostFile, unusedBackupName } from "./node-files.ts";
+import { readFencingHistory } from "./pending-fencing.ts";
 
 /** The main process, and the process that holds the CIB, which outlives a main process that was killed. */
 const PROGRAMS: readonly string[] = ["pacemakerd", "pacemaker-based"];
+/** Linux cuts the name pacemaker-fenced to 15 characters. */
+const FENCER = "pacemaker-fence";
 /** The configurations of large clusters have a few megabytes. */
 const CIB_BYTES_MAX = 256 * 1024 * 1024;
 
@@ -22,22 +25,29 @@ export interface Pacemaker {
   readonly cibDirectory: string;
   readonly stopCommand: string;
   isRunning(): boolean;
+  /** Resolves with the fencing history in XML, or with null if Pacemaker's fencer is not running on the host. */
+  fencingHistory(): Promise<string | null>;
 }
 
 export function localPacemaker(): Pacemaker {
   return {
     cibDirectory: "/var/lib/pacemaker/cib",
     stopCommand: existsSync("/run/systemd/system") ? "systemctl stop pacemaker" : "pacemakerd --shutdown",
-    isRunning: () => readdirSync("/proc").some(isPacemakerProcess),
+    isRunning: () => isAnyRunning(PROGRAMS),
+    fencingHistory: async () => (isAnyRunning([FENCER]) ? await readFencingHistory() : null),
   };
 }
 
+function isAnyRunning(programs: readonly string[]): boolean {
+  return readdirSync("/proc").some((pid) => isLocalProcess(pid, programs));
+}
+
 /** A Pacemaker in another network namespace, as in a container, cannot reach this host's daemon. */
-function isPacemakerProcess(pid: string): boolean {
+function isLocalProcess(pid: string, programs: readonly string[]): boolean {
   try {
     const program = readFileSync(`/proc/${pid}/comm`, "latin1").trim();
     return (
-      PROGRAMS.includes(program) && readlinkSync(`/proc/${pid}/ns/net`) === readlinkSync("/proc/self/ns/net")
+      programs.includes(program) && readlinkSync(`/proc/${pid}/ns/net`) === readlinkSync("/proc/self/ns/net")
     );
   } catch {
     // The entry is not a process, or the process has ended.
