@@ -1,3 +1,4 @@
+import { invisibleCharacter } from "@corosync/support";
 import { InputTooLargeError, readBounded } from "@corosync/support/system";
 import { ToolFailure } from "../tool-failure.ts";
 import { EXIT, type ServiceStreams } from "./subcommand.ts";
@@ -18,10 +19,19 @@ export async function readArgument(operand: string | undefined, streams: Service
   } catch (error) {
     const { message } = error as Error;
     if (!(error instanceof SyntaxError)) throw refusal(`The argument is invalid. ${message}`);
-    throw refusal(
-      `The argument is not JSON: ${message}. Strings and keys need double quotes, which single quotes protect from the shell, as in '"text"' and '{"id":7}'.`,
-    );
+    throw refusal(`The argument is not JSON: ${message}. ${syntaxAdvice(text)}`);
   }
+}
+
+/** Names what a web page or a word processor has put into a text. Within a string, such characters are valid. */
+function syntaxAdvice(text: string): string {
+  const outsideStrings = text.replace(/\\./g, "").replace(/"[^"]*"?|[\r\n]/g, "");
+  const quote = /[\p{Pi}\p{Pf}„‚]/u.exec(outsideStrings)?.[0];
+  if (quote !== undefined)
+    return `The argument has the typographic quote ${quote}. Use straight double quotes.`;
+  const character = invisibleCharacter(outsideStrings);
+  if (character !== null) return `The argument has ${character} outside a string. Remove that character.`;
+  return `Strings and keys need double quotes, which single quotes protect from the shell, as in '"text"' and '{"id":7}'.`;
 }
 
 async function readInput(streams: ServiceStreams): Promise<string> {
