@@ -7,6 +7,7 @@ it.each([
   [["-f", "-c", "/etc/corosync/corosync.conf"], null],
   [["-p"], "invalid option -- 'p'"],
   [["-c"], "option requires an argument -- 'c'"],
+  [["/etc/a.conf"], "the daemon ignores the argument /etc/a.conf"],
   [["-v"], "-v only prints the version, so the corosync service will not start"],
   [["--explain"], "these options only test the configuration, so the corosync service will not start"],
   [["-ft"], "these options only test the configuration, so the corosync service will not start"],

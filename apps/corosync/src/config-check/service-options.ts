@@ -12,6 +12,7 @@ export function serviceOptionFault(args: readonly string[], configPath: string):
     return "--help only prints the options, so the corosync service will not start";
   if (command.testOnly)
     return "these options only test the configuration, so the corosync service will not start";
+  if (command.ignored.length > 0) return `the daemon ignores the argument ${command.ignored[0]}`;
   if (command.configPath === null || command.configPath === configPath) return null;
   return `the corosync service reads ${command.configPath}, but the file being checked is ${configPath}`;
 }

@@ -69,6 +69,30 @@ describe("checkDefaultsFiles", () => {
     ]);
   });
 
+  it.each([
+    ['COROSYNC_OPTIONS="-c /a" # ours', "a comment follows the value"],
+    ["COROSYNC_INIT_TIMEOUT=90 # it's slow", "a comment follows the value"],
+    ['COROSYNC_OPTIONS="-c /a\nCOROSYNC_INIT_TIMEOUT=soon', "the closing quote is missing"],
+    ["COROSYNC_OPTIONS='-c /a", "the closing quote is missing"],
+    ["COROSYNC_OPTIONS=“-c /a”", "the value has typographic quotes"],
+    ["COROSYNC_OPTIONS -c /a", "the line has no ="],
+    ["export COROSYNC_OPTIONS=-f", "unknown variable export COROSYNC_OPTIONS"],
+  ])("reports that systemd misreads %j", async (statement, text) => {
+    const { reported } = await check(`# it's "ours\nTZ='a\nb'\n \n${statement}\n`);
+    expect(reported).toMatchObject([{ line: 5, text, source: statement.split("\n")[0] }]);
+  });
+
+  it.each([
+    ["COROSYNC_OPTIONS=-c \\\n /a", ["-c", "/a"]],
+    ['COROSYNC_OPTIONS = "-c\n/a" "b" c', ["-c", "/abc"]],
+    ['COROSYNC_OPTIONS="-c \\"/a #b\\""', ["-c", "/a #b"]],
+    ["COROSYNC_OPTIONS=-c /a#b", ["-c", "/a#b"]],
+    ["# ours\rCOROSYNC_OPTIONS=-f\r", ["-f"]],
+    ['COROSYNC_OPTIONS=""', []],
+  ])("reads %j as systemd does", async (text, args) => {
+    expect(await check(text)).toEqual({ asked: [args], reported: [] });
+  });
+
   it("uses the last assignment", async () => {
     expect(await options("COROSYNC_OPTIONS=-t\nCOROSYNC_OPTIONS=-f\n")).toEqual([["-f"]]);
     expect((await check("COROSYNC_OPTIONS=-f\nCOROSYNC_OPTIONS=-x\n")).reported).toMatchObject([

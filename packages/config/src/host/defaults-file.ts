@@ -1,10 +1,9 @@
-/// <reference path="./ini.d.ts" />
 import { invisibleCharacter, strerror, UTF16_HINT } from "@corosync/support";
 import { MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
 import { readBounded } from "@corosync/support/system";
-import { parse } from "ini";
 import { type Finding, NO_LINE } from "../findings/finding.ts";
 import { nearest } from "../findings/nearest.ts";
+import { readEnvironmentFile, type Statement } from "./environment-file.ts";
 
 /** Where Debian and Red Hat keep the options that a service manager passes to the daemon (spec config 10.8). */
 const DEFAULTS_FILES: readonly string[] = ["/etc/default/corosync", "/etc/sysconfig/corosync"];
@@ -53,24 +52,50 @@ function checkDefaults(
 ): readonly Finding[] {
   if (text.includes("\0"))
     return [fileFinding(path, { text: "contains a NUL byte", reason: `${UTF16_HINT}.` })];
-  const findings = invisibleCharacterFindings(path, text);
-  for (const [name, value] of Object.entries(parse(text))) {
-    if (typeof value !== "string") continue;
-    const fault = variableFault(name, value, optionFault);
-    if (fault !== null) findings.push(variableFinding(path, text, name, fault));
-  }
-  return findings;
+  const statements = readEnvironmentFile(text);
+  // Only the last assignment of a variable takes effect.
+  const effective = new Map(statements.filter(({ value }) => value !== null).map((one) => [one.name, one]));
+  return statements.flatMap((statement) => {
+    const { name, value } = statement;
+    const fault =
+      syntaxFault(statement) ??
+      (effective.get(name) === statement ? variableFault(name, value!, optionFault) : null);
+    return fault === null ? [] : lineFinding(path, statement, fault);
+  });
 }
 
-/** The parser of this check takes such characters for white space, but systemd and the shell do not. */
-function invisibleCharacterFindings(path: string, text: string): Finding[] {
-  return text.split(/\r?\n/).flatMap((source, index) => {
-    const character = /^[ \t]*#/.test(source) ? null : invisibleCharacter(source);
-    if (character === null) return [];
-    const reason = "A service manager does not treat this character as white space. Retype the line.";
-    const finding = fileFinding(path, { text: `the line contains ${character}`, reason });
-    return { ...finding, line: index + 1, column: 1, length: source.length, source };
-  });
+/** Returns what makes systemd read a statement differently from what its author meant. */
+function syntaxFault({ text, value, unquoted, isUnclosed }: Statement): Fault | null {
+  if (isUnclosed)
+    return {
+      text: "the closing quote is missing",
+      reason: "systemd takes the rest of the file as part of the value.",
+    };
+  if (/(^|\s)#/.test(unquoted))
+    return {
+      text: "a comment follows the value",
+      reason: "systemd takes the comment as part of the value. Move the comment to its own line.",
+    };
+  const character = invisibleCharacter(text.replaceAll("\n", ""));
+  if (character !== null)
+    return {
+      text: `the line contains ${character}`,
+      reason: "A service manager does not treat this character as white space. Retype the line.",
+    };
+  if (value === null)
+    return { text: "the line has no =", reason: "systemd ignores the line. Write NAME=value." };
+  if (/(^|\s)[\p{Pi}\p{Pf}„‚]/u.test(value))
+    return {
+      text: "the value has typographic quotes",
+      reason: "A service manager takes these quotes as part of the value. Use straight quotes.",
+    };
+  return null;
+}
+
+/** Splits a value as systemd does for `$NAME` in a command line: at white space, unless that is in quotes. */
+function wordsOf(value: string): readonly string[] {
+  const words = value.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
+  return words.map((word) => word.replace(/"([^"]*)"|'([^']*)'/g, "$1$2"));
 }
 
 interface Fault {
@@ -85,7 +110,7 @@ function variableFault(
   optionFault: (args: readonly string[]) => string | null,
 ): Fault | null {
   if (name === "COROSYNC_OPTIONS") {
-    const text = optionFault(value.split(/\s+/).filter((word) => word !== ""));
+    const text = optionFault(wordsOf(value));
     return text === null
       ? null
       : { text, reason: "A service manager passes COROSYNC_OPTIONS to the daemon as its command line." };
@@ -109,13 +134,9 @@ function fileFinding(path: string, fault: Fault): Finding {
   return { severity: "warning", file: path, key: null, suggestion: null, ...fault, ...NO_LINE };
 }
 
-/** Points at the last assignment of a variable, which is the one that takes effect. */
-function variableFinding(path: string, content: string, name: string, fault: Fault): Finding {
-  const lines = content.split(/\r?\n/);
-  const index = lines.findLastIndex((line) => line.split("=")[0]?.trim() === name);
-  const source = lines[index];
-  const finding = fileFinding(path, fault);
-  if (source === undefined) return finding;
+/** Points at the first line of a statement. */
+function lineFinding(path: string, { line, text }: Statement, fault: Fault): Finding {
+  const source = text.split("\n", 1)[0]!;
   const start = source.length - source.trimStart().length;
-  return { ...finding, line: index + 1, column: start + 1, length: source.trim().length, source };
+  return { ...fileFinding(path, fault), line, column: start + 1, length: source.trim().length, source };
 }

@@ -1,3 +1,4 @@
+/// <reference path="./ini.d.ts" />
 import { lstat, readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { MAX_SMALL_FILE_BYTES, QUORUM_DEFAULTS } from "@corosync/support/defaults";
