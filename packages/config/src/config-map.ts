@@ -11,7 +11,15 @@ const SECRET_KEY = "totem.key";
 /** The read-only part of `ConfigMap`. */
 export type ReadonlyConfigMap = Omit<
   ConfigMap,
-  "set" | "delete" | "setNumber" | "setU64" | "setString" | "store" | "addService" | "addMarkedFile"
+  | "set"
+  | "delete"
+  | "setNumber"
+  | "setU64"
+  | "setString"
+  | "store"
+  | "addService"
+  | "addMarkedFile"
+  | "addUnendedComment"
 >;
 
 /** A line of the configuration file that has no effect, because a later line sets the same key to a different value. */
@@ -40,6 +48,7 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
   readonly #services: ServiceSection[] = [];
   readonly #replaced: ReplacedValue[] = [];
   readonly #markedFiles: string[] = [];
+  readonly #unendedComments: FilePosition[] = [];
   /** The cached result of `keys`, or null if a key has been added or removed since. */
   #sorted: readonly string[] | null = null;
 
@@ -78,6 +87,16 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
     this.#markedFiles.push(path);
   }
 
+  /** The first comment of each file that includes settings, because it ends with a carriage return alone. */
+  get unendedComments(): readonly FilePosition[] {
+    return this.#unendedComments;
+  }
+
+  /** Appends a position to `unendedComments`. */
+  addUnendedComment(position: FilePosition): void {
+    this.#unendedComments.push(position);
+  }
+
   /** Appends a `service` section to `services`. */
   addService(section: ServiceSection): void {
     this.#services.push(section);
@@ -105,6 +124,7 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
     for (const section of this.#services) map.addService(section);
     for (const one of this.#replaced) map.#replaced.push(one);
     for (const path of this.#markedFiles) map.addMarkedFile(path);
+    for (const position of this.#unendedComments) map.addUnendedComment(position);
     map.#sorted = this.#sorted;
     return map;
   }

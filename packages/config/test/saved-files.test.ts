@@ -112,6 +112,22 @@ describe("the encoding and the line ends", () => {
     expect(await explained(content)).toContain(cause);
   });
 
+  it("names carriage returns that make the whole file one comment, and hides none of the advice", async () => {
+    const text = `# shop\n${CLEAN.replace("version: 2", "keyfile: /k")}`.replaceAll("\n", "\r");
+    const error = `Give each node a ring0_addr. The comment on line 1 of ${PATH} ends with a carriage return`;
+    expect(await start(text)).toEqual({ keys: null, log: expect.stringContaining(error) });
+    expect(await explained(text)).toContain(error);
+  });
+
+  it("warns of a comment that hides a setting behind a carriage return", async () => {
+    const commented = (comment: string) => CLEAN.replace("\n", `\n${comment}\n`);
+    const warning = `The comment on line 2 of ${PATH} ends with a carriage return`;
+    const text = commented("  # slow\r  token: 5000");
+    expect(await start(text)).toEqual({ keys: expect.any(Array), log: expect.stringContaining(warning) });
+    expect(await explained(text)).toContain(`warning: ${warning}`);
+    expect(await explained(commented("# slow\r  # network\r\r"))).toBe("");
+  });
+
   it("a no-break space is named, wherever it is", async () => {
     await fc.assert(
       fc.asyncProperty(fc.nat(CLEAN.length), async (index) => {

@@ -4,6 +4,7 @@ import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { ConfigError } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import { byteOrderMarkWarnings } from "../warnings/byte-order-marks.ts";
+import { hiddenLineWarnings, withHiddenLines } from "../warnings/hidden-lines.ts";
 import { ineffectiveSettingWarnings } from "../warnings/ineffective-settings.ts";
 import { misreadValueMessages } from "../warnings/misread-values.ts";
 import { riskySettings } from "../warnings/risky-settings.ts";
@@ -83,7 +84,7 @@ export function evaluate(
     return { configuration: assembleConfiguration(reading, logging, system, warnings), error: null };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    return { configuration: null, error, logging, warnings };
+    return { configuration: null, error: withHiddenLines(error, map), logging, warnings };
   }
 }
 
@@ -127,7 +128,11 @@ export function assembleConfiguration(
     quorum: new Map([...map].filter(([key]) => key.startsWith("quorum."))),
     services: map.services,
     cmap: map,
-    unusedKeyWarnings: [...unusedKeyWarnings(unusedKeys(map)), ...ineffectiveSettingWarnings(map)],
+    unusedKeyWarnings: [
+      ...hiddenLineWarnings(map),
+      ...unusedKeyWarnings(unusedKeys(map)),
+      ...ineffectiveSettingWarnings(map),
+    ],
     valueErrors: misreadValueMessages(map),
     riskWarnings: [...weakKey(draft, crypto), ...riskySettings(map)].map(
       ({ text, reason }) => `${text}. ${reason}`,

@@ -8,6 +8,7 @@ import { readTotem } from "../evaluation/totem/read-totem.ts";
 import { totemWarnings } from "../evaluation/totem/totem-warnings.ts";
 import type { ConfigurationFiles, SkippedFile } from "../parser/parse-configuration.ts";
 import { byteOrderMarks } from "../warnings/byte-order-marks.ts";
+import { hiddenLines } from "../warnings/hidden-lines.ts";
 import { notableSettings, riskySettings } from "../warnings/risky-settings.ts";
 import { weakKey } from "../warnings/weak-key.ts";
 import { wrongHostName } from "../warnings/wrong-host-name.ts";
@@ -56,7 +57,7 @@ export function findAll(
     // An error on the same line already explains the `#`.
     .filter(({ reason, line }) => reason !== COMMENT_HINT || !errorLines.has(line))
     .take(MAX_FINDINGS);
-  const marks = byteOrderMarks(map).map(
+  const marks = [...byteOrderMarks(map), ...hiddenLines(map)].map(
     (mark): Finding => ({ severity: "warning", ...mark, ...NO_LINE, key: null, suggestion: null }),
   );
   const skipped = (files.skipped ?? []).map(skippedFileFinding);

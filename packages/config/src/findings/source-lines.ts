@@ -36,14 +36,15 @@ export class SourceLines {
   }
 
   /**
-   * Returns the secrets of all lines that contain `{`. A stray brace makes the parser take a secret for the name of a
-   * section, which messages about later lines then quote.
+   * Returns the secrets of all lines that contain `{`, except comments. A stray brace makes the parser take a secret for
+   * the name of a section, which messages about later lines then quote.
    */
   #secretsBeforeBraces(): readonly string[] {
     const pieces = new Set<string>();
     for (const file of this.#files) {
       for (const line of this.#linesOf(file)) {
-        if (line.includes("{")) for (const piece of secretPieces(decodeLine(line))) pieces.add(piece);
+        if (!line.includes("{") || /^[ \t]*#/.test(line)) continue;
+        for (const piece of secretPieces(decodeLine(line))) pieces.add(piece);
       }
     }
     return [...pieces].filter((piece) => piece.length >= LONG_PIECE_CHARACTERS);

@@ -217,6 +217,16 @@ export function hasByteOrderMark(content: Uint8Array): boolean {
   return Buffer.from(content.subarray(0, BYTE_ORDER_MARK.length)).toString("latin1") === BYTE_ORDER_MARK;
 }
 
+/** Returns the number of the first comment line in which a carriage return is followed by settings, or null. */
+export function unendedCommentLine(content: Uint8Array): number | null {
+  let line = BEFORE_FIRST_LINE;
+  for (const text of cutLines(content)) {
+    line++;
+    if (/^[ \t]*#.*\r[ \t]*[^\s#]/s.test(text)) return line;
+  }
+  return null;
+}
+
 /** Yields the lines of a file with one character for each byte, without newlines and without a byte order mark. */
 export function* cutLines(content: Uint8Array): Generator<string, void, undefined> {
   const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);

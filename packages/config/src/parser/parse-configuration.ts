@@ -2,7 +2,7 @@ import { type ConfigError, type FilePosition, LineError } from "../config-error.
 import { ConfigMap } from "../config-map.ts";
 import { type AccountLookup, storeAccount } from "./accounts.ts";
 import { type FileContent, fileOutline } from "./file-outline.ts";
-import { hasByteOrderMark, readSections, type SectionReader } from "./grammar.ts";
+import { hasByteOrderMark, readSections, type SectionReader, unendedCommentLine } from "./grammar.ts";
 import { MainFileReader } from "./main-file.ts";
 
 /** An entry of `uidgid.d` that is not a file or cannot be read, and why. */
@@ -36,8 +36,11 @@ export function parseConfiguration(
   for (const { path, content } of files.uidgid) {
     readSections(path, content, new UidgidFileReader(map, accounts), tolerate);
   }
-  for (const { path, content } of [files.main, ...files.uidgid])
+  for (const { path, content } of [files.main, ...files.uidgid]) {
     if (hasByteOrderMark(content)) map.addMarkedFile(path);
+    const line = unendedCommentLine(content);
+    if (line !== null) map.addUnendedComment({ file: path, line });
+  }
   return map;
 }
 
