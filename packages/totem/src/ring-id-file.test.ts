@@ -1,7 +1,15 @@
-import { mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { RingIdFile } from "./ring-id-file.ts";
 import { RingIdFileError } from "./ring-id-file-error.ts";
 import { RING_SEQUENCE_MAX } from "./wire/ring-id-field.ts";
@@ -22,6 +30,14 @@ function loadWithClock(nodeId: number): number {
 }
 
 describe("RingIdFile", () => {
+  it("creates no file under --permission if the file must be flushed", () => {
+    Reflect.set(process, "permission", {});
+    onTestFinished(() => void Reflect.deleteProperty(process, "permission"));
+    expect(() => loadWithClock(7)).toThrow("Start the program without --permission");
+    expect(readdirSync(directory)).toEqual([]);
+    expect(new RingIdFile(directory, 7).load()).toBe(0);
+  });
+
   it("starts from 0 and creates a file that only its owner can read", () => {
     expect(new RingIdFile(directory, 7).load()).toBe(0);
     const path = join(directory, "ringid_7");

@@ -2,7 +2,7 @@ import { closeSync, constants, fdatasyncSync, fsyncSync, ftruncateSync, openSync
 import { dirname, join } from "node:path";
 import { clockSteps } from "@corosync/support";
 import { MAX_SMALL_FILE_BYTES } from "@corosync/support/defaults";
-import { files, readBoundedSync } from "@corosync/support/system";
+import { checkSyncIsAllowed, files, readBoundedSync } from "@corosync/support/system";
 import { RingIdFileError } from "./ring-id-file-error.ts";
 import { RING_SEQUENCE_MAX, RING_SEQUENCE_STEP } from "./wire/ring-id-field.ts";
 
@@ -93,6 +93,7 @@ export class RingIdFile {
 
   #create(): void {
     try {
+      if (this.#mustGrow) checkSyncIsAllowed();
       const fd = openSync(this.path, WRITE_IN_PLACE, FILE_MODE);
       try {
         const bytesWritten = writeSync(fd, new Uint8Array(FILE_BYTES));

@@ -6,6 +6,7 @@
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { files, type OpenFile } from "./files.ts";
+import { checkSyncIsAllowed } from "./permission-model.ts";
 
 /**
  * The content of a file, or a function that writes the content. The function receives the open file and its temporary
@@ -82,6 +83,7 @@ export function replaceFileSync(
  * finished.
  */
 export function syncPathSync(path: string): void {
+  checkSyncIsAllowed();
   const descriptor = openSync(path, "r");
   try {
     fsyncSync(descriptor);

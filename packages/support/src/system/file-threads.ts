@@ -17,6 +17,7 @@ import * as fs from "node:fs";
 // These imports keep working in tests that replace the global timers.
 import { clearInterval, setInterval } from "node:timers";
 import type { Worker } from "node:worker_threads";
+import { checkSyncIsAllowed } from "./permission-model.ts";
 
 /** In Deno, a descriptor is valid only in the thread that has opened it, so the calls use Deno's own pool. */
 const THREADS_MAX = "deno" in process.versions ? 0 : 8;
@@ -142,6 +143,7 @@ function runInPool({ name, args, resolve, reject }: Call): void {
     else resolve(name === "read" ? (args[1] as Uint8Array).subarray(0, result as number) : result);
   };
   try {
+    if (name === "fsync" || name === "fdatasync") checkSyncIsAllowed();
     Reflect.apply(Reflect.get(fs, name), fs, [...args, done]);
   } catch (error) {
     reject(error);

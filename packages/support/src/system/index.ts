@@ -12,6 +12,7 @@ export { hasFileThreadCalls, prepareFileThread, setUsesThreadPool } from "./file
 export { files, type OpenFile } from "./files.ts";
 export { isListening } from "./listening.ts";
 export { endNameLookups, lookUpName } from "./name-lookup.ts";
+export { checkSyncIsAllowed } from "./permission-model.ts";
 export { processExists, processName } from "./processes.ts";
 export { InputTooLargeError, readBounded, readBoundedSync } from "./read-bounded.ts";
 export { forEachLine, LineTooLongError, readLines } from "./read-lines.ts";
