@@ -7,7 +7,7 @@ import { FROM_BUILD } from "./tools/test-run/from-build.ts";
 const PARENTS = ["packages", "apps", "tools"];
 export const ALL = `{${PARENTS}}/*/**/*.test.ts`;
 /** These replace modules with `vi.mock` or `vi.doMock`, which other files must not see. */
-const MOCKING = "**/{openssl-lacking,datagram-watch,service-file,journal-file,cluster-setup.long}.test.ts";
+const MOCKING = "**/{openssl-lacking,service-file,journal-file,cluster-setup.long}.test.ts";
 /** These run in virtual time and only compute, so CI gives them the processor time that other tests leave. */
 export const SIMULATIONS = "packages/simulator/test/*.long.test.ts";
 export const SIMULATION_TIMEOUT_MS = 600_000;

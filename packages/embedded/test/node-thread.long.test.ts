@@ -93,8 +93,12 @@ describe("a node in a thread of its own", () => {
     ]);
   });
 
-  it("has native sockets, and lets the program exit while datagrams arrive", async () => {
-    expect(await play("exits")).toEqual({ sockets: "native", crypto: "native", reason: null });
+  it.each([
+    ["exitsInFirstListener", 3],
+    ["throwsInHandler", 7],
+  ])("has native sockets, and keeps the program's status while datagrams arrive: %s", async (name, code) => {
+    const stdout = `${JSON.stringify({ sockets: "native", crypto: "native", reason: null })}\n`;
+    await expect(play(name)).rejects.toMatchObject({ code, stdout });
   });
 
   it("has Node's sockets if a worker thread opens it, which may then be terminated", async () => {

@@ -153,14 +153,25 @@ async function flood() {
   for (let i = 0; i < 100; i++) socket.send(Buffer.alloc(60_020, 0xfe));
 }
 
-/** The program exits without closing its node, and its own listener cuts the exit short. */
-async function exits() {
-  process.on("exit", () => process.exit());
-  await openCluster(options);
+/** The program exits without closing its node, in a way that skips the node's `exit` listener. @param {() => void} exit */
+async function exitsWhileFlooded(exit) {
+  await openCluster({ ...options, insecure: false, secret: "s".repeat(32) });
   console.log(JSON.stringify(await packetPath()));
   await flood();
-  process.exit();
+  exit();
 }
+
+const exitsInFirstListener = () =>
+  exitsWhileFlooded(() => process.prependListener("exit", () => process.exit(3)).exit());
+
+const throwsInHandler = () =>
+  exitsWhileFlooded(() => {
+    const fail = () => {
+      throw new Error("a fault of the program");
+    };
+    process.on("uncaughtException", fail);
+    fail();
+  });
 
 /** A worker thread of the program opens a node, and is terminated. */
 async function terminated() {
@@ -176,6 +187,17 @@ async function terminated() {
   return path;
 }
 
-const scenarios = { peers, aborted, fails, opens, busyPool, hangingLookup, stalledDisk, exits, terminated };
+const scenarios = {
+  peers,
+  aborted,
+  fails,
+  opens,
+  busyPool,
+  hangingLookup,
+  stalledDisk,
+  exitsInFirstListener,
+  throwsInHandler,
+  terminated,
+};
 const result = await scenarios[/** @type {keyof typeof scenarios} */ (scenario)]();
 if (result !== undefined) console.log(JSON.stringify(result));

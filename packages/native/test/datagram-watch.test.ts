@@ -1,47 +1,45 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import type koffi from "koffi";
-import { afterAll, expect, it, vi } from "vitest";
+import { waitFor } from "@corosync/lab-process";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { ADDRESS_BYTES, writeAddress } from "../src/datagrams/socket-addresses.ts";
+import { loadNative } from "../src/index.ts";
 
-/** A fake of libuv's polling, with the events that were requested and the callback. */
-const poll = { starts: [] as unknown[], call: (_status: number): void => undefined };
-vi.resetModules();
-vi.doMock("../src/loaded-koffi.ts", () => ({
-  koffi: {
-    node: {
-      poll: (_descriptor: number, _events: unknown, callback: (status: number) => void) => {
-        poll.call = callback;
-        return { start: (events: unknown) => poll.starts.push(events), close: () => undefined };
-      },
-    },
-  },
-}));
-const { datagramCalls } = await import("../src/datagrams/datagram-calls.ts");
-afterAll(() => {
-  vi.doUnmock("../src/loaded-koffi.ts");
-  vi.resetModules();
-});
+const native = await loadNative();
+const ANY_PORT = 0;
 
-it("resumes polling a socket after libuv stops on an error", () => {
-  const library = { func: () => () => 0 } as unknown as ReturnType<typeof koffi.load>;
-  const ready = vi.fn();
-  const watch = datagramCalls(library).watch(7, ready);
-  poll.call(0);
-  expect([ready.mock.calls.length, poll.starts]).toEqual([1, []]);
-  poll.call(-9);
-  expect([ready.mock.calls.length, poll.starts]).toEqual([2, [{ readable: true, writable: false }]]);
-  watch.writable(true);
-  poll.call(-9);
-  expect(poll.starts.slice(1)).toEqual([
-    { readable: true, writable: true },
-    { readable: true, writable: true },
-  ]);
-});
+/** Watches a new UDP socket, from which nothing reads. */
+async function watched(ready: () => void) {
+  const { koffi } = await import("../src/loaded-koffi.ts");
+  const { datagramCalls } = await import("../src/datagrams/datagram-calls.ts");
+  const calls = datagramCalls(koffi.load(null));
+  const address = new Uint8Array(ADDRESS_BYTES);
+  const addressBytes = writeAddress(new DataView(address.buffer), "127.0.0.1", ANY_PORT, calls);
+  const descriptor = calls.open(address, addressBytes, 65_536, false);
+  const watch = calls.watch(descriptor, ready);
+  onTestFinished(() => {
+    watch.close();
+    calls.close(descriptor);
+  });
+  return watch;
+}
 
-it("calls back in the asynchronous context in which the socket was opened", () => {
-  const library = { func: () => () => 0 } as unknown as ReturnType<typeof koffi.load>;
-  const storage = new AsyncLocalStorage<string>();
-  const ready = vi.fn(() => storage.getStore());
-  storage.run("opener", () => datagramCalls(library).watch(7, ready));
-  poll.call(0);
-  expect(ready).toHaveReturnedWith("opener");
+describe.runIf(native?.openDatagramSocket)("the watch of a socket", () => {
+  it("reports that the socket can be written only while that is wanted", async () => {
+    let count = 0;
+    const watch = await watched(() => ++count === 2 && watch.writable(false));
+    watch.writable(true);
+    await waitFor(() => count >= 2);
+    let laterCount = 0;
+    (await watched(() => laterCount++)).writable(true);
+    await waitFor(() => laterCount >= 2);
+    expect(count).toBe(2);
+  });
+
+  it("calls back in the asynchronous context in which the socket was opened", async () => {
+    const storage = new AsyncLocalStorage<string>();
+    const context = Promise.withResolvers<string | undefined>();
+    const watch = await storage.run("opener", () => watched(() => context.resolve(storage.getStore())));
+    watch.writable(true);
+    expect(await context.promise).toBe("opener");
+  });
 });

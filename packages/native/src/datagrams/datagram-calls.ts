@@ -1,6 +1,6 @@
-import { AsyncResource } from "node:async_hooks";
 import { koffi } from "../loaded-koffi.ts";
 import { systemError } from "../system-error.ts";
+import { descriptorWatch } from "./descriptor-watch.ts";
 import type { DatagramCalls } from "./linux-datagram-socket.ts";
 import type { AddressCalls } from "./socket-addresses.ts";
 import { type PriorityCalls, priorityCalls } from "./socket-priority.ts";
@@ -117,37 +117,6 @@ export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramC
       receiveMessages(descriptor, headers, count, flags, null),
     errno: () => koffi.errno(),
     systemError,
-    watch,
+    watch: descriptorWatch(library),
   };
 }
-
-function watch(descriptor: number, ready: (hasError: boolean) => void): ReturnType<DatagramCalls["watch"]> {
-  let writable = false;
-  // libuv calls this outside Node's callback scope: promises would wait for the next callback, and errors be lost.
-  // As with Node's own sockets, it runs in the asynchronous context in which the socket was opened.
-  const callback = AsyncResource.bind((status: unknown): void => {
-    // libuv has stopped polling because of a socket error. Reading the error queue clears the error.
-    const hasError = typeof status === "number" && status < 0;
-    if (hasError) start();
-    try {
-      ready(hasError);
-    } catch (error) {
-      setImmediate(() => {
-        throw error;
-      });
-    }
-    setImmediate(runPromises);
-  });
-  const handle = koffi.node.poll(descriptor, { readable: true }, callback);
-  const start = (): void => handle.start({ readable: true, writable }, callback);
-  return {
-    writable(wanted) {
-      writable = wanted;
-      start();
-    },
-    close: () => handle.close(),
-  };
-}
-
-/** An empty callback is enough, because Node runs pending microtasks after each of its own callbacks. */
-function runPromises(): void {}

@@ -89,7 +89,12 @@ export class LinuxDatagramSocket implements DatagramSocket {
       this.#incoming.setName(i, senders + i * ADDRESS_BYTES, ADDRESS_BYTES);
       this.#incoming.setVectors(i, vectors + i * 16, 1);
     }
-    this.#watch = calls.watch(this.#descriptor, (hasError) => this.#ready(hasError));
+    try {
+      this.#watch = calls.watch(this.#descriptor, (hasError) => this.#ready(hasError));
+    } catch (error) {
+      calls.close(this.#descriptor);
+      throw error;
+    }
   }
 
   /** Some sandboxes lack these options. The socket works without them. */
