@@ -179,7 +179,7 @@ describe("a program that ends right after its last multicast", () => {
     [1, 10, "await group.multicast(message)", "process.exit()"],
     [5000, 500, "await group.multicast(message)", "throw new Error()"],
     [2000, 100, "group.tryMulticast(message)", "process.exit()"],
-    [100, 10, "await group.multicast(message)", KILL],
+    [3000, 10, "await group.multicast(message)", KILL],
     [3, 900_000, "await group.multicast(message)", KILL],
     [2, 400_000, "await group.multicastBatch([message])", KILL],
   ])("loses none of %d messages of %d bytes: %s; %s", async (count, lengthBytes, call, ending) => {

@@ -155,13 +155,12 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   /**
-   * Sends a message to every member of the group, including this process. Resolves when the message has left this
-   * process for the local daemon, without waiting for delivery. The daemon then sends the message even if this process
-   * is killed. Do not modify `bytes` until the promise resolves.
+   * Sends a message to every member of the group, including this process. Resolves when the message has been written to
+   * the daemon's connection, without waiting for delivery. The daemon then sends the message even if this process is
+   * killed. Do not modify `bytes` until the promise resolves.
    *
-   * In a burst of more than 100 calls, at over 1000 calls a second, a call resolves before its message is written, so
-   * that many messages share one write. `process.exit()` and an uncaught exception wait for those messages, but a
-   * signal that kills the process loses them.
+   * A loop that awaits each call makes one system call for each message. Calls that do not wait for each other share a
+   * write, and so do the messages of `multicastBatch`.
    *
    * An embedded node ends with its process. Await the cluster's `close` before such a program exits.
    *
@@ -174,7 +173,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    * - CS_ERR_TRY_AGAIN: the client is disconnected from the daemon.
    * - CS_ERR_INTERRUPT: membership changes interrupted 16 attempts to send a fragmented message.
    * @throws the signal's reason if `options.signal` aborts in time to stop the message. No member receives the message
-   *   in that case. After a later abort, the call resolves at once, as in a burst.
+   *   in that case. After a later abort, the call resolves at once, and the message leaves as with `tryMulticast`.
    * @throws TypeError if `bytes` is not a Uint8Array
    */
   multicast(bytes: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<void> {
@@ -192,8 +191,8 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   /**
-   * Sends a message to the group if that is possible without waiting. The message leaves this process later, as in a
-   * burst of `multicast` calls.
+   * Sends a message to the group if that is possible without waiting. The message leaves this process later.
+   * `process.exit()` and an uncaught exception wait for that, but a signal that kills the process loses the message.
    *
    * @returns true if the message was sent, or false if the caller would have had to wait
    * @throws CsError CS_ERR_TOO_BIG if the message is so long that it needs fragments. A CsError is also thrown if the

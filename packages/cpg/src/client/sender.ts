@@ -121,7 +121,7 @@ export class Sender {
     return true;
   }
 
-  /** This is not async, so that a message of a burst costs no promise. */
+  /** This is not async, so that calls that share a write also share a promise. */
   send(bytes: Uint8Array, options: CallOptions): Promise<void> {
     try {
       const signal = signalOf(options);
@@ -156,7 +156,7 @@ export class Sender {
   /** Returns what a call waits for once its message is written. */
   #afterWrite(signal: AbortSignal | undefined): Promise<void> {
     const departure = this.#departure?.wait(signal);
-    const turn = this.#slice.turnIfDue(undefined, this.#departure?.lastReadMs);
+    const turn = this.#slice.turnIfDue();
     if (!departure) return turn ?? DONE;
     return turn === null ? departure : departure.then(() => turn);
   }
@@ -193,10 +193,7 @@ export class Sender {
   }
 
   async #sendOne(bytes: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
-    if (this.#congested) {
-      await abortable(this.#departure?.overdue ?? this.#connection.drained(), signal);
-      this.#departure?.waited();
-    }
+    if (this.#congested) await abortable(this.#departure?.overdue ?? this.#connection.drained(), signal);
     this.#throwIfFailed();
     if (bytes.length <= MAX_ATOMIC_MESSAGE_BYTES) this.#write(bytes);
     else await this.#fragments.send(bytes, signal);

@@ -11,7 +11,6 @@ interface Waiter extends PromiseWithResolvers<void> {
 /** Tracks which of a connection's requests have left this process. Positions count the bytes of its whole output. */
 export class ClientOutbox implements Outbox, ExitTask {
   readonly stallTimeoutMs: number;
-  readonly canFlushAtExit: boolean;
   readonly #output: OutputBuffer;
   readonly #channel: ByteChannel;
   readonly #wake: () => void;
@@ -31,7 +30,6 @@ export class ClientOutbox implements Outbox, ExitTask {
     this.#channel = channel;
     this.#wake = wake;
     this.stallTimeoutMs = stallTimeoutMs;
-    this.canFlushAtExit = channel.canFlushNow ?? true;
   }
 
   /** Whether a caller is waiting for the server to read. */

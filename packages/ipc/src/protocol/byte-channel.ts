@@ -38,8 +38,6 @@ export interface ByteChannel {
    * @throws if the peer is gone
    */
   flushNow?(unsent: readonly Uint8Array[]): number;
-  /** False if the runtime cannot carry out `flushNow`, as on Deno. */
-  readonly canFlushNow?: boolean;
   /** Throws if the peer of a socket is gone, without needing the event loop. */
   checkPeer?(): void;
   /** The server's flow-control word, if the channel can read it directly. Otherwise it arrives in frames. */

@@ -119,8 +119,6 @@ export interface Outbox {
    * process. If the server reads nothing for `stallTimeoutMs`, the process prints a warning and exits.
    */
   flushAtExit(): void;
-  /** False if the runtime cannot write to a socket during an exit, as on Deno. Callers should then await `flushed`. */
-  readonly canFlushAtExit: boolean;
 }
 
 /** The client's end of a connection to a service. */

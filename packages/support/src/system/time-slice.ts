@@ -21,11 +21,10 @@ export class TimeSlice {
    * Returns null if the calling loop may continue. Once `sliceMs` milliseconds have passed since the first call in this
    * turn of the event loop, returns a promise for the next turn, which the caller should await. `sliceMs` defaults to
    * 5.
-   * @param knownNowMs a fresh result of `performance.now()`, with which a hot loop saves a second call
    */
-  turnIfDue(sliceMs = SLICE_MS, knownNowMs?: number): Promise<void> | null {
+  turnIfDue(sliceMs = SLICE_MS): Promise<void> | null {
     if (virtualRuns > 0) return null;
-    const nowMs = knownNowMs ?? performance.now();
+    const nowMs = performance.now();
     this.#running ??= { startMs: nowMs, nextTurn: this.#endAtNextTurn() };
     return nowMs < this.#running.startMs + sliceMs ? null : this.#running.nextTurn;
   }

@@ -2,14 +2,7 @@ import { Socket } from "node:net";
 import { isMainThread } from "node:worker_threads";
 import { type ByteChannel, type ByteSink, NO_SINK } from "../../protocol/byte-channel.ts";
 import { kernelCredentials } from "./peer-credentials.ts";
-import {
-  hasWriteCounters,
-  readRemainder,
-  socketDescriptor,
-  socketPeer,
-  unsentBytesOf,
-  writeNow,
-} from "./socket-descriptor.ts";
+import { readRemainder, socketDescriptor, socketPeer, unsentBytesOf, writeNow } from "./socket-descriptor.ts";
 
 /** A unix stream socket as a byte channel. The socket must allow half-open connections. */
 export class SocketChannel implements ByteChannel {
@@ -70,10 +63,6 @@ export class SocketChannel implements ByteChannel {
 
   get isFull(): boolean {
     return this.#socket.writableLength > 0;
-  }
-
-  get canFlushNow(): boolean {
-    return hasWriteCounters(this.#socket);
   }
 
   flushNow(unsent: readonly Uint8Array[]): number {

@@ -32,11 +32,6 @@ function handleField(socket: Socket, name: string): number | null {
   return typeof value === "number" && Number.isInteger(value) && value >= 0 ? value : null;
 }
 
-/** Whether the runtime has the internal counters that `unsentBytesOf` reads. Node and Bun have them. */
-export function hasWriteCounters(socket: Socket): boolean {
-  return handleField(socket, "writeQueueSize") !== null;
-}
-
 /**
  * Returns the number of bytes that were passed to `socket.write` and that the kernel has not taken. `writableLength`
  * cannot tell that, because it counts the whole of a write that is partly done.
