@@ -81,6 +81,17 @@ describe("a join", () => {
     expect(connection.requests.filter(({ id }) => id === REQUEST_ID.join)).toHaveLength(3);
   });
 
+  it("waits for the leave of this process's former membership, and then refuses a duplicate", async () => {
+    const join = (...errors: number[]) => {
+      const connection = new FakeConnection();
+      connection.errors.set(REQUEST_ID.join, errors);
+      return CpgGroup.join(soleConnection(connection), "again", { pid: 5 });
+    };
+    await (await join()).leave();
+    await join(EXIST, EXIST);
+    await expect(join(EXIST)).rejects.toMatchObject({ code: "CS_ERR_EXIST" });
+  });
+
   it("fails with the executive's error and closes the connection", async () => {
     const connection = new FakeConnection();
     connection.errors.set(REQUEST_ID.join, [EXIST]);

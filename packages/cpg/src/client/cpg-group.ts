@@ -35,7 +35,7 @@ import type { CpgEvent } from "./cpg-event.ts";
 import { deliveryToReceiver, deliveryToStream, warnOfMissed } from "./delivery.ts";
 import { EventReader, type GroupObserver } from "./event-reader.ts";
 import type { JoinOptions } from "./group-options.ts";
-import { requestJoin } from "./join-request.ts";
+import { type Member, noteLeaving, requestJoin } from "./join-request.ts";
 import { type GroupName, groupNameBytes, readLocalNodeId } from "./queries.ts";
 import { Sender } from "./sender.ts";
 
@@ -249,8 +249,8 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
 
   /**
    * Leaves the group, and resolves when the daemon has accepted the request. Events continue to arrive up to this
-   * process's own leave, and then the iteration ends. Aborting `options.signal` only ends the wait: the process still
-   * leaves the group.
+   * process's own leave, and then the iteration ends. The process may join the group again at once. Aborting
+   * `options.signal` only ends the wait: the process still leaves the group.
    */
   async leave(options?: { readonly signal?: AbortSignal }): Promise<void> {
     signalOf(options)?.throwIfAborted();
@@ -259,6 +259,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     const connection = this.#connection;
     if (sender === null || connection === null) return this.close();
     const request = encodeRequest(REQUEST_ID.leave, leaveRequest, { name: this.name, pid: this.pid });
+    void this.closed.then(noteLeaving(this.#member));
     const leaving = sender
       .drain(new CsError("CS_ERR_NOT_EXIST", "cpg multicast after leave"))
       .then(() => ask(connection, request, "cpg leave"));
@@ -280,6 +281,10 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   /** Calls `close()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  get #member(): Member {
+    return { name: this.name, nodeId: this.#nodeId, pid: this.pid };
   }
 
   /** @throws CsError if the events go to a receiver instead */
@@ -304,9 +309,10 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     this.#nodeId = await readLocalNodeId(connection, signal);
     const joined = Promise.withResolvers<void>();
     const observer = this.#observer(connection, joined.resolve);
-    const reader = new EventReader({ nodeId: this.#nodeId, pid: this.pid }, observer, {
+    const { initialConfiguration = true } = this.#options;
+    const reader = new EventReader(this.#member, observer, {
       maxAssemblyBytes: this.#options.maxAssemblyBytes ?? DEFAULT_MAX_ASSEMBLY_BYTES,
-      initialConfiguration: this.#options.initialConfiguration ?? true,
+      initialConfiguration,
     });
     this.#earlierMalformed = this.malformedEvents;
     this.#reader = reader;
@@ -315,7 +321,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     joined.promise.catch(() => undefined);
     connection.onEvent = (event) => this.#take(reader, event);
     try {
-      await requestJoin(connection, this.name, this.#options, signal);
+      await requestJoin(connection, this.#member, initialConfiguration, signal);
       await abortable(joined.promise, signal);
     } catch (error) {
       // The join may have been delivered before its request failed. The session closes this connection in any case.
