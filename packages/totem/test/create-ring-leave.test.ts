@@ -1,6 +1,7 @@
 import { getEventListeners } from "node:events";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { waitFor } from "@corosync/lab-process";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { createMemoryNetwork, createRing, type JoinedRing, type OpenTransport } from "../src/index.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { LONG_TIMEOUTS, SHORT_TIMEOUTS } from "./socket-ring.ts";
@@ -125,21 +126,45 @@ describe("a node that leaves a ring", () => {
     expect(seen).not.toContainEqual({ text: "late" });
   });
 
-  it("waits no longer than its timeout, or until it is closed", async () => {
-    for (const end of [
-      (ring: JoinedRing) => ring.leave({ timeoutMs: 0 }),
-      (ring: JoinedRing) => ring.leave({ timeoutMs: 20 }),
-      (ring: JoinedRing) => Promise.all([ring.leave(), ring.close()]),
-    ]) {
-      const { one, two } = await openTwo();
-      const seen = record(one);
-      two.block([1]);
-      await one.multicast(text("to nobody"));
-      await end(one);
-      expect(await one.closed).toBe(null);
-      const lastMembership = seen.findLast((event) => "members" in event);
-      expect(lastMembership).toEqual({ members: [1, 2] });
-    }
+  it.each([
+    ["a timeout of 0", "CS_ERR_TIMEOUT", (ring: JoinedRing) => ring.leave({ timeoutMs: 0 })],
+    ["its timeout", "CS_ERR_TIMEOUT", (ring: JoinedRing) => ring.leave({ timeoutMs: 20 })],
+    ["close", "CS_ERR_LIBRARY", (ring: JoinedRing) => Promise.all([ring.leave(), ring.close()])],
+  ])("leaves, and rejects, if %s drops a message", async (_, code, end) => {
+    const { one, two } = await openTwo();
+    const seen = record(one);
+    two.block([1]);
+    await one.multicast(text("to nobody"));
+    await expect(end(one)).rejects.toMatchObject({ code, message: expect.stringContaining("may be lost") });
+    expect(await one.closed).toBe(null);
+    const lastMembership = seen.findLast((event) => "members" in event);
+    expect(lastMembership).toEqual({ members: [1, 2] });
+    await expect(one.leave()).resolves.toBeUndefined();
+  });
+
+  it("outlasts the exclusion of a dead member, with default settings", async () => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const during = async <T>(promise: Promise<T>): Promise<T> => {
+      while ((await Promise.race([promise, nextTurn("waiting")])) === "waiting") vi.advanceTimersByTime(10);
+      return await promise;
+    };
+    const { transport } = createMemoryNetwork();
+    const members = [1, 2, 3].map((nodeId) => ({ nodeId, addresses: [UNUSED_ADDRESS] }));
+    const open = async (nodeId: number) => {
+      const ring = await createRing({ nodeId, members, transport });
+      onTestFinished(() => ring.close());
+      await ring.waitForMembers(3);
+      return ring;
+    };
+    const [one, two, three] = await during(Promise.all([open(1), open(2), open(3)]));
+    const seen = record(two);
+    await three.close();
+    const startMs = performance.now();
+    await one.multicast(text("paid"));
+    await during(one.leave());
+    expect(performance.now() - startMs).toBeGreaterThan(5000);
+    expect(seen).toContainEqual({ text: "paid" });
   });
 
   it.each([-1, Number.NaN, Number.POSITIVE_INFINITY])(

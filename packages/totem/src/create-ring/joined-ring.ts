@@ -15,11 +15,11 @@ import type { TotemDriver } from "../driver.ts";
 import { requireDistinctAddresses } from "../member-list.ts";
 import type { RingCounters } from "../ring/counters.ts";
 import { NO_FAILURE_TIMEOUT, type TotemConfig, type TotemSettings } from "../ring/totem-config.ts";
-import type { Totem } from "../totem.ts";
 import type { Member } from "../transport/transport.ts";
 import { sameRing } from "../wire/ring-id-field.ts";
 import { EventDispatcher } from "./event-dispatcher.ts";
 import type { RingEvent, RingEvents } from "./event-queue.ts";
+import { checkTimeout, leaveTimeoutMs, waitForTokens } from "./leave-wait.ts";
 import { MulticastQueue } from "./multicast-queue.ts";
 import { checkMembers, NODE_IDS } from "./option-schemas.ts";
 import { RingError } from "./ring-error.ts";
@@ -27,8 +27,6 @@ import { changedSettings, ringConfig, type SettingChanges } from "./ring-setting
 import { withScaledWindow } from "./scaled-window.ts";
 
 const DEFAULT_QUEUED_BYTES = 64 * 1024 * 1024;
-/** How long `leave` waits by default. A few nodes with Corosync's defaults recover from a lost token in this time. */
-const LEAVE_TIMEOUT_MS = 5000;
 
 /**
  * - "leave": the node notifies the others at once
@@ -55,6 +53,8 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    */
   readonly closed: Promise<RingError | null>;
   readonly #driver: TotemDriver;
+  /** Whether the ring carries only the messages of an executive, for which no call of `multicast` has resolved. */
+  readonly #forExecutive: boolean;
   readonly #onMemberList: () => void;
   /** The valid member list before each refused one. A call may begin while a refused list is still in the driver. */
   readonly #formerOfRefused = new WeakMap<readonly Member[], readonly Member[]>();
@@ -92,6 +92,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     const { groups } = driver.totem;
     this.nodeId = groups.nodeId;
     this.#driver = driver;
+    this.#forExecutive = forExecutive;
     this.#onMemberList = options.onMemberList;
     this.#settings = { ...settings };
     this.#windowPacketBytes = options.windowPacketBytes;
@@ -340,19 +341,28 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    * Leaves the ring gracefully, and notifies the other members so that they do not have to wait for a timeout.
    *
    * The method first waits until every member has the messages whose `multicast` call has resolved, or until
-   * `timeoutMs` have passed. With a `timeoutMs` of 0, the node leaves immediately and drops its queued messages.
-   * Further calls of `multicast` fail. Events continue to arrive until the node has left.
-   * @param options.timeoutMs the maximum wait in milliseconds. Defaults to 5000, which allows for a membership change,
-   *   during which nothing is delivered.
+   * `timeoutMs` have passed. Further calls of `multicast` fail. Events continue to arrive until the node has left.
+   * @param options.timeoutMs the maximum wait in milliseconds. The default outlasts a membership change, during which
+   *   nothing is delivered. It is twice the sum of `tokenTimeoutMs` and `consensusMs`, and at least 5000. With three
+   *   members and default settings, that is 16 s.
+   * @throws RingError if some members may lack a message. The node has left in that case too. The code is CS_ERR_TIMEOUT,
+   *   or CS_ERR_LIBRARY if `close` or an error ended the wait.
    * @throws RangeError if `timeoutMs` is invalid
    */
   async leave(options: { readonly timeoutMs?: number } = {}): Promise<void> {
     checkOptions(options, { timeoutMs: CHECKED_LATER });
-    const timeoutMs = options.timeoutMs ?? LEAVE_TIMEOUT_MS;
+    const timeoutMs = options.timeoutMs ?? leaveTimeoutMs(this.#config);
     checkTimeout(timeoutMs);
+    if (this.#ended !== null) return await this.#ended;
     this.#multicasts.close(wasClosed());
-    await whenMulticastsAreSafe(this.#driver.totem, this.closed, timeoutMs);
+    const { totem } = this.#driver;
+    const isSafe = await waitForTokens(totem, () => totem.multicastsSafe, timeoutMs, this.closed);
+    const wasStopped = this.#ended !== null;
     await this.#end(null, "leave");
+    if (isSafe || this.#forExecutive) return;
+    const loss = "leave: the last messages of this node may be lost, because";
+    if (wasStopped) throw new RingError("CS_ERR_LIBRARY", `${loss} the node was stopped while it was sending them`);
+    throw new RingError("CS_ERR_TIMEOUT", `${loss} the other members did not confirm them within ${timeoutMs} ms`);
   }
 
   /**
@@ -422,34 +432,4 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
 
 function wasClosed(): RingError {
   return new RingError("CS_ERR_BAD_HANDLE", "this node has left the ring");
-}
-
-/** The longest delay that `setTimeout` accepts. */
-const TIMEOUT_MAX_MS = 2 ** 31 - 1;
-
-/** @throws RangeError when the timeout is outside the range of a timer */
-function checkTimeout(timeoutMs: number): void {
-  if (timeoutMs >= 0 && timeoutMs <= TIMEOUT_MAX_MS) return;
-  throw new RangeError(`timeoutMs must be between 0 and ${TIMEOUT_MAX_MS}, but is ${timeoutMs}`);
-}
-
-/** Resolves when every member has this node's multicasts, the ring has ended, or the timeout expires. */
-async function whenMulticastsAreSafe(
-  totem: Totem,
-  ended: Promise<unknown>,
-  timeoutMs: number,
-): Promise<void> {
-  if (timeoutMs === 0 || totem.multicastsSafe) return;
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  let cancel: () => void = () => undefined;
-  const safe = new Promise<void>((resolve) => {
-    timer = setTimeout(resolve, timeoutMs);
-    cancel = totem.groups.afterToken(() => {
-      if (totem.multicastsSafe) resolve();
-      return totem.multicastsSafe;
-    });
-  });
-  await Promise.race([safe, ended]);
-  clearTimeout(timer);
-  cancel();
 }

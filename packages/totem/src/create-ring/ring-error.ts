@@ -1,6 +1,7 @@
 /** Names and numbers as in Corosync's `cs_error_t`. */
 const NUMBERS = {
   CS_ERR_LIBRARY: 2,
+  CS_ERR_TIMEOUT: 5,
   CS_ERR_TRY_AGAIN: 6,
   CS_ERR_INVALID_PARAM: 7,
   CS_ERR_NO_MEMORY: 8,
