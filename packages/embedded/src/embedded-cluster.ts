@@ -42,16 +42,19 @@ export interface EmbeddedCluster extends Cluster {
    */
   registerMetrics(registry: MetricsRegistry): () => void;
   /**
-   * Leaves the cluster, and stops this program's node.
-   * @throws Error if a service with a hand-written engine could not save its state. The node has stopped even in that
-   *   case.
+   * Leaves the cluster, and stops this program's node. The node first waits until the other nodes have the messages
+   * that the program has multicast. That wait outlasts a membership change: its limit is twice the sum of the token
+   * timeout and the consensus timeout, which is 16 s with three nodes and default settings.
+   *
+   * The node has stopped even if the call rejects.
+   * @throws Error if a message may be lost, or if a service with a hand-written engine could not save its state
    */
   close(): Promise<void>;
 }
 
 /** What a node adds to its client. */
 interface NodeParts {
-  /** Ends the node, when the cluster is closed or cannot be reached. Resolves with the error if a state was not saved. */
+  /** Ends the node, when the cluster is closed or cannot be reached. Resolves with the error if data was lost. */
   end(): Promise<Error | null>;
   readonly stateDirectory?: string | undefined;
   /** True for a node for development or for tests, whose maps need no `storage`. */
@@ -89,8 +92,8 @@ export async function connectNode(options: ConnectOptions, node: NodeParts): Pro
   });
   const leave = async () => {
     await client.close();
-    const notSaved = await node.end();
-    if (notSaved !== null) throw notSaved;
+    const loss = await node.end();
+    if (loss !== null) throw loss;
   };
   let leaving: Promise<void> | undefined;
   const close = () => {

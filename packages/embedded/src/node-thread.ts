@@ -81,14 +81,14 @@ export async function connectThread(
   const children = new Map<string, Logger>();
   /** Null until the node is ready. */
   let services: readonly string[] | null = null;
-  let notSaved: Error | null = null;
+  let loss: Error | null = null;
   const ready = new Promise<void>((resolve, reject) => {
     worker.on("message", (message: FromThread) => {
       if (message.type === "ready") {
         services = message.services;
         resolve();
       } else if (message.type === "warning") emitWarning(message.text, message.name);
-      else if (message.type === "notSaved") notSaved = message.error;
+      else if (message.type === "loss") loss = message.error;
       else if (message.type === "stalled") stalled.resolve();
       else if (logger && queuedLines) {
         const { subsys, level, text } = message;
@@ -135,7 +135,7 @@ export async function connectThread(
       },
       end: () => {
         post({ type: "end" });
-        return stopped.then(() => notSaved);
+        return stopped.then(() => loss);
       },
       openPeers: () => open("peers"),
     },

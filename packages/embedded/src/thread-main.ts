@@ -67,7 +67,7 @@ program.on("message", async (message: ToThread) => {
   program.ref();
   const node = await startingNode?.catch(() => null);
   const error = await node?.leave();
-  if (error) post({ type: "notSaved", error });
+  if (error) post({ type: "loss", error });
   await endNameLookups();
   for (let leftMs = LAST_CALLS_MS; leftMs > 0 && hasFileThreadCalls(); leftMs -= POLL_MS)
     await delay(POLL_MS);

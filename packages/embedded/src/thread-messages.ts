@@ -31,7 +31,8 @@ export type LoggerMethod = Exclude<keyof Logger, "child">;
 
 export type FromThread =
   | { readonly type: "ready"; readonly services: readonly string[] }
-  | { readonly type: "notSaved"; readonly error: Error }
+  /** The node has stopped without saving a state, or without sending a message. */
+  | { readonly type: "loss"; readonly error: Error }
   /** The node has stopped, but a thread is still waiting for the disk. */
   | { readonly type: "stalled" }
   | { readonly type: "warning"; readonly text: string; readonly name: string }

@@ -1,6 +1,7 @@
 // For the other packages of this project. Any release may change these.
 export type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 export { warnWhileAlone } from "./create-ring/alone-warning.ts";
+export { leaveTimeoutMs, waitForTokens } from "./create-ring/leave-wait.ts";
 export { checkMembers, LOGGER } from "./create-ring/option-schemas.ts";
 export { protectedTransport } from "./create-ring/protected-transport.ts";
 export { ringConfig } from "./create-ring/ring-settings.ts";

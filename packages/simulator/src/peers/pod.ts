@@ -131,6 +131,7 @@ export class Pod {
         engines: [service],
         warn,
         loop,
+        isOpenInternal: true,
         platform: {
           loop,
           lookup,
