@@ -1,10 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { MessageChannel, type Worker } from "node:worker_threads";
+import { isMainThread, MessageChannel, type Worker } from "node:worker_threads";
 import { CipherSuiteError } from "@corosync/crypto";
 import { abortable } from "@corosync/engine";
 import { ServiceLoadError } from "@corosync/executive/internal/service-load-error";
 import { CsError } from "@corosync/ipc";
-import { connectPort } from "@corosync/ipc/internal";
+import { connectPort, type PortConnection } from "@corosync/ipc/internal";
 import { startStoreThread } from "@corosync/replica/internal";
 import { emitWarning, startThread } from "@corosync/support/system";
 import type { Logger } from "@corosync/totem";
@@ -52,7 +52,8 @@ export async function connectThread(
     emitWarning(`The thread of the store has failed: ${message}`, "ReplicaWarning"),
   );
   const storeExited = new Promise((resolve) => store.worker.once("exit", resolve));
-  const data: ThreadData = { options, queuedLines, store: store.ring, state: newThreadState() };
+  const state = newThreadState();
+  const data: ThreadData = { options, queuedLines, store: store.ring, state, isTerminable: !isMainThread };
   let worker: Worker;
   try {
     worker = startThread(thread, data, [store.ring]);
@@ -60,7 +61,11 @@ export async function connectThread(
     store.ring.close();
     throw error;
   }
-  if (data.state !== null) endBeforeExit(worker, data.state);
+  const connections = new Set<PortConnection>();
+  const flush = () => {
+    for (const connection of connections) connection.flush();
+  };
+  endBeforeExit(worker, { state, flush });
   let runs = true;
   const exited = new Promise<void>((resolve) => {
     worker.once("exit", () => {
@@ -118,12 +123,15 @@ export async function connectThread(
     if ((await Promise.race([storeExited, stalled.promise, overdue])) === "overdue") stalled.resolve();
     throw error;
   }
-  const open = (service: string) => {
-    if (!runs) return Promise.reject(ended(`connect to ${service}`));
-    if (!services?.includes(service)) return Promise.reject(notLoaded(service));
+  const open = async (service: string) => {
+    if (!runs) throw ended(`connect to ${service}`);
+    if (!services?.includes(service)) throw notLoaded(service);
     const { port1, port2 } = new MessageChannel();
     post({ type: "connect", service, port: port2 });
-    return connectPort(port1, service);
+    const connection = await connectPort(port1, service);
+    connections.add(connection);
+    void connection.closed.then(() => connections.delete(connection));
+    return connection;
   };
   return await connectNode(
     { open, ...(signal && { signal }) },

@@ -6,7 +6,7 @@ import { type PortServer, servePorts } from "@corosync/ipc/internal";
 import { endNameLookups, hasFileThreadCalls, prepareFileThread } from "@corosync/support/system";
 import type { Logger } from "@corosync/totem";
 import { loadPacketCalls } from "@corosync/totem/internal";
-import { closedAtExit } from "./orderly-exit.ts";
+import { closedAtExit, exitWithProgram } from "./orderly-exit.ts";
 import { type PeerNode, startPeerNode } from "./peer-node.ts";
 import type { StartedNode } from "./start-node.ts";
 import {
@@ -55,12 +55,14 @@ function programLogger(queuedLines: Int32Array, subsys = "MAIN"): Logger {
 
 /** Null while the node waits for its address, its port or its store. */
 let startingNode: Promise<StartedNode> | null = null;
+/** Null until the program can send messages. */
+let servingNode: PeerNode | null = null;
 let isEnding = false;
 let isStoreStalled = false;
 
 // The program may end the node before it is ready.
 program.on("message", async (message: ToThread) => {
-  if (message.type === "exit") process.exit();
+  if (message.type === "exit") await exitWithProgram(state, servingNode?.sendMessages ?? null);
   if (message.type !== "end") return;
   isEnding = true;
   // The timers that limit the following waits do not keep the thread alive.
@@ -76,6 +78,7 @@ program.on("message", async (message: ToThread) => {
 });
 
 function serve(node: PeerNode): void {
+  servingNode = node;
   program.on("message", (message: ToThread) => {
     if (message.type === "connect") servers.get(message.service)?.accept(message.port);
     else if (message.type === "store") node.serveStore(message.port);
@@ -86,7 +89,7 @@ function serve(node: PeerNode): void {
 }
 
 prepareFileThread();
-const { options, queuedLines, store, state } = workerData as ThreadData;
+const { options, queuedLines, store, state, isTerminable } = workerData as ThreadData;
 const logger = queuedLines === null ? undefined : programLogger(queuedLines);
 const starting = (node: Promise<StartedNode>) => {
   startingNode = node;
@@ -94,9 +97,7 @@ const starting = (node: Promise<StartedNode>) => {
 const storeStalled = () => {
   isStoreStalled = true;
 };
-const isTerminable = state === null;
-const loading = loadPacketCalls(isTerminable);
-const packetCalls = isTerminable ? loading : closedAtExit(loading, state);
+const packetCalls = closedAtExit(loadPacketCalls(isTerminable), state);
 // There is no top-level await here, because a CommonJS bundle cannot have one.
 // An exception, unlike a rejection, ends the thread and reaches the program whatever options Node has.
 startPeerNode(options, { listen, logger, warn, store, starting, storeStalled, packetCalls }).then(

@@ -5,7 +5,7 @@ import type { PeerNodeOptions } from "./peer-node.ts";
 /** The index of the only element of `queuedLines`. */
 export const LINE_COUNT_INDEX = 0;
 
-/** One word of shared memory, in which a node's thread says that it has closed its sockets and is ending. */
+/** Shared memory in which a node's thread says that it is ending, and whether it has lost messages. */
 export type ThreadState = Int32Array;
 
 /** What the thread of a node starts with. */
@@ -15,8 +15,9 @@ export interface ThreadData {
   readonly store: MessagePort;
   /** Counts the log lines that the program has not taken yet. Null if it has no logger. */
   readonly queuedLines: Int32Array | null;
-  /** Null if the thread can be terminated without notice. */
-  readonly state: ThreadState | null;
+  readonly state: ThreadState;
+  /** Whether the program may continue after the thread has been terminated, because a worker thread opened the node. */
+  readonly isTerminable: boolean;
 }
 
 export type ToThread =
@@ -24,7 +25,7 @@ export type ToThread =
   | { readonly type: "store"; readonly port: MessagePort }
   /** Asks the node to leave the ring, and its thread to end. */
   | { readonly type: "end" }
-  /** Asks the thread to end at once, because the program is exiting. */
+  /** Asks the thread to send the program's messages and end, because the program is exiting. */
   | { readonly type: "exit" };
 
 export type LoggerMethod = Exclude<keyof Logger, "child">;

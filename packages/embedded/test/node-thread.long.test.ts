@@ -101,6 +101,10 @@ describe("a node in a thread of its own", () => {
     await expect(play(name)).rejects.toMatchObject({ code, stdout });
   });
 
+  it("sends the program's awaited messages before process.exit() ends it", async () => {
+    expect(await play("receivesLast")).toEqual({ count: 3000, errors: "" });
+  });
+
   it("has Node's sockets if a worker thread opens it, which may then be terminated", async () => {
     expect(await play("terminated")).toMatchObject({ sockets: "node", crypto: "native" });
   });

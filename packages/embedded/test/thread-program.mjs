@@ -3,11 +3,12 @@
  *
  * Nodes in threads of their own, from the build as users have it. Prints what happened, as JSON.
  */
-import { execFileSync } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { closeSync, mkdtempSync, open, openSync, readdirSync, renameSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
+import { promisify } from "node:util";
 import { isMainThread, parentPort, Worker } from "node:worker_threads";
 import { openCluster, packetPath } from "@corosync/embedded";
 import { leader } from "@corosync/lock";
@@ -173,6 +174,39 @@ const throwsInHandler = () =>
     fail();
   });
 
+const LAST_MESSAGES = 3000;
+
+/** Opens one of two instances, and joins a group. @param {string | undefined} ownPort */
+async function joinOrders(ownPort) {
+  const peers = [port, secondPort].map((each) => `127.0.0.1:${each}`);
+  const stateDirectory = mkdtempSync(`${directory}/state-`);
+  const cluster = await openCluster({ ...options, self: `127.0.0.1:${ownPort}`, peers, stateDirectory });
+  return { cluster, group: await cluster.cpg.join("orders") };
+}
+
+/** Counts the messages of another program, which exits directly after it has sent them. */
+async function receivesLast() {
+  const args = [import.meta.filename, "sendsAndExits", ...process.argv.slice(3)];
+  const sending = promisify(execFile)(process.execPath, args);
+  const { cluster, group } = await joinOrders(port);
+  let count = 0;
+  for await (const event of group) {
+    if (event.type === "message") count++;
+    if (event.type === "membership" && count > 0 && event.left.length > 0) break;
+  }
+  await cluster.close();
+  return { count, errors: (await sending).stderr };
+}
+
+async function sendsAndExits() {
+  const { group } = await joinOrders(secondPort);
+  for await (const event of group) if (event.type === "membership" && event.members.length === 2) break;
+  await group.multicast(Buffer.alloc(1));
+  for await (const event of group) if (event.type === "message") break;
+  for (let sent = 1; sent < LAST_MESSAGES; sent++) await group.multicast(Buffer.alloc(1000));
+  process.exit();
+}
+
 /** A worker thread of the program opens a node, and is terminated. */
 async function terminated() {
   if (!isMainThread) {
@@ -198,6 +232,8 @@ const scenarios = {
   exitsInFirstListener,
   throwsInHandler,
   terminated,
+  receivesLast,
+  sendsAndExits,
 };
 const result = await scenarios[/** @type {keyof typeof scenarios} */ (scenario)]();
 if (result !== undefined) console.log(JSON.stringify(result));

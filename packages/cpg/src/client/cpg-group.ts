@@ -162,7 +162,8 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    * A loop that awaits each call makes one system call for each message. Calls that do not wait for each other share a
    * write, and so do the messages of `multicastBatch`.
    *
-   * An embedded node ends with its process. Await the cluster's `close` before such a program exits.
+   * With an embedded node, the call resolves when the message is buffered. The cluster's `close` sends such messages.
+   * So does an exit, within 10 s, if the node was opened with `self` and `peers`.
    *
    * A message longer than 1 MiB minus 1024 bytes is sent in fragments. If the group's membership changes between two
    * fragments, the message is sent again from the beginning.

@@ -1,5 +1,4 @@
 import type { ByteChannel, TaskScheduler } from "../protocol/byte-channel.ts";
-import type { ClientConnection } from "../protocol/connection.ts";
 import { ClientHandshake } from "./client-handshake.ts";
 import { type ClientLimits, IpcClient } from "./ipc-client.ts";
 
@@ -16,7 +15,7 @@ export interface ConnectChannelOptions {
 export function connectChannel(
   channel: ByteChannel,
   { operation, maxMessageBytes, loop, limits }: ConnectChannelOptions,
-): Promise<ClientConnection> {
+): Promise<IpcClient> {
   return new Promise((resolve, reject) => {
     const handshake = new ClientHandshake(channel, {
       operation,

@@ -186,6 +186,11 @@ export class IpcClient implements ClientConnection, ByteSink {
     });
   }
 
+  /** Passes all buffered requests to the channel now, instead of at the end of the turn. */
+  flush(): void {
+    if (this.#state === "open") this.#output.flushAll();
+  }
+
   async drained(): Promise<void> {
     this.#checkOpen("drained");
     if (this.pendingBytes <= this.#limits.lowWaterBytes) return;

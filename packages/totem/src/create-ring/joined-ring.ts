@@ -361,8 +361,12 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     await this.#end(null, "leave");
     if (isSafe || this.#forExecutive) return;
     const loss = "leave: the last messages of this node may be lost, because";
-    if (wasStopped) throw new RingError("CS_ERR_LIBRARY", `${loss} the node was stopped while it was sending them`);
-    throw new RingError("CS_ERR_TIMEOUT", `${loss} the other members did not confirm them within ${timeoutMs} ms`);
+    if (wasStopped)
+      throw new RingError("CS_ERR_LIBRARY", `${loss} the node was stopped while it was sending them`);
+    throw new RingError(
+      "CS_ERR_TIMEOUT",
+      `${loss} the other members did not confirm them within ${timeoutMs} ms`,
+    );
   }
 
   /**

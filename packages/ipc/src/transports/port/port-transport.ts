@@ -36,6 +36,12 @@ export function servePorts({ service, handler, log, limits }: PortServerOptions)
   return { server, accept: (port) => server.accept(new PortChannel(port)) };
 }
 
+/** A client's connection to a service in another thread. */
+export interface PortConnection extends ClientConnection {
+  /** Posts all buffered requests to the other thread, without needing the event loop. */
+  flush(): void;
+}
+
 /**
  * Connects to a service in another thread, which has the other end of the port.
  * @throws CsError when it refuses, or the thread has ended
@@ -44,7 +50,7 @@ export function connectPort(
   port: MessagePort,
   service: string,
   limits?: Partial<ClientLimits>,
-): Promise<ClientConnection> {
+): Promise<PortConnection> {
   return connectChannel(new PortChannel(port), {
     operation: `connect to ${service}`,
     maxMessageBytes: DEFAULT_SERVER_LIMITS.maxMessageBytes,
