@@ -10,6 +10,7 @@ import { emitWarning, startThread } from "@corosync/support/system";
 import type { Logger } from "@corosync/totem";
 import { RingIdFileError } from "@corosync/totem/internal/ring-id-file-error";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
+import { permitLoad } from "./guarded-load.ts";
 import { notLoaded } from "./load-services.ts";
 import { endBeforeExit, newThreadState } from "./orderly-exit.ts";
 import type { PeerNodeOptions } from "./peer-node.ts";
@@ -94,6 +95,7 @@ export async function connectThread(
         resolve();
       } else if (message.type === "warning") emitWarning(message.text, message.name);
       else if (message.type === "loss") loss = message.error;
+      else if (message.type === "readyToLoad") permitLoad(worker);
       else if (message.type === "stalled") stalled.resolve();
       else if (logger && queuedLines) {
         const { subsys, level, text } = message;

@@ -6,6 +6,7 @@ import { type PortServer, servePorts } from "@corosync/ipc/internal";
 import { endNameLookups, hasFileThreadCalls, prepareFileThread } from "@corosync/support/system";
 import type { Logger } from "@corosync/totem";
 import { loadPacketCalls } from "@corosync/totem/internal";
+import { guardedLoad } from "./guarded-load.ts";
 import { closedAtExit, exitWithProgram } from "./orderly-exit.ts";
 import { type PeerNode, startPeerNode } from "./peer-node.ts";
 import type { StartedNode } from "./start-node.ts";
@@ -97,7 +98,8 @@ const starting = (node: Promise<StartedNode>) => {
 const storeStalled = () => {
   isStoreStalled = true;
 };
-const packetCalls = closedAtExit(loadPacketCalls(isTerminable), state);
+const loading = guardedLoad(program, () => loadPacketCalls(isTerminable));
+const packetCalls = closedAtExit(loading, state);
 // There is no top-level await here, because a CommonJS bundle cannot have one.
 // An exception, unlike a rejection, ends the thread and reaches the program whatever options Node has.
 startPeerNode(options, { listen, logger, warn, store, starting, storeStalled, packetCalls }).then(

@@ -23,6 +23,8 @@ export interface ThreadData {
 export type ToThread =
   | { readonly type: "connect"; readonly service: string; readonly port: MessagePort }
   | { readonly type: "store"; readonly port: MessagePort }
+  /** Answers `readyToLoad`. The program is blocked until the thread changes the only word of `progress`. */
+  | { readonly type: "load"; readonly progress: Int32Array }
   /** Asks the node to leave the ring, and its thread to end. */
   | { readonly type: "end" }
   /** Asks the thread to send the program's messages and end, because the program is exiting. */
@@ -31,6 +33,8 @@ export type ToThread =
 export type LoggerMethod = Exclude<keyof Logger, "child">;
 
 export type FromThread =
+  /** The thread is waiting for permission to load its native code. */
+  | { readonly type: "readyToLoad" }
   | { readonly type: "ready"; readonly services: readonly string[] }
   /** The node has stopped without saving a state, or without sending a message. */
   | { readonly type: "loss"; readonly error: Error }

@@ -73,7 +73,7 @@ it("close rejects if the ring stays stalled with a message", async () => {
 it("close rejects if a message is still waiting for room on the ring", async () => {
   const { sender } = await openThree();
   // The services never finish their synchronization, so the request stays in its connection.
-  vi.spyOn(sender.node.cpg.sync!, "process").mockReturnValue(false as never);
+  vi.spyOn(sender.node.cpg.sync!, "process").mockReturnValue(false);
   sender.node.ring.totem.forceGather();
   await until(() => sender.node.executive.synchronizing);
   await sender.group.multicast(PAID);

@@ -101,6 +101,10 @@ describe("a node in a thread of its own", () => {
     await expect(play(name)).rejects.toMatchObject({ code, stdout });
   });
 
+  it("keeps the program's status if the program exits while the native code is loading", async () => {
+    await expect(play("exitsWhileLoading")).rejects.toMatchObject({ code: 3, stderr: "" });
+  });
+
   it("sends the program's awaited messages before process.exit() ends it", async () => {
     expect(await play("receivesLast")).toEqual({ count: 3000, errors: "" });
   });

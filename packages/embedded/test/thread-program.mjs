@@ -6,7 +6,7 @@
 import { execFile, execFileSync } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { closeSync, mkdtempSync, open, openSync, readdirSync, renameSync } from "node:fs";
+import { closeSync, mkdtempSync, open, openSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { isMainThread, parentPort, Worker } from "node:worker_threads";
@@ -174,6 +174,13 @@ const throwsInHandler = () =>
     fail();
   });
 
+/** The program exits, and skips the node's listener, as soon as the node's thread has begun to load koffi. */
+async function exitsWhileLoading() {
+  void openCluster(options);
+  while (!readFileSync("/proc/self/maps", "latin1").includes("koffi.node")) await new Promise(setImmediate);
+  process.prependListener("exit", () => process.exit(3)).exit();
+}
+
 const LAST_MESSAGES = 3000;
 
 /** Opens one of two instances, and joins a group. @param {string | undefined} ownPort */
@@ -231,6 +238,7 @@ const scenarios = {
   stalledDisk,
   exitsInFirstListener,
   throwsInHandler,
+  exitsWhileLoading,
   terminated,
   receivesLast,
   sendsAndExits,
