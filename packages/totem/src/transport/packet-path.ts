@@ -21,8 +21,8 @@ export interface PacketCalls extends Pick<Native, "openDatagramSocket" | "priori
 
 /**
  * Chooses the fastest calls that are safe here, for `createRing`, embedded nodes and the daemon alike.
- * @param isTerminable whether this thread can be terminated before it has closed its sockets, which would abort the
- *   process. The main thread cannot.
+ * @param isTerminable whether this thread can be terminated before it has closed its sockets, which would leave them
+ *   open. The main thread cannot.
  */
 export async function loadPacketCalls(isTerminable: boolean = !isMainThread): Promise<PacketCalls> {
   const { loadNative } = await import("@corosync/native");
