@@ -12,7 +12,7 @@ import {
   replicatedMap,
   type WaitOptions,
 } from "@corosync/replica";
-import { checkStorage, MAP_OPTIONS, openSettingsOf } from "@corosync/replica/internal";
+import { checkStorage, MAP_OPTIONS, openSettingsOf, storeOf } from "@corosync/replica/internal";
 import { type OptionSchemas, STRING } from "@corosync/support";
 import { emitWarning } from "@corosync/support/system";
 import { WAIT_MS, WAIT_MS_SCHEMA } from "./wait-ms.ts";
@@ -212,8 +212,8 @@ export class StoreMap<Value> implements Store {
     if (this.#isClosed) throw closedError(member.name);
     if (member.error !== null) throw member.error;
     if (member.map === null) {
-      const advice = `Timed out after waitMs: the store is not open yet. It must be opened on a majority of the nodes.`;
-      throw new NotAppliedError(member.name, advice);
+      const reason = storeOf(member.cluster)?.readOnlyReason?.message ?? "the store has not answered yet";
+      throw new NotAppliedError(member.name, `Timed out after waitMs while opening the store: ${reason}.`);
     }
     return await send(member.map as ReplicatedMap<Value>, { waitMs });
   }

@@ -33,9 +33,11 @@ describe("opening and closing", () => {
       await keyvStore(one),
       await rateLimiter(one, LIMIT),
     ];
-    const early = (await keyvStore(one, { waitMs: 50 })).set("early", 1);
-    await expect(early).rejects.toThrow(NotAppliedError);
-    await expect(early).rejects.toThrow(/keyv:default.*must be opened on a majority of the nodes/);
+    const impatient = await keyvStore(one, { name: "default", waitMs: 50 });
+    await expect(impatient.set("early", 1)).rejects.toThrow(NotAppliedError);
+    await waitFor(() =>
+      expect(impatient.ready()).rejects.toThrow(/keyv:default.*waiting for a program on nodes 2, 3/),
+    );
     expect(await one.health()).toMatchObject({ live: true, ready: false });
     const waiting = Promise.all([
       promised(sessions).set("a", sessionOf("ada")),

@@ -97,11 +97,18 @@ describe("an acknowledged write is on a majority of the nodes", () => {
   );
 
   it.each(["memory", "disk"] as const)(
-    "begins with any majority, and survives clean restarts in %s",
+    "begins with any majority only in memory, and survives clean restarts in %s",
     async (mode) => {
       group = new SimulatedGroup(3, 1, mode);
       form([1, 2], [3]);
       for (const nodeId of [1, 2]) group.start(node(nodeId));
+      if (mode === "disk") {
+        expect(await writes(on(1))).toBe(false);
+        expect(on(1).replica.readOnlyReason).toEqual({ code: "notCreated", nodes: [3] });
+        form([1, 2, 3]);
+        expect(await writes(group.start(node(3)))).toBe(true);
+        form([1, 2], [3]);
+      }
       for (const nodeId of [1, 2, 1]) {
         expect(await writes(on(nodeId))).toBe(true);
         group.close(on(nodeId));
@@ -255,7 +262,8 @@ describe("nothing is lost silently", () => {
         group.kill(on(3));
       }
       const moved = node(3).disk;
-      await begin(3, [1, 2], "disk");
+      await begin(3, [1, 2, 3], "disk");
+      group.kill(on(3));
       group.isStrict = false;
       await writes(on(1));
       node(3).disk = moved;
@@ -369,11 +377,11 @@ describe("nothing is lost silently", () => {
   );
 
   it("recovers with new members that may not create a state, and creates none with them", async () => {
-    await begin(3, [1, 2], "disk");
+    await begin(3, [1, 2, 3], "disk");
     await writes(on(1));
     const backup = node(1).disk.backUp();
     for (const program of group.programs) group.kill(program);
-    node(2).disk = new SimulatedDisk();
+    for (const nodeId of [2, 3]) node(nodeId).disk = new SimulatedDisk();
     for (const nodeId of [2, 3]) group.start(node(nodeId)).replica.setNodes([1, 2, 3], false);
     expect(await writes(on(2))).toBe(false);
     expect(on(2).replica.readOnlyReason?.code).toBe("noVoters");

@@ -66,6 +66,31 @@ it("restores all writes after a full shutdown, as soon as a majority is up", asy
   expect(one.replicated.created).toBe(false);
 });
 
+it("creates no second store while the only node with the data is absent", async () => {
+  vi.spyOn(process, "emitWarning").mockReturnValue();
+  const maps = await Promise.all([open(1), open(2), open(3)]);
+  expect(await maps[2].increment("invoice")).toBe(1);
+  await Promise.all(maps.map((map) => map.close()));
+  for (const nodeId of [1, 2]) rmSync(storageOf(nodeId), { recursive: true });
+  const empty = [open(1, { recover: true }), open(2, { recover: true })];
+  await waitFor(async () =>
+    expect((await nodes[0]!.cluster.health()).reasons.join()).toMatch(
+      /waiting for a program on node 3 to open .* To start with fewer nodes, .* option "nodes"/,
+    ),
+  );
+  const [one] = await Promise.all([...empty, open(3)]);
+  expect(await one!.increment("invoice")).toBe(2);
+});
+
+it("starts with the nodes of the option nodes, and lets all nodes vote without that option", async () => {
+  const few = await Promise.all([open(1, { nodes: [1, 2] }), open(2, { nodes: [1, 2] })]);
+  await few[0].set("key", 1);
+  await Promise.all(few.map((map) => map.close()));
+  const [, , three] = await Promise.all([open(1), open(2), open(3)]);
+  expect(await three.read("key")).toBe(1);
+  await waitFor(() => expect(three.replicated.voters).toEqual([1, 2, 3]));
+});
+
 it("stops a member whose directory is gone, says so, and lets it start again", async () => {
   const warning = vi.spyOn(process, "emitWarning").mockReturnValue();
   const health = () => nodes[0]!.cluster.health({ timeoutMs: 20_000 });
@@ -132,8 +157,8 @@ it("reuses the room of old values and of old entries of the log", async () => {
 });
 
 it("takes the writes of a member whose directory was restored from a backup", async () => {
-  await Promise.all([open(1), open(2)]);
-  await (await open(3)).close();
+  const [, , three] = await Promise.all([open(1), open(2), open(3)]);
+  await three.close();
   cpSync(storageOf(3), join(folder, "backup"), { recursive: true });
   for (let run = 0; run < 2; run++) {
     await using map = await open(3);
@@ -256,7 +281,8 @@ const WRITES_ON = `
 it("refuses the writes of a member whose files may not grow, while the others continue", async () => {
   const args = [WRITES_ON, nodes[2]!.socketDirectory, storageOf(3)];
   const node = [process.execPath, "--input-type=module", "-e", ...args];
-  const [one] = await Promise.all([open(1), open(2)]);
+  const [one, , three] = await Promise.all([open(1), open(2), open(3)]);
+  await three.close();
   const limited = ["-c", 'ulimit -f 2000; exec "$@"', "sh", ...node];
   const { stdout } = await promisify(execFile)("/bin/sh", limited, { cwd: import.meta.dirname });
   expect(stdout).toMatch(/CS_ERR_NO_SPACE.* the disk of the store "default" is full.* 1\n$/);

@@ -553,6 +553,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
 /**
  * Opens a key-value map that is shared by all programs in the cluster that open the same name. By default, the map is
  * created if it does not exist. Resolves when this program's copy is up to date, which needs a majority of the nodes.
+ * A new store with `storage` needs all voting nodes, because an absent node may have the data.
  *
  * If the store cannot be opened, the call throws a `ClosedError` with one of these codes:
  *

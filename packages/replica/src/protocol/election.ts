@@ -241,16 +241,29 @@ function lackOfQuorum({ reports }: ElectionInput, base: Report): Blocked {
   return { reason: because("copiesGone", nodesOf(gone)), lost: "majority" };
 }
 
+/**
+ * Plans the creation of the store, when no member has a log.
+ *
+ * A store on disk outlives its programs, so a voter that is not running may have the data. Its creation therefore waits
+ * until every voter has reported an empty directory. For example, if nodes 1 and 2 have lost their directories and start
+ * before node 3, they must not create a second store.
+ */
 function create(input: ElectionInput): Plan | Blocked {
   const { reports, isComplete, isForced, ringNodes } = input;
   const base = reports.find(({ mode }) => mode === "disk") ?? reports.find(({ mode }) => mode !== null);
   if (base === undefined) return { reason: because("noState"), lost: null };
   if (!isComplete) return { reason: because("memberSilent"), lost: null };
+  const isOnDisk = base.mode === "disk";
+  const mayHaveDirectory = (node: number) =>
+    !reports.some(({ nodeId, mode }) => nodeId === node && mode === "disk");
   if (isForced || !reports.some(({ knowsOfState }) => knowsOfState)) {
     const founders = reports.map((report) => (report.mayCreate ? report : { ...report, nodes: [] }));
-    return beginEpoch({ ...input, reports: founders }, base, base.mode!);
+    const result = beginEpoch({ ...input, reports: founders }, base, base.mode!);
+    const voters = "entry" in result ? result.quorumOf.current.map(([node]) => node) : result.reason.nodes;
+    const absent = isOnDisk ? voters.filter(mayHaveDirectory) : [];
+    return absent.length > 0 ? { reason: because("notCreated", absent), lost: null } : result;
   }
-  const away = base.nodes.filter((nodeId) => !ringNodes.includes(nodeId));
+  const away = base.nodes.filter((node) => (isOnDisk ? mayHaveDirectory(node) : !ringNodes.includes(node)));
   if (away.length > 0) return { reason: because("stateElsewhere", away), lost: null };
   return { reason: because("stateLost"), lost: "state" };
 }

@@ -14,6 +14,8 @@ const SENTENCES = {
   noVoters: () =>
     "there is no majority; waiting for a peer that has the store, or for the peers to agree on their list",
   notFounded: (nodes) => `this node has no copy of the store; waiting for ${nodes}, which may have a copy`,
+  notCreated: (nodes) =>
+    `a new store needs all its voters, because an absent voter may have the data; waiting for a program on ${nodes} to open the store with a "storage" directory. To start with fewer nodes, list them in the option "nodes"`,
   noProgram: (nodes) => `there is no majority; waiting for a program on ${nodes} to open the store`,
   otherOptions: (nodes) =>
     `there is no majority; waiting for a program on ${nodes} to open the store with the same "nodes" and "storage" options`,

@@ -31,6 +31,8 @@ export interface StoreOptions {
    * The ids of the voting nodes. A write is acknowledged once a majority of these nodes has it, so a short list makes
    * the data depend on few machines. All programs should give the same list. Defaults to the nodes in the cluster's
    * configuration.
+   *
+   * A store with `storage` is created only when a program has opened it on each of these nodes.
    */
   readonly nodes?: readonly number[];
   /**

@@ -146,9 +146,7 @@ export class Store {
   get readOnlyReason(): ReadOnlyReason | null {
     const reason = this.#phase === "waitingForRoom" ? because("diskFull") : this.replica.readOnlyReason;
     if (reason === null) return null;
-    const { absent = [], names } = this.#nodeList ?? {};
-    const waitsForAbsent = reason.code === "noVoters" && absent.length > 0;
-    const described = describe(waitsForAbsent ? because("notFounded", absent) : reason, names);
+    const described = describe(reasonFor(reason, this.#nodeList?.absent), this.#nodeList?.names);
     const { incoming } = this.state.tables;
     if (reason.code !== "catchingUp" || incoming === null) return described;
     const progress = `has received ${inMib(incoming.receivedBytes)} of about ${inMib(incoming.expectedBytes)}`;
@@ -511,4 +509,11 @@ export class Store {
   #warn(text: string): void {
     for (const listener of this.listeners) listener.warn(`The store "${this.settings.store}" ${text}`);
   }
+}
+
+/** Rewords a wait for the store's creation if the nodes are peers, which have a list `absent` and no option `nodes`. */
+function reasonFor(reason: ReadOnlyCause, absent: readonly number[] | undefined): ReadOnlyCause {
+  if (absent === undefined) return reason;
+  if (reason.code === "notCreated") return because("notFounded", reason.nodes);
+  return reason.code === "noVoters" && absent.length > 0 ? because("notFounded", absent) : reason;
 }

@@ -108,7 +108,7 @@ describe("the base", () => {
 
     it("is inherited with its origin, which a new state takes from its first term", () => {
       expect(planOf([moved({ origin: 3 })]).entry.origin).toBe(3);
-      const { entry } = planOf([report("a"), report("b")]);
+      const { entry } = planOf([report("a"), report("b"), report("c")]);
       expect(entry.origin).toBe(entry.id);
     });
 
@@ -285,6 +285,7 @@ describe("the new term", () => {
     const reports = [
       report("a"),
       report("b", { limitBytes: 500 }),
+      report("c"),
       report("y", { mode: null, limitBytes: 1 }),
     ];
     expect(planOf(reports).entry.limitBytes).toBe(500);
@@ -323,7 +324,7 @@ describe("the new term", () => {
     expect(timeOf(at("a", 40), at("b", 30), at("c", 20), at("d", 10), at("x", 40, { nodeId: 1 }))).toBe(20);
     const foreign = at("x", 1, { ...shared, lastTerm: term(1, { epoch: 8 }) });
     expect(timeOf(at("a", 3), at("b", 50, shared), at("c", 4), foreign, report("y", shared))).toBe(50);
-    expect(timeOf(report("a", { timeMs: 9, ...shared }), report("b", { timeMs: 2 }))).toBe(9);
+    expect(timeOf(report("a", { timeMs: 9, ...shared }), report("b", { timeMs: 2 }), report("c"))).toBe(9);
   });
 });
 
@@ -363,26 +364,40 @@ describe("without a quorum", () => {
 });
 
 describe("a state is created", () => {
-  const [a, b] = [report("a"), report("b")];
+  const [a, b, c] = [report("a"), report("b"), report("c")];
   const MEMORY = { mode: "memory" } as const;
+  const inMemory = (reports: Report[]) => reports.map((each) => ({ ...each, ...MEMORY }));
 
   it("by a majority of the nodes with the same list and mode, preferably with storage", () => {
-    expect(outcome([report("c", MEMORY), a, b])).toEqual(elected("a", ["a", "b"]));
-    expect(outcome([report("c", { mode: null }), report("a", MEMORY), report("b", MEMORY)])).toEqual(
-      elected("a", ["a", "b"]),
-    );
+    expect(outcome([report("d", MEMORY), a, b, c])).toEqual(elected("a", ["a", "b", "c"]));
+    expect(outcome([report("c", { mode: null }), ...inMemory([a, b])])).toEqual(elected("a", ["a", "b"]));
     expect(planOf([report("c", { nodes: [3, 4] }), a, b]).entry.voters).toEqual(voters(ABC));
+  });
+
+  it.each([
+    [[2, 3], [a]],
+    [[3], [a, b]],
+    [[3], [a, b, report("c", MEMORY)]],
+    [[3], [a, b, report("c", { mode: null })]],
+    [[3], [report("d", { nodes: [1, 4] }), a, b]],
+  ])("on disk only when every voter has reported an empty directory: %j is missing", (absent, reports) => {
+    expect(outcome(reports)).toEqual(refused("notCreated", absent));
+    expect(outcome(reports, FORCED)).toEqual(refused("notCreated", absent));
+  });
+
+  it("on disk without the nodes that the option nodes leaves out", () => {
+    expect(outcome([a, b].map((each) => ({ ...each, nodes: [1, 2] })))).toEqual(elected("a", ["a", "b"]));
   });
 
   it.each([
     [refused("noState", []), [report("a", { mode: null })]],
     [refused("noVoters", []), [report("a", { mayCreate: false })]],
-    [refused("noProgram", [2, 3]), [a, report("x", { nodeId: 1 }), report("d")]],
-    [refused("otherOptions", [2, 3]), [a, report("b", { mayCreate: false })]],
-    [refused("noProgram", [3, 4]), [..."ab"].map((id) => report(id, { nodes: [1, 2, 3, 4] }))],
-    [refused("otherOptions", [2, 3]), [a, report("b", { nodes: [2, 3] })]],
-    [refused("otherOptions", [2, 3]), [a, report("b", MEMORY)]],
-    [refused("otherOptions", [1, 2, 3]), [..."ab"].map((id) => report(id, { isLeaving: true }))],
+    [refused("noProgram", [2, 3]), inMemory([a, report("x", { nodeId: 1 }), report("d")])],
+    [refused("otherOptions", [2, 3]), inMemory([a, report("b", { mayCreate: false })])],
+    [refused("noProgram", [3, 4]), inMemory([..."ab"].map((id) => report(id, { nodes: [1, 2, 3, 4] })))],
+    [refused("otherOptions", [2, 3]), inMemory([a, report("b", { nodes: [2, 3] })])],
+    [refused("notCreated", [2, 3]), [a, report("b", MEMORY)]],
+    [refused("otherOptions", [1, 2, 3]), [..."abc"].map((id) => report(id, { isLeaving: true }))],
   ])("by no fewer: %j", (expected, reports) => {
     expect(outcome(reports)).toEqual(expected);
   });
@@ -392,9 +407,15 @@ describe("a state is created", () => {
   });
 
   it("only on request if a member has met one with a state", () => {
-    const reports = [a, { ...b, knowsOfState: true }];
+    const reports = inMemory([a, { ...b, knowsOfState: true }]);
     expect(outcome(reports, { ringNodes: [1, 2] })).toEqual(refused("stateElsewhere", [3]));
     expect(outcome(reports)).toEqual(refused("stateLost", [], "state"));
     expect(outcome(reports, FORCED)).toEqual(elected("a", ["a", "b"]));
+  });
+
+  it("on disk only after the directories of all voters are known to have lost the state", () => {
+    const reports = [a, { ...b, knowsOfState: true }];
+    expect(outcome(reports)).toEqual(refused("stateElsewhere", [3]));
+    expect(outcome([...reports, c])).toEqual(refused("stateLost", [], "state"));
   });
 });

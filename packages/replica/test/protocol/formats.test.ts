@@ -36,7 +36,7 @@ it("the format rises when the last voter has it, and not while that one is away"
 });
 
 it("a node that has never had a member does not hold the format back", () => {
-  const group = new SteppedGroup("disk");
+  const group = new SteppedGroup("memory");
   const [a] = [1, 2].map((nodeId) => group.start(nodeId, { formats: NEXT }));
   group.run();
   expect(a!.replica.lastTerm!.format).toBe(2);

@@ -149,6 +149,9 @@ describe("the node list", () => {
   it.each([
     { list: { absent: [2] }, reason: { code: "notFounded", message: expect.stringContaining("node two") } },
     { list: {}, reason: { code: "noVoters" } },
+    { list: { absent: [] }, reason: { code: "noVoters" } },
+    { list: { mayCreate: true, voters: [1, 2] }, reason: { code: "notCreated", nodes: [2] } },
+    { list: { mayCreate: true, voters: [1, 2], absent: [] }, reason: { code: "notFounded", nodes: [2] } },
   ])("says whom a store that may not be created waits for: $list", async ({ list, reason }) => {
     const member = starting({ nodes: undefined });
     member.setNodeList({ mayCreate: false, ...list, names: new Map([[2, "two"]]) });
