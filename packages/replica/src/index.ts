@@ -1,3 +1,4 @@
+export type { RestoreOptions } from "./api/checked-dump.ts";
 export type { Replication, WriteOptions } from "./api/namespace.ts";
 export {
   type ChangesOptions,

@@ -22,7 +22,7 @@ Commands:
   delete KEY       deletes a key; exits with status 1 if the key did not exist
   watch [PREFIX]   prints changes until the command is interrupted
   dump             writes all entries to standard output
-  restore [FILE]   checks a dump from FILE or standard input, and then sets its entries
+  restore [FILE]   checks a dump from FILE or standard input, and then sets its entries that have not expired
   drop             deletes the map and all its entries
   limit [MIB]      prints how full the map's store is, or changes the store's size limit for the whole cluster
 
@@ -116,6 +116,7 @@ async function main(): Promise<number> {
     .argument("[argument...]")
     .option("--json", "with set: parses VALUE as JSON")
     .option("--ttl <ms>", "with set: the key's time to live, in milliseconds")
+    .option("--edited", "with restore: accepts a dump whose entries you have changed", false)
     .option("--store <name>", "the name of the store that contains the map", "default")
     .option("--recover", "continues with the newest copy if the majority is lost", false)
     .option("--wait <ms>", "how long to wait for an answer, in milliseconds", "5000")
@@ -127,6 +128,7 @@ async function main(): Promise<number> {
   const values = program.opts<{
     json?: boolean;
     ttl?: string;
+    edited: boolean;
     store: string;
     recover: boolean;
     wait: string;
@@ -139,7 +141,7 @@ async function main(): Promise<number> {
   // The dump is checked first, so that a damaged one does not even create the map.
   await using dump =
     verb === "restore"
-      ? await CheckedDump.read(args[0] === undefined ? process.stdin : createReadStream(args[0]))
+      ? await CheckedDump.read(args[0] === undefined ? process.stdin : createReadStream(args[0]), values)
       : null;
   // This program does not compute, so its own connection can serve the store.
   await using cluster = Object.assign(await connect(), { connectOptions: null });

@@ -4,9 +4,11 @@ import { Readable } from "node:stream";
 import type { Cluster } from "@corosync/client";
 import * as fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { DUMP_END, DUMP_START } from "../src/api/dump-format.ts";
 import { type ReplicatedMap, replicatedMap, TooLargeError } from "../src/index.ts";
 import { InProcessDaemons } from "./in-process-daemons.ts";
+
+/** Format 1 has no checksum, so a test can write its lines by hand. */
+const [DUMP_START, DUMP_END] = ['{"format":1}', '{"end":true}'];
 
 const daemons = new InProcessDaemons(1);
 let cluster: Cluster;
@@ -68,7 +70,7 @@ it("reads, dumps and restores whatever a map accepts, and keeps different names 
       expect([...map]).toEqual(expected);
       expect(copy.size).toBe(0);
       const file = await fileOf(map);
-      // Earlier releases read a dump with readline.
+      // A program may read a dump with readline.
       const lines = await Array.fromAsync(createInterface({ input: Readable.from([file]) }));
       expect(lines).toHaveLength(entries.length + 2);
       expect(await copy.restore([file])).toBe(entries.length);

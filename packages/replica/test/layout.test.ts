@@ -1,11 +1,13 @@
-/** Fails if a message or a file of the store changes while `STORE_FORMATS.newest` stays the same. */
+/** Fails if a message or a file of the store changes while `STORE_FORMATS.newest` stays the same, or a dump without `DUMP_FORMATS.newest`. */
 import { describeSchemas, LAYOUT_ADVICE, pinnedLayout } from "@corosync/lab-process";
 import { expect, it } from "vitest";
+import { DUMP_FORMATS, DUMP_START, DumpChecksum, parseDump } from "../src/api/dump-format.ts";
 import { encodeEntry, MESSAGE_LAYOUTS } from "../src/protocol/messages.ts";
 import { STORE_FORMATS } from "../src/protocol/store-format.ts";
 import { PAGE_BYTES } from "../src/storage/database.ts";
 import { SimulatedDisk } from "../src/storage/simulated-disk.ts";
 import type { SqlValue } from "../src/storage/sqlite.ts";
+import { dumpLines } from "../src/store/entry.ts";
 import { encodeChunk } from "../src/store/snapshot-chunk.ts";
 import { COMMAND_LAYOUTS } from "../src/store/store-state.ts";
 import { copyOf, term, write } from "./protocol/samples.ts";
@@ -56,6 +58,25 @@ it("keeps the layout of a snapshot", () => {
   fill(source);
   const middle = encodeChunk({ removedIds: [], entries: [source.entry("orders", "count")!] });
   expectPinned("snapshot", [snapshotHead(), ...source.state.snapshot(), middle].map(printable));
+});
+
+it("keeps the layout of a dump", () => {
+  const source = stateWith();
+  source.set("m", "ä\u2028", "'text");
+  source.set("m", "expiring", "[1]", 5000);
+  const checksum = new DumpChecksum();
+  const entries = ["ä\u2028", "expiring"].map((key) => source.entry("m", key)!);
+  const lines = Array.from(dumpLines(entries, 0), (line) => checksum.add(line));
+  expect([DUMP_START, ...lines, checksum.endLine()], LAYOUT_ADVICE).toEqual(
+    pinnedLayout(import.meta.dirname, "dump", DUMP_FORMATS.newest),
+  );
+});
+
+it("reads the recorded dump of format 2", async () => {
+  expect(await Array.fromAsync(parseDump(pinnedLayout(import.meta.dirname, "dump", 2)))).toEqual([
+    [["ä\u2028", "'text", null, null], 2],
+    [["expiring", "[1]", null, 5000], 3],
+  ]);
 });
 
 it("keeps the layout of the files", async () => {

@@ -296,21 +296,17 @@ describe("a replicated map", () => {
     });
   });
 
-  it("writes dumps in format 1, and refuses one that is incomplete or of a later format", async () => {
+  it("restores its dumps, and refuses one that is incomplete or of a later format", async () => {
     const map = await mapOn(1, { nodes: [1] });
     await map.update({ set: { a: 1, b: 2 } });
-    const [a, b] = ['{"key":"a","value":"[1]","ttlMs":null}', '{"key":"b","value":"[2]","ttlMs":null}'];
-    const [start, end] = ['{"format":1}', '{"end":true}'];
-    const whole = [start, a, b, end];
-    const lines: string[] = [];
-    for await (const line of map.dump()) lines.push(line);
-    expect(lines).toEqual(whole);
+    const whole = await Array.fromAsync(map.dump());
     expect([...map.dumpLocal()]).toEqual(whole);
     await map.clear();
-    for (const part of [[], [start], [start, a, b], [a, b, end], [...whole, a]])
+    for (const part of [[], ...whole.map((_, at) => whole.toSpliced(at, 1)), [...whole, whole[1]!]])
       await expect(map.restore(part)).rejects.toThrow(SyntaxError);
-    await expect(map.restore(['{"format":255}', a, b, end])).rejects.toThrow("The dump has format 255");
+    await expect(map.restore(whole.with(0, '{"format":255}'))).rejects.toThrow("The dump has format 255");
     expect(map.size).toBe(0);
+    expect(await map.restore(whole.toSpliced(1, 1), { edited: true })).toBe(1);
     expect(await map.restore(whole)).toBe(2);
     expect(map.size).toBe(2);
   });
@@ -381,9 +377,10 @@ describe("a replicated map", () => {
     const dump = await run("map dump");
     await one.clear();
     expect(await run("map get date")).toBe("1 ");
-    expect(await run("new restore", dump.slice(2, -13))).toMatch(/^2 .*incomplete: it ends at line 3/);
+    const edited = dump.slice(2).replace(/.*"list".*\n/, "");
+    expect(await run("new restore", edited)).toMatch(/^2 .*counts 2 entries, but it has 1.*--edited/);
     await expect(replicatedMap(nodes[0]!.cluster, "new", { create: false })).rejects.toThrow("no such map");
-    expect(await run("map restore", dump.slice(2))).toBe("0 ");
+    expect(await run("--edited map restore", edited)).toBe("0 ");
     expect(await one.read("date")).toEqual(new Date(0));
     expect(one.getEntry("date")!.expiresAtMs! - one.replicated.timeMs).toBeGreaterThan(500_000);
     const watcher = execFile(process.execPath, [program, ...patient, "map", "watch", "n"], { env });

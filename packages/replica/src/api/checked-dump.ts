@@ -7,6 +7,7 @@ import { type FileHandle, open, unlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readLines } from "@corosync/support/system";
+import { hasExpired } from "../store/entry.ts";
 import { inMib } from "../store/store-limits.ts";
 import { type DumpEntry, type DumpSource, parseDump } from "./dump-format.ts";
 import type { Namespace, WriteOptions } from "./namespace.ts";
@@ -19,6 +20,15 @@ const ENTRY_BYTES = 32;
 /** The largest entry can be restored also with a lock, or into a map with a longer name. */
 const RESTORE_SPARE_BYTES = -4096;
 
+/** The options of `ReplicatedMap.restore`. */
+export interface RestoreOptions extends WriteOptions {
+  /**
+   * If true, accepts a dump in which entries have been added, changed or removed. The dump must still have its first and
+   * its last line. Defaults to false.
+   */
+  readonly edited?: boolean;
+}
+
 /** The entries of a dump that is complete and valid. */
 export class CheckedDump implements AsyncDisposable {
   #count = 0;
@@ -28,10 +38,10 @@ export class CheckedDump implements AsyncDisposable {
   #lastBatch: DumpEntry[] = [];
 
   /** @throws the errors of `parseDump` and of the source; the signal's reason */
-  static async read(source: DumpSource, signal?: AbortSignal): Promise<CheckedDump> {
+  static async read(source: DumpSource, options: RestoreOptions): Promise<CheckedDump> {
     const dump = new CheckedDump();
     try {
-      await dump.#read(source, signal);
+      await dump.#read(source, options);
       return dump;
     } catch (error) {
       await dump[Symbol.asyncDispose]();
@@ -39,8 +49,12 @@ export class CheckedDump implements AsyncDisposable {
     }
   }
 
-  /** Sets the entries in a map. @returns their number @throws the errors that `ReplicatedMap.restore` lists */
-  async writeTo(map: Namespace, options?: WriteOptions): Promise<number> {
+  /**
+   * Sets the entries that have not expired in a map.
+   * @returns the number of all entries
+   * @throws the errors that `ReplicatedMap.restore` lists
+   */
+  async writeTo(map: Namespace, options: WriteOptions = {}): Promise<number> {
     const operation = `restore of ${map.name}`;
     const { bytes, lineNumber } = this.#largest;
     const { maxWriteBytes } = map.usage;
@@ -54,7 +68,7 @@ export class CheckedDump implements AsyncDisposable {
     let hasSet = false;
     try {
       for await (const batch of this.#batches()) {
-        const results = await Promise.allSettled(batch.map(set));
+        const results = await Promise.allSettled((await unexpired(batch, map, options)).map(set));
         const errors = results.flatMap((result) => (result.status === "rejected" ? [result.reason] : []));
         hasSet ||=
           errors.length < results.length || errors.some((error) => error instanceof OutcomeUnknownError);
@@ -72,9 +86,9 @@ export class CheckedDump implements AsyncDisposable {
     await this.#file?.close();
   }
 
-  async #read(source: DumpSource, signal: AbortSignal | undefined): Promise<void> {
+  async #read(source: DumpSource, { signal, edited }: RestoreOptions): Promise<void> {
     let batchBytes = 0;
-    for await (const [entry, lineNumber] of parseDump(source)) {
+    for await (const [entry, lineNumber] of parseDump(source, edited)) {
       signal?.throwIfAborted();
       if (batchBytes >= BATCH_BYTES) {
         await this.#spill();
@@ -112,4 +126,26 @@ export class CheckedDump implements AsyncDisposable {
         yield JSON.parse(`${line}`);
     yield this.#lastBatch;
   }
+}
+
+/**
+ * Returns the entries that have not expired, each with the time to live that it has left. A write's time to live counts
+ * from when the write is sent, so any wait for a majority comes before the clock is read.
+ */
+async function unexpired(
+  entries: DumpEntry[],
+  map: Namespace,
+  { lock, ...limit }: WriteOptions,
+): Promise<DumpEntry[]> {
+  if (entries.every(([, , , expiresAtMs]) => expiresAtMs === null)) return entries;
+  const signal = AbortSignal.any([limit.signal, lock?.signal].filter((each) => each !== undefined));
+  await map.sync({ ...limit, signal }).catch((error) => {
+    // The writes report a lost lock.
+    if (lock?.held !== false) throw error;
+  });
+  const { timeMs } = map;
+  return entries.flatMap(([key, value, ttlMs, expiresAtMs]): DumpEntry[] => {
+    if (hasExpired({ expiresAtMs }, timeMs)) return [];
+    return [[key, value, expiresAtMs === null ? ttlMs : expiresAtMs - timeMs, null]];
+  });
 }

@@ -1,18 +1,28 @@
 /**
- * Reads a dump, which is UTF-8 text with one JSON object on each line. `dumpLines` writes the lines of the entries. The
- * first and the last line are fixed: without them, a dump that was cut short would pass for that of a smaller map.
+ * The format of a dump, which is UTF-8 text with one JSON object on each line:
+ *
+ *     {"format":2}
+ *     {"key":"42","value":"'paid","expiresAtMs":null}
+ *     {"end":true,"entries":1,"sha256":"…"}
+ *
+ * `dumpLines` writes the lines of the entries. The last line has their number and their hash, because a dump that has
+ * lost lines would otherwise pass for that of a smaller map. In format 1, the last line has neither, and an entry has its
+ * remaining time to live, `ttlMs`, instead of its expiry time.
  */
 import { isUtf8 } from "node:buffer";
-import { FORMATS, unreadableFormat } from "@corosync/codec/internal";
+import { createHash } from "node:crypto";
+import { type Formats, unreadableFormat } from "@corosync/codec/internal";
 import { checkArgument, invisibleCharacter, STRING, STRING_OR_BYTES } from "@corosync/support";
 import { LineTooLongError, readLines } from "@corosync/support/system";
 import * as v from "valibot";
 import { inMib } from "../store/store-limits.ts";
 import { restoredText } from "./value-text.ts";
 
-/** A dump has the oldest format, because it is the way back to an older release. */
-export const DUMP_START = `{"format":${FORMATS.oldest}}`;
-export const DUMP_END = '{"end":true}';
+/** A dump is the way back from a newer format of the store, so one release must not raise both formats. */
+export const DUMP_FORMATS: Formats = { oldest: 1, newest: 2 };
+export const DUMP_START = `{"format":${DUMP_FORMATS.newest}}`;
+const END_LINE = /^\{"end":true(?:,.*)?\}$/;
+const FORMAT_1_END = '{"end":true}';
 /** The largest entry has 4 MiB, and JSON needs six bytes for a control character. */
 const MAX_LINE_BYTES = 32 * 2 ** 20;
 /** An editor may leave a few empty lines. The limit ends an input that has nothing else. */
@@ -25,14 +35,39 @@ export const TTL_MS = v.message(
 
 /** A dump as lines, or as chunks of bytes. */
 export type DumpSource = Iterable<string | Uint8Array> | AsyncIterable<string | Uint8Array>;
-export type DumpEntry = [key: string, value: string, ttlMs: number | null];
+/** `ttlMs` applies only if `expiresAtMs` is null. */
+export type DumpEntry = [key: string, value: string, ttlMs: number | null, expiresAtMs: number | null];
+
+/** Counts and hashes the lines of a dump's entries. The hash does not depend on the file's line endings. */
+export class DumpChecksum {
+  count = 0;
+  readonly #hash = createHash("sha256");
+
+  /** Adds the line of an entry, and returns that line. */
+  add(line: string): string {
+    this.count++;
+    this.#hash.update(`${line}\n`);
+    return line;
+  }
+
+  /** Returns the last line of the dump. Call this method only once. */
+  endLine(): string {
+    return JSON.stringify({ end: true, entries: this.count, sha256: this.#hash.digest("hex") });
+  }
+}
 
 /**
  * Yields the entries of a dump, each with the number of its line.
- * @throws SyntaxError if the dump is incomplete, malformed or not UTF-8, or has an unknown format
+ * @param isEdited accepts a dump whose entries do not match its last line
+ * @throws SyntaxError if the dump is incomplete, changed, malformed or not UTF-8, or has an unknown format
  */
-export async function* parseDump(source: DumpSource): AsyncGenerator<[DumpEntry, lineNumber: number]> {
+export async function* parseDump(
+  source: DumpSource,
+  isEdited = false,
+): AsyncGenerator<[DumpEntry, lineNumber: number]> {
   let expects: "start" | "entry" | "nothing" = "start";
+  let format = 0;
+  const checksum = new DumpChecksum();
   let number = 0;
   let emptyLines = 0;
   /** It is thrown at the next line. If there is none, the dump was cut off within the invalid line. */
@@ -51,19 +86,18 @@ export async function* parseDump(source: DumpSource): AsyncGenerator<[DumpEntry,
         );
       if (line === "") continue;
       if (expects === "nothing")
-        throw refusal(
-          `Line ${number} of the dump follows its end, ${DUMP_END}`,
-          "Restore one dump at a time.",
-        );
+        throw refusal(`Line ${number} of the dump follows its end`, "Restore one dump at a time.");
       if (!isUtf8(bytes)) {
         invalid = refusal(`Line ${number} of the dump is not UTF-8`, "Convert the dump to UTF-8.");
         if (expects === "start") throw invalid;
       } else if (expects === "start") {
-        checkStart(line, number);
+        format = formatOf(line, number);
         expects = "entry";
-      } else if (line === DUMP_END) expects = "nothing";
-      else {
-        const entry = parseEntry(line, number);
+      } else if (END_LINE.test(line)) {
+        if (!isEdited && !(format === 1 && line === FORMAT_1_END)) checkEnd(line, checksum);
+        expects = "nothing";
+      } else {
+        const entry = parseEntry(checksum.add(line), number);
         if (entry instanceof SyntaxError) invalid = entry;
         else yield [entry, number];
       }
@@ -74,7 +108,7 @@ export async function* parseDump(source: DumpSource): AsyncGenerator<[DumpEntry,
     throw invalid ?? refusal(problem, "Pass the output of dump.");
   }
   if (expects === "nothing") return;
-  const where = expects === "start" ? "it is empty" : `it ends at line ${number}, without ${DUMP_END}`;
+  const where = expects === "start" ? "it is empty" : `it ends at line ${number}, without {"end":true…}`;
   throw refusal(`The dump is incomplete: ${where}`, "Restore a complete dump.");
 }
 
@@ -90,24 +124,37 @@ async function* chunksOf(source: DumpSource): AsyncGenerator<Uint8Array> {
   }
 }
 
-function checkStart(line: string, number: number): void {
+function formatOf(line: string, number: number): number {
   const format = /^\{"format":(\d+)(?:,[^\r]*)?\}$/.exec(line)?.[1];
   if (format === undefined)
     throw refusal(
       `The input does not begin with ${DUMP_START}, but has something else on line ${number}`,
       "Pass the complete output of dump, in UTF-8, with LF or CRLF at the end of each line.",
     );
-  const unreadable = unreadableFormat(Number(format));
+  const unreadable = unreadableFormat(Number(format), DUMP_FORMATS);
   if (unreadable !== null) throw new SyntaxError(`The dump ${unreadable}.`);
+  return Number(format);
+}
+
+function checkEnd(line: string, checksum: DumpChecksum): void {
+  if (line === checksum.endLine()) return;
+  const written = Number(/"entries":(\d+)/.exec(line)?.[1] ?? checksum.count);
+  throw refusal(
+    written === checksum.count
+      ? "The dump has been changed: its entries do not match the checksum in its last line"
+      : `The dump is incomplete or has been changed: its last line counts ${written} entries, but it has ${checksum.count}`,
+    "Restore an intact dump. If you have edited it on purpose, pass { edited: true }, or --edited to corosync-map.",
+  );
 }
 
 function parseEntry(line: string, number: number): DumpEntry | SyntaxError {
   try {
-    const { key, value, ttlMs = null } = JSON.parse(line) ?? {};
+    const { key, value, ttlMs = null, expiresAtMs = null } = JSON.parse(line) ?? {};
     checkArgument("key", key, STRING);
     checkArgument("value", value, STRING);
     checkArgument("ttlMs", ttlMs, TTL_MS);
-    return [key, restoredText(key, value), ttlMs];
+    checkArgument("expiresAtMs", expiresAtMs, TTL_MS);
+    return [key, restoredText(key, value), ttlMs, expiresAtMs];
   } catch (cause) {
     const problem = `Line ${number} of the dump is not valid: ${(cause as Error).message}`;
     const character = cause instanceof SyntaxError ? invisibleCharacter(line) : null;

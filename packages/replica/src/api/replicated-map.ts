@@ -8,8 +8,8 @@ import { decodeKey, dumpLines, type Entry, encodeKey, hasExpired } from "../stor
 import { type Gap, type MapChange, sizeOfChange, WATCHERS } from "../store/store-messages.ts";
 import { STORE_OPTIONS, type StoreOptions } from "../store/store-settings.ts";
 import type { ClearResult, Operation, Ttl } from "../store/store-state.ts";
-import { CheckedDump } from "./checked-dump.ts";
-import { DUMP_END, DUMP_START, TTL_MS } from "./dump-format.ts";
+import { CheckedDump, type RestoreOptions } from "./checked-dump.ts";
+import { DUMP_START, DumpChecksum, TTL_MS } from "./dump-format.ts";
 import { Namespace, type Replication, type WriteOptions } from "./namespace.ts";
 import { StoreClient } from "./store-client.ts";
 import { ChangesLostError, OutcomeUnknownError, TooLargeError } from "./store-errors.ts";
@@ -407,9 +407,10 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    */
   async *dump(options?: WaitOptions): AsyncGenerator<string, void, undefined> {
     await this.replicated.sync(options);
+    const checksum = new DumpChecksum();
     yield DUMP_START;
-    yield* this.#namespace.dump();
-    yield DUMP_END;
+    for await (const line of this.#namespace.dump()) yield checksum.add(line);
+    yield checksum.endLine();
   }
 
   /**
@@ -417,31 +418,34 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    * after this member has stopped. The local copy may be stale, and is read in batches, as with `entries`.
    */
   *dumpLocal(): Iterable<string> {
+    const checksum = new DumpChecksum();
     yield DUMP_START;
-    yield* dumpLines(this.#entries(""), this.replicated.timeMs);
-    yield DUMP_END;
+    for (const line of dumpLines(this.#entries(""), this.replicated.timeMs)) yield checksum.add(line);
+    yield checksum.endLine();
   }
 
   /**
-   * Sets the entries of a dump. Each entry gets the time to live that it had left when it was dumped. Keys that are not
-   * in the dump are kept.
+   * Sets the entries of a dump. Each entry keeps its expiry time, and an entry that has expired since the dump is
+   * skipped. All other keys of the map are kept. A dump of format 1 has no expiry times, so its entries get the time to
+   * live that they had left when they were dumped.
    *
    * The whole dump is checked before the first write; meanwhile, a dump of more than 1 MiB is kept in a private
    * temporary file. The writes are not atomic: if a write fails after other writes have succeeded, the error is an
    * `OutcomeUnknownError`.
    * @param dump the lines of the dump as strings, or a stream of its bytes, such as `createReadStream(file)`. For a
    *   file, prefer the stream, because only bytes can be checked for a wrong encoding.
-   * @returns the number of entries in the dump
-   * @throws SyntaxError if the dump is incomplete, malformed or not UTF-8, or has an unknown format; TooLargeError if an
-   *   entry is too large for this store. In these cases, nothing has been written.
+   * @returns the number of entries in the dump, including those that have expired
+   * @throws SyntaxError if the dump is incomplete, changed, malformed or not UTF-8, or has an unknown format;
+   *   TooLargeError if an entry is too large for this store. In these cases, nothing has been written.
    */
   async restore(
     dump: Iterable<string | Uint8Array> | AsyncIterable<string | Uint8Array>,
-    options?: WriteOptions,
+    options: RestoreOptions = {},
   ): Promise<number> {
-    checkOptions(options, WRITE_OPTIONS);
-    await using checked = await CheckedDump.read(dump, options?.signal);
-    return await checked.writeTo(this.#namespace, options);
+    checkOptions(options, { ...WRITE_OPTIONS, edited: BOOLEAN });
+    const { edited: _edited, ...writeOptions } = options;
+    await using checked = await CheckedDump.read(dump, options);
+    return await checked.writeTo(this.#namespace, writeOptions);
   }
 
   /**

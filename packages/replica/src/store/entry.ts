@@ -171,9 +171,7 @@ export function entryBytes(key: Buffer, value: Buffer): number {
  * and some editors take them for line ends.
  */
 export function* dumpLines(entries: Iterable<Entry>, nowMs: number): Generator<string, void, undefined> {
-  for (const entry of entries) {
-    const ttlMs = entry.expiresAtMs === null ? null : entry.expiresAtMs - nowMs;
-    if (!hasExpired(entry, nowMs))
-      yield escapeControls(JSON.stringify({ key: decodeKey(entry.key), value: `${entry.value}`, ttlMs }));
-  }
+  for (const { key, value, expiresAtMs } of entries)
+    if (!hasExpired({ expiresAtMs }, nowMs))
+      yield escapeControls(JSON.stringify({ key: decodeKey(key), value: `${value}`, expiresAtMs }));
 }

@@ -69,11 +69,11 @@ it("finds the keys with a prefix, and steps over one that is too new to be clear
   expect(keysOf("m")).toEqual(["b", "ab"]);
 });
 
-it("dumps the entries that have not expired, with the time that they have left", () => {
+it("dumps the entries that have not expired, with their expiry times", () => {
   const entry = { id: 1, mapId: 1, key: encodeKey("key"), revision: 1, value: Buffer.from("v"), checksum: 0 };
   const entries = [null, 10, 15].map((expiresAtMs) => ({ ...entry, expiresAtMs }));
   expect([...dumpLines(entries, 10)].map((line) => JSON.parse(line))).toEqual([
-    { key: "key", value: "v", ttlMs: null },
-    { key: "key", value: "v", ttlMs: 5 },
+    { key: "key", value: "v", expiresAtMs: null },
+    { key: "key", value: "v", expiresAtMs: 15 },
   ]);
 });

@@ -272,8 +272,9 @@ describe("a dump", () => {
   }
 
   it("has the lines of its map, and ends with null", async () => {
-    expect(await (await dumping()).answers(NEXT, NEXT)).toEqual([
-      ['{"key":"key","value":"v","ttlMs":1000}'],
+    const { answers, store } = await dumping();
+    expect(await answers(NEXT, NEXT)).toEqual([
+      [`{"key":"key","value":"v","expiresAtMs":${store.replica.timeMs + 1000}}`],
       null,
     ]);
   });

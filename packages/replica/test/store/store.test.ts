@@ -67,6 +67,63 @@ it("dumps a map as it was at one moment, and forgets a dump that is given up", a
   expect(group.store().state.tables.observers.size).toBe(0);
 });
 
+describe("restore", () => {
+  it("keeps the expiry times, and leaves the key of an expired entry alone", async () => {
+    const { group, map } = await alone();
+    for (const [key, ttlMs] of Object.entries({ expired: 1000, replaced: 1000, live: 60_000 }))
+      await group.run(map.set(key, "old", { ttlMs }));
+    const { expiresAtMs } = map.getEntry("live")!;
+    const dump = [...map.dumpLocal()];
+    await group.run(map.clear());
+    await group.run(map.set("replaced", "new"));
+    group.clock.advance(1000);
+    expect(await group.run(map.restore(dump))).toBe(4);
+    expect(Object.fromEntries(map)).toEqual({ first: 1, live: "old", replaced: "new" });
+    expect([map.getEntry("live")!.expiresAtMs, map.getEntry("first")!.expiresAtMs]).toEqual([
+      expiresAtMs,
+      null,
+    ]);
+  });
+
+  it("gives an entry of format 1 the time to live that it had left", async () => {
+    const { group, map } = await alone();
+    await group.run(map.restore(['{"format":1}', `{"key":"a","value":"'","ttlMs":5000}`, '{"end":true}']));
+    expect(map.getEntry("a")!.expiresAtMs).toBe(map.replicated.timeMs + 5000);
+  });
+
+  /** Returns a map that has lost its majority, and a dump with an entry that expires in five seconds. */
+  async function withoutMajority() {
+    const group = new StoreGroup();
+    const open = (nodeId: number) => group.open(nodeId, { nodes: [1, 2] });
+    const [{ map }, two] = await Promise.all([open(1), open(2)]);
+    await group.run(map.set("token", "valid", { ttlMs: 5000 }));
+    const dump = [...map.dumpLocal()];
+    await group.run(two.map.close());
+    return { group, map, dump, open };
+  }
+
+  it("skips an entry that expires during the wait for a majority", async () => {
+    const { group, map, dump, open } = await withoutMajority();
+    const restoring = map.restore(dump);
+    await group.settle();
+    group.clock.advance(5000);
+    await open(2);
+    await group.run(restoring);
+    expect(map.has("token")).toBe(false);
+  });
+
+  it("ends the wait for a majority when its lock is lost", async () => {
+    const { group, map, dump } = await withoutMajority();
+    const lost = new AbortController();
+    const lock = { name: "restore", token: 1n, held: true, signal: lost.signal };
+    const refused = expect(map.restore(dump, { lock })).rejects.toMatchObject({ name: "LockLostError" });
+    await group.settle();
+    lock.held = false;
+    lost.abort();
+    await refused;
+  });
+});
+
 describe("waitMs", () => {
   it("does not end a burst of writes while they are being applied", async () => {
     const { group, map } = await alone();
