@@ -60,7 +60,12 @@ export class SessionStore extends session.Store implements Store {
     checkOptions(options, OPTIONS);
     this.#ttlMs = options.ttlMs ?? DAY_MS;
     this.#touches = !options.disableTouch;
-    this.#map = new StoreMap(cluster, "express-session", options);
+    this.#map = new StoreMap<string>(cluster, "express-session", options, this, (users) => {
+      if (users.size > 0 && options.name === undefined)
+        throw new TypeError(
+          'This program already has a session store with the default name, and a second one would share its sessions. Give the second store its own name, or pass name: "default" to share them.',
+        );
+    });
     this.#writer = new SessionWriter(this.#map);
   }
 
@@ -241,7 +246,8 @@ function warnOfError(error: unknown): void {
 /**
  * Opens a session store for express-session whose sessions are replicated to all instances of the cluster. Resolves
  * without waiting for the other instances; each request waits for a majority instead.
- * @throws TypeError if an option is invalid
+ * @throws TypeError if an option is invalid, or if `name` is missing and this program already has a store with the
+ *   default name
  * @example
  * ```ts
  * import { sessionStore } from "@corosync/adapters/express-session";

@@ -1,7 +1,11 @@
 import { EventEmitter } from "node:events";
 import type { Cluster } from "@corosync/client";
 import { checkOptions } from "@corosync/support";
+import { emitWarning } from "@corosync/support/system";
 import { STORE_OPTIONS, type Store, StoreMap, type StoreOptions } from "./store-map.ts";
+
+/** The namespace of a Keyv object that was given none: "keyv" in Keyv 5, and none in Keyv 6. */
+const DEFAULT_NAMESPACES: readonly string[] = ["keyv", ""];
 
 /** A key and its value, as passed to `KeyvStore.setMany`. */
 export interface KeyvEntry {
@@ -14,27 +18,56 @@ export interface KeyvEntry {
 /**
  * A storage adapter for Keyv 5 and 6 whose entries are replicated to all instances of the cluster. Every read sees the
  * writes that any instance has completed. Keyv sets its namespace on the store, so each Keyv object needs a separate
- * store.
+ * store. A second Keyv object is refused with a TypeError.
  *
  * Keyv 5 prefixes each key with the namespace, and Keyv 6 does not. This store supports both versions by leaving the
  * keys as they are and adding its own namespace prefix. The methods are declared `async`, because Keyv 6 otherwise does
  * not leave the handling of namespaces to the store.
  */
 export class KeyvStore extends EventEmitter implements Store {
-  /** The namespace of this store's keys. Keyv sets this property. */
-  namespace?: string;
   /**
    * Options that Keyv 5 reads. Keyv 5 provides `iterator` only if the store's dialect is on a built-in list, so this
    * store claims to be "etcd". The dialect has no other effect.
    */
   readonly opts = { dialect: "etcd", url: "" };
-  readonly #map: StoreMap<unknown>;
+  readonly #map: StoreMap<unknown, KeyvStore>;
+  readonly #hasName: boolean;
+  #namespace: string | undefined;
+  #hasKeyv = false;
+  /** The number of listeners for `error` that do not come from a new Keyv object. */
+  #knownListeners = 0;
+  #hasWarned = false;
 
   /** Creates the store synchronously, for code that cannot use `await`. Equivalent to calling `keyvStore`. */
   constructor(cluster: Cluster, options: StoreOptions = {}) {
     super();
     checkOptions(options, STORE_OPTIONS);
-    this.#map = new StoreMap(cluster, "keyv", { ...options, evict: options.evict ?? true });
+    const evict = options.evict ?? true;
+    this.#map = new StoreMap<unknown, KeyvStore>(cluster, "keyv", { ...options, evict }, this);
+    this.#hasName = options.name !== undefined;
+  }
+
+  /** The namespace of this store's keys. Keyv sets this property. */
+  get namespace(): string | undefined {
+    return this.#namespace;
+  }
+
+  set namespace(namespace: string | undefined) {
+    // A new object of Keyv 5 adds a listener first. An object that only changes its namespace does not.
+    const isNewKeyv = this.listenerCount("error") > this.#knownListeners;
+    this.#knownListeners = this.listenerCount("error");
+    if (isNewKeyv) this.#attachKeyv();
+    this.#namespace = namespace;
+  }
+
+  /**
+   * For Keyv 6 only, which reads this property once when it is given the store. An object of Keyv 6 without a namespace
+   * never sets `namespace`, so only this read reveals a second object.
+   */
+  get capabilities(): undefined {
+    this.#attachKeyv();
+    this.#knownListeners = this.listenerCount("error") + 1;
+    return undefined;
   }
 
   /** Returns the value of a key, or undefined if the key does not exist or has expired. */
@@ -133,9 +166,37 @@ export class KeyvStore extends EventEmitter implements Store {
     return this.#map.close();
   }
 
+  #attachKeyv(): void {
+    if (this.#hasKeyv)
+      throw new TypeError(
+        "This store already belongs to a Keyv object, and a second object would share its namespace. Call keyvStore once for each Keyv object.",
+      );
+    this.#hasKeyv = true;
+  }
+
   /** In quotes, no namespace is the beginning of another. */
   get #prefix(): string {
-    return JSON.stringify(this.namespace ?? "");
+    const namespace = this.#namespace ?? "";
+    if (this.#hasKeyv && !this.#hasName && DEFAULT_NAMESPACES.includes(namespace))
+      this.#checkSharing(namespace);
+    return JSON.stringify(namespace);
+  }
+
+  /**
+   * Refuses a request if an earlier store has a Keyv object with the same default namespace. This cannot be checked
+   * sooner, because libraries such as Cacheable set the namespace after they have created the Keyv object.
+   */
+  #checkSharing(namespace: string): void {
+    const first = this.#map.users
+      .values()
+      .find((store) => store.#hasKeyv && (store.#namespace ?? "") === namespace);
+    if (first === this || !this.#map.users.has(this)) return;
+    const message =
+      'This program has two Keyv objects without a namespace, which would share their entries. Give the second object its own namespace, or pass name: "default" to its keyvStore to share them.';
+    // By default, Keyv 5 hides the errors of a store.
+    if (!this.#hasWarned) emitWarning(message, "ReplicaWarning");
+    this.#hasWarned = true;
+    throw new TypeError(message);
   }
 }
 

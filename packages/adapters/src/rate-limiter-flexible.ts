@@ -60,6 +60,8 @@ interface Counter {
   readonly ttlMs: number;
 }
 
+type Limits = Pick<RateLimiterStoreAbstract, "keyPrefix" | "points" | "duration">;
+
 /** The method through which the base class passes a failed call to the insurance limiter. */
 interface Insured {
   _handleError(
@@ -77,7 +79,7 @@ const StoreLimiter: new (options: IRateLimiterStoreOptions) => RateLimiterStoreA
 
 /** Implements the four methods that rate-limiter-flexible asks of a store. */
 class ClusterRateLimiter extends StoreLimiter implements Store {
-  readonly #map: StoreMap<number>;
+  readonly #map: StoreMap<number, Limits>;
   readonly #isInsured: boolean;
   /** Null if the counters are a cache, which gives way to other data. */
   readonly #quota: CounterQuota | null;
@@ -88,7 +90,13 @@ class ClusterRateLimiter extends StoreLimiter implements Store {
     super({ ...options, storeClient: cluster });
     // An explicit false also turns an existing cache into an ordinary map.
     const { evict = false } = options;
-    this.#map = new StoreMap(cluster, "rate-limiter-flexible", { ...options, evict });
+    this.#map = new StoreMap<number, Limits>(
+      cluster,
+      "rate-limiter-flexible",
+      { ...options, evict },
+      this,
+      (users) => checkPrefix(this, options.keyPrefix !== undefined, users),
+    );
     this.#quota = evict ? null : CounterQuota.of(cluster);
     this.#maxCounters = options.maxCounters;
     this.#isInsured = options.insuranceLimiter !== undefined;
@@ -159,11 +167,32 @@ class ClusterRateLimiter extends StoreLimiter implements Store {
   }
 
   /** During a long outage the insurance limiter answers at once, instead of after `waitMs` for every request. */
-  #available(): StoreMap<number> {
+  #available(): StoreMap<number, Limits> {
     if (this.#isInsured && this.#map.isUnavailable)
       throw new NotAppliedError("rate limiter", "The store is unavailable, because it has no majority.");
     return this.#map;
   }
+}
+
+/**
+ * Refuses a limiter that could use the counters of another open limiter. For example, the key "ip:1" with the prefix
+ * "login" is the same counter as the key "1" with the prefix "login:ip". Two limiters may share their counters only if
+ * the second repeats the prefix and the limits of the first.
+ */
+function checkPrefix(limiter: Limits, isExplicit: boolean, others: ReadonlySet<Limits>): void {
+  const startOf = ({ keyPrefix }: Limits) => keyPrefix && `${keyPrefix}:`;
+  const own = startOf(limiter);
+  const other = others
+    .values()
+    .find((each) => own.startsWith(startOf(each)) || startOf(each).startsWith(own));
+  if (other === undefined) return;
+  const { keyPrefix, points, duration } = other;
+  const isSame =
+    limiter.keyPrefix === keyPrefix && limiter.points === points && limiter.duration === duration;
+  if (!isSame || !isExplicit)
+    throw new TypeError(
+      `A rate limiter with the keyPrefix "${limiter.keyPrefix}" would share counters with this program's limiter that has the keyPrefix "${keyPrefix}". Give the new limiter a keyPrefix that does not overlap, or its own name. To share the counters, pass the same keyPrefix, points and duration.`,
+    );
 }
 
 /** As in the Redis store, points may be the digits of a header or an environment variable. */
@@ -193,7 +222,8 @@ function counterOf(map: ReplicatedMap<number>, key: string): Counter | null {
  * may also be a string of digits; other points are a TypeError, even with an insurance limiter. Instances that add keys
  * at the same moment can exceed `maxCounters`, at worst reaching about twice that number.
  *
- * @throws TypeError, or an Error from rate-limiter-flexible, if an option is invalid
+ * @throws TypeError, or an Error from rate-limiter-flexible, if an option is invalid, or if the `keyPrefix` overlaps
+ *   that of another limiter of this program
  * @example
  * ```ts
  * import { rateLimiter } from "@corosync/adapters/rate-limiter-flexible";

@@ -24,7 +24,7 @@ import { WAIT_MS, WAIT_MS_SCHEMA } from "./wait-ms.ts";
 export interface StoreOptions extends Omit<AllOptions, keyof WaitOptions | "create"> {
   /**
    * The name of the data set. Adapters for the same framework share their data if they use the same name, on any
-   * instance. Defaults to "default".
+   * instance. Defaults to "default". Within one program, two adapters share data only if that is asked for explicitly.
    */
   readonly name?: string;
   /** How long a request may wait for a majority of the nodes before it fails, in milliseconds. Defaults to 5000. */
@@ -68,7 +68,8 @@ class SharedMember {
   error: Error | null = null;
   /** Since when it has not been writable, on the monotonic clock. */
   unavailableSinceMs: number | null = performance.now();
-  users = 0;
+  /** The adapters that use this map, in the order in which they were opened. */
+  readonly users = new Set<unknown>();
   /** Called when the map has been opened, or cannot be. */
   readonly waiting = new Set<() => void>();
   readonly #closing = new AbortController();
@@ -161,18 +162,26 @@ class SharedMember {
   }
 }
 
-/** One store's access to its map. */
-export class StoreMap<Value> implements Store {
+/** One store's access to its map. `User` is the class of the adapter. */
+export class StoreMap<Value, User = unknown> implements Store {
   readonly #member: SharedMember;
+  readonly #user: User;
   readonly #waitMs: number;
   #isClosed = false;
 
   /**
    * @param kind keeps the maps of different frameworks apart
    * @param options have been checked
+   * @param checkSharing throws if `user` must not share the map with the open adapters of this program
    * @throws TypeError if `storage` is missing, or if the map is open with other options
    */
-  constructor(cluster: Cluster, kind: string, options: StoreOptions) {
+  constructor(
+    cluster: Cluster,
+    kind: string,
+    options: StoreOptions,
+    user: User,
+    checkSharing?: (users: ReadonlySet<User>) => void,
+  ) {
     checkStorage(cluster, options, openSettingsOf(cluster));
     // JSON drops what is undefined, and the fixed order makes the text comparable.
     const mapOptions = JSON.stringify(options, Object.keys(PASSED_ON));
@@ -188,8 +197,15 @@ export class StoreMap<Value> implements Store {
       throw new TypeError(
         `${name} is already open with ${JSON.stringify(member.options)}. Pass the same options, or another name.`,
       );
-    member.users++;
     this.#member = member;
+    this.#user = user;
+    checkSharing?.(this.users);
+    member.users.add(user);
+  }
+
+  /** The open adapters of this program that have the same map, in the order in which they were opened. */
+  get users(): ReadonlySet<User> {
+    return this.#member.users as Set<User>;
   }
 
   /** Whether there has been no majority for so long that a request would probably wait in vain. */
@@ -231,9 +247,9 @@ export class StoreMap<Value> implements Store {
   }
 
   async close(): Promise<void> {
-    if (!this.#isClosed) this.#member.users--;
+    this.#member.users.delete(this.#user);
     this.#isClosed = true;
-    if (this.#member.users === 0) await this.#member.close();
+    if (this.#member.users.size === 0) await this.#member.close();
   }
 
   #untilOpen(): Promise<void> {

@@ -89,7 +89,7 @@ describe("sessionStore", () => {
     const stores = await Promise.all(cluster.nodes.map((node) => sessionStore(node)));
     await Promise.all(stores.map((store) => store.ready()));
     const [one, , three] = stores.map(promised) as Three<ReturnType<typeof promised>>;
-    const impatient = promised(await sessionStore(cluster.nodes[2]!, { waitMs: 50 }));
+    const impatient = promised(await sessionStore(cluster.nodes[2]!, { name: "default", waitMs: 50 }));
     await three.set("a", sessionOf("ada"));
     await cluster.cut(cluster.nodes[2]!);
     await one.destroy("a");
@@ -98,6 +98,16 @@ describe("sessionStore", () => {
     const waiting = three.get("a");
     await cluster.heal();
     expect(await waiting).toBeNull();
+  });
+
+  it("refuses a second store without a name while the first is open", async ({ expect }) => {
+    await using cluster = await openTestCluster(1);
+    const node = cluster.nodes[0]!;
+    const first = await sessionStore(node);
+    await expect(sessionStore(node)).rejects.toThrow("Give the second store its own name");
+    await first.close();
+    await sessionStore(node);
+    await sessionStore(node, { name: "default" });
   });
 
   it("lists, counts and clears the sessions of its name", async ({ expect }) => {

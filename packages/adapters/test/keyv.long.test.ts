@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { openTestCluster, type TestCluster } from "@corosync/embedded/testing";
 import { waitFor } from "@corosync/lab-process";
+import { replicatedMap } from "@corosync/replica";
 import Keyv6 from "keyv";
 import * as vitest from "vitest";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -26,6 +27,8 @@ const suite = loadTool("@keyv/test-suite");
 /** The methods that are used here have the same types in both versions. */
 const Keyv5: typeof Keyv6 = loadTool("keyv").Keyv;
 
+const SECOND_OBJECT = "Call keyvStore once for each Keyv object";
+
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await openTestCluster(3);
@@ -35,11 +38,17 @@ afterAll(() => cluster.close());
 
 /** Each store is on the next node. */
 let storeCount = 0;
-const nextStore = () => new KeyvStore(cluster.nodes[storeCount++ % 3]!, PATIENT);
+const nextStore = () => new KeyvStore(cluster.nodes[storeCount++ % 3]!, { ...PATIENT, name: "default" });
 
 describe("@keyv/test-suite, which is for Keyv 5", () => {
   suite.default(vitest, Keyv5, nextStore);
-  suite.keyvIteratorTests(vitest, Keyv5, nextStore);
+  // One test of the iterator gives one store to two Keyv objects.
+  const itOrRefusal = (title: string, test: (context: vitest.TestContext) => Promise<void>) =>
+    title.includes("other namespaces")
+      ? it("refuses the suite's shared store", (context) =>
+          expect(test(context)).rejects.toThrow(SECOND_OBJECT))
+      : it(title, test);
+  suite.keyvIteratorTests({ ...vitest, it: itOrRefusal }, Keyv5, nextStore);
 });
 
 async function entriesOf(keyv: Keyv6): Promise<unknown[]> {
@@ -90,6 +99,44 @@ describe.each([
     expect([await nested.get("key"), await bare.get("key")]).toEqual([1, undefined]);
   });
 
+  it.each([
+    [{ namespace: "users" }, { namespace: "orders" }],
+    [{ namespace: "users" }, {}],
+    [{}, { namespace: "orders" }],
+    [{}, {}],
+  ])("refuses a second object on one store, and leaves the first its entries: %j, %j", async (one, two) => {
+    const store = nextStore();
+    const first = new Keyv({ store, ...one });
+    await first.set("42", "ada");
+    expect(() => new Keyv({ store, ...two })).toThrow(SECOND_OBJECT);
+    expect(await first.get("42")).toBe("ada");
+    await first.clear();
+  });
+
+  it("takes neither a listener of the program nor a new namespace for a second object", async () => {
+    const store = nextStore().on("error", () => undefined);
+    const keyv = new Keyv({ store });
+    keyv.namespace = `v${version}renamed`;
+    await keyv.set("key", 1);
+    expect(await open("renamed").get("key")).toBe(1);
+  });
+
+  it("refuses the requests of a program's second object without a namespace", async ({ onTestFinished }) => {
+    const warning = vitest.vi.spyOn(process, "emitWarning").mockReturnValue();
+    onTestFinished(() => warning.mockRestore());
+    await using single = await openTestCluster(1);
+    const add = async (options = {}) =>
+      new Keyv({ store: await keyvStore(single.nodes[0]!, options), throwOnErrors: true });
+    const [first, second, shared] = [await add(), await add(), await add({ name: "default" })];
+    await expect(second.set("42", "tea")).rejects.toThrow("two Keyv objects without a namespace");
+    await first.set("42", "ada");
+    await expect(second.get("42")).rejects.toThrow("two Keyv objects without a namespace");
+    expect(warning.mock.calls.filter(([text]) => `${text}`.includes("two Keyv"))).toHaveLength(1);
+    expect(await shared.get("42")).toBe("ada");
+    second.namespace = "orders";
+    expect(await second.get("42")).toBeUndefined();
+  });
+
   it("sets, reads and deletes several keys", async () => {
     const [one, two] = [open("many"), open("many")];
     expect(
@@ -119,7 +166,7 @@ describe.each([
     await Promise.all(stores.map((store) => store.ready()));
     const [one, two, three] = stores.map((store) => new Keyv(store)) as Three<Keyv6>;
     const impatient = new Keyv({
-      store: await keyvStore(faulty.nodes[2]!, { waitMs: 50 }),
+      store: await keyvStore(faulty.nodes[2]!, { name: "default", waitMs: 50 }),
       throwOnErrors: true,
     });
     await faulty.cut(faulty.nodes[2]!);
@@ -131,4 +178,11 @@ describe.each([
     expect(await three.set("key", "later")).toBe(true);
     expect(await two.get("key")).toBe("later");
   });
+});
+
+it("reaches the entries of Keyv 5 objects that shared a store, which are in the last object's namespace", async () => {
+  const map = await replicatedMap(cluster.nodes[0]!, "keyv:default");
+  await map.set('"last"first:42', '{"value":"ada"}');
+  const options = { store: nextStore(), namespace: "last", useKeyPrefix: false };
+  expect(await new Keyv5(options).get("first:42")).toBe("ada");
 });

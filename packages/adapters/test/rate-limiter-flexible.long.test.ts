@@ -9,7 +9,7 @@ import type { RateLimiter, RateLimiterOptions } from "../src/rate-limiter-flexib
 import { rateLimiter } from "./patient-adapters.ts";
 import type { Three } from "./sessions.ts";
 
-const TEN_A_MINUTE = { points: 10, duration: 60 };
+const TEN_A_MINUTE = { keyPrefix: "test", points: 10, duration: 60 };
 
 async function open({ nodes }: TestCluster, options: Partial<RateLimiterOptions> = {}) {
   const limiters = await Promise.all(nodes.map((node) => rateLimiter(node, { ...TEN_A_MINUTE, ...options })));
@@ -95,6 +95,23 @@ describe("rateLimiter", () => {
     await waitFor(async () => expect(await plain.get("ada")).toBeNull());
     expect((await plain.consume("ada")).isFirstInDuration).toBe(true);
     await expect(blocking.consume("ada")).rejects.toBeInstanceOf(RateLimiterRes);
+  });
+
+  it("refuses a second limiter that could use the counters of the first", async ({ expect }) => {
+    await using cluster = await openTestCluster(1);
+    const add = (options: object) => rateLimiter(cluster.nodes[0]!, { points: 10, duration: 60, ...options });
+    const [unnamed, login] = [await add({}), await add({ keyPrefix: "app:login" })];
+    const prefixes = ["", "app", "app:login:ip"].map((keyPrefix) => ({ keyPrefix }));
+    const limits = [{ points: 11 }, { duration: 61 }].map((limit) => ({ keyPrefix: "app:login", ...limit }));
+    for (const options of [{}, ...prefixes, ...limits])
+      await expect(add(options)).rejects.toThrow("would share counters");
+    await login.consume("ada");
+    const usedBy = async (options: object) => (await (await add(options)).get("ada"))?.consumedPoints;
+    expect(await usedBy({ keyPrefix: "app:login" })).toBe(1);
+    expect(await usedBy({ keyPrefix: "app:login2" })).toBeUndefined();
+    expect(await usedBy({ keyPrefix: "app:login", name: "other" })).toBeUndefined();
+    await unnamed.close();
+    expect(await usedBy({})).toBeUndefined();
   });
 
   it("fails without a majority, or asks the insurance limiter", async ({ expect }) => {

@@ -69,6 +69,22 @@ it("serves a server that has no `_opts`, as before Socket.IO 4.6", async ({ expe
   expect(await io.adapter(await socketIoAdapter(cluster.nodes[0]!)).fetchSockets()).toEqual([]);
 });
 
+it("refuses a program's second server without a name while the first is open", async (context) => {
+  await using cluster = await openTestCluster(1);
+  const node = cluster.nodes[0]!;
+  const add = async (options?: SocketIoAdapterOptions) =>
+    new Server({ adapter: await socketIoAdapter(node, options) });
+  await add({ name: "admin" });
+  await (await serve(node, context)).io.close();
+  await (await serve(node, context)).adapter.close();
+  const first = await add();
+  await context.expect(add()).rejects.toThrow("Give the second socketIoAdapter its own name");
+  await add({ name: "default" });
+  await waitFor(async () =>
+    context.expect(await first.of("/later").adapter.serverCount()).toBeGreaterThan(1),
+  );
+});
+
 describe.concurrent("broadcasts", () => {
   it("reach all clients once and in order, or all but the sender", async (context) => {
     const { one, received } = await start(context);

@@ -14,7 +14,7 @@ const EVENT = 2;
 export interface SocketIoAdapterOptions {
   /**
    * The name of the group of Socket.IO servers to join. Only servers that use the same name exchange messages. Defaults
-   * to "default".
+   * to "default". A program's second server must give a name, which may be "default".
    */
   readonly name?: string;
   /**
@@ -281,6 +281,19 @@ function detailsOf({ id, handshake, rooms, data }: SocketDetails): SocketDetails
   return { id, handshake: { ...handshake, sessionStore: undefined }, rooms: [...rooms], data };
 }
 
+/** For each cluster object, the servers with the default name. */
+const defaultServers = new WeakMap<Cluster, ServerGroup[]>();
+
+/** Records a server with the default name. A second one must ask for that name, because the two share all broadcasts. */
+function addDefaultServer(cluster: Cluster, group: ServerGroup, isExplicit: boolean): void {
+  const others = defaultServers.get(cluster)?.filter(({ isInUse }) => isInUse) ?? [];
+  if (others.length > 0 && !isExplicit)
+    throw new TypeError(
+      'This program already has a Socket.IO server with the default name, and a second one would share its rooms and broadcasts. Give the second socketIoAdapter its own name, or pass name: "default" to share them.',
+    );
+  defaultServers.set(cluster, [...others, group]);
+}
+
 /**
  * Creates a Socket.IO adapter that connects one server to the other Socket.IO servers in the cluster, so that
  * broadcasts and rooms work across instances. The adapter needs no majority, and this function does not wait for other
@@ -329,6 +342,7 @@ export async function socketIoAdapter(
   await group.joined;
   return class extends NamespaceAdapter {
     constructor(nsp: Namespace) {
+      if (name === "default" && !group.isInUse) addDefaultServer(cluster, group, options.name !== undefined);
       super(nsp, group, waitMs);
     }
 

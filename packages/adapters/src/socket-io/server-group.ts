@@ -106,6 +106,11 @@ export class ServerGroup {
     }, this.#removeHook);
   }
 
+  /** True while a Socket.IO server uses this group. */
+  get isInUse(): boolean {
+    return this.#closing === null && this.namespaces.size > 0;
+  }
+
   /** The number of other servers that this one reaches. */
   get peerCount(): number {
     return this.#peers.length;
