@@ -210,7 +210,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const three = list(1, 2, 3);
     const [a, _b, c] = await Promise.all([start(1, three), start(2, three), start(3, three)]);
     await a.reaches({ members: 3, quorate: true });
-    // Two nodes may create the store. The store tolerates a failure only after the third node has received its vote.
+    // The store tolerates a failure only after all three nodes have caught up.
     const client = await a.peersClient();
     await client.ask({}, ({ isSettled }) => isSettled);
     await c.cluster.close();
