@@ -255,7 +255,7 @@ function warnOfError(error: unknown): void {
  * import express from "express";
  * import session from "express-session";
  *
- * const cluster = await openCluster();
+ * const cluster = await openCluster({ stateDirectory: "/var/lib/web" });
  * const store = await sessionStore(cluster);
  * const app = express();
  * app.use(session({ store, secret: "the same on all instances", resave: false, saveUninitialized: false }));

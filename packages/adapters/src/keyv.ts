@@ -216,7 +216,7 @@ export class KeyvStore extends EventEmitter implements Store {
  * import { openCluster } from "@corosync/embedded";
  * import Keyv from "keyv";
  *
- * const cluster = await openCluster();
+ * const cluster = await openCluster({ stateDirectory: "/var/lib/web" });
  * const cache = new Keyv({ store: await keyvStore(cluster), namespace: "users" });
  * await cache.set("ada", { admin: true }, 60_000);
  * console.log(await cache.get("ada")); // { admin: true }

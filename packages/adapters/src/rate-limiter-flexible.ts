@@ -229,7 +229,7 @@ function counterOf(map: ReplicatedMap<number>, key: string): Counter | null {
  * import { rateLimiter } from "@corosync/adapters/rate-limiter-flexible";
  * import { openCluster } from "@corosync/embedded";
  *
- * const cluster = await openCluster();
+ * const cluster = await openCluster({ stateDirectory: "/var/lib/web" });
  * const limiter = await rateLimiter(cluster, { keyPrefix: "login", points: 5, duration: 60 });
  * const result = await limiter.consume("ada"); // rejects from the sixth call within 60 seconds
  * console.log(result.remainingPoints); // 4

@@ -247,9 +247,11 @@ describe("programs", () => {
       const required = esm
         .replace("import Keyv from", "import { Keyv } from")
         .replace(/^import (.*) from (.*);$/gm, "const $1 = require($2);");
-      const file = join(temporaryDirectory(context, import.meta.dirname), `example.${extension}`);
+      const cwd = temporaryDirectory(context, import.meta.dirname);
+      const file = join(cwd, `example.${extension}`);
       writeFileSync(file, extension === "mjs" ? esm : `(async () => {${required}})();`);
       const { stdout } = await promisify(execFile)(process.execPath, [file], {
+        cwd,
         env: { ...process.env, FORCE_COLOR: "0" },
       });
       context.expect(stdout).toBe("0\n4\n{ admin: true }\nvisit 2\n");

@@ -575,7 +575,8 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
  * import { openCluster } from "@corosync/embedded";
  * import { replicatedMap } from "@corosync/replica";
  *
- * const cluster = await openCluster(); // with a daemon, use connect(), and give the map the option storage
+ * // With a daemon, use connect(), and give the map the option storage.
+ * const cluster = await openCluster({ stateDirectory: "/var/lib/web" });
  * const orders = await replicatedMap<{ paid: boolean }>(cluster, "orders");
  * await orders.set("42", { paid: true }); // resolves when a majority of the nodes has the write
  * console.log(await orders.read("42")); // { paid: true }
