@@ -1,4 +1,4 @@
-import { expecting } from "@corosync/support";
+import { expecting, type Schema } from "@corosync/support";
 import type { ServiceConnector } from "./client/service-connector.ts";
 import type { ServiceEngine } from "./engine.ts";
 
@@ -38,7 +38,7 @@ export interface ServiceClient<Client> {
 }
 
 /** The schema of a cluster object as an argument. */
-export const CLUSTER = expecting(
+export const CLUSTER: Schema = expecting(
   "the awaited result of connect or openCluster",
   (value) => typeof Object(value).service === "function",
 );
