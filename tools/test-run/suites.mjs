@@ -46,6 +46,7 @@ const SWEEPS = {
   merge: ["MERGE_SEEDS=1000", "merge.long"],
   unstable: ["HOST_SEEDS=1000", "lost-hosts.long", "-t", "unstable"],
   replay: ["REPLAY_SEEDS=1000", "replay.long"],
+  slowdowns: ["SLOWDOWN_SEEDS=500", "slowdowns.long"],
   "service-history": ["SERVICE_SEEDS=1020", "service-history"],
   "service-sequences": ["SERVICE_DEPTH=3 SERVICE_SEQUENCES=5000", "sequences.long", "--testTimeout=1800000"],
 };

@@ -6,6 +6,7 @@ import { OrfToken } from "../wire/orf-token.ts";
 import { isRingIdAt, readRingId, sameRing } from "../wire/ring-id-field.ts";
 import { receiveForeignMcast } from "./gather.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
+import { noteNewPacket } from "./queued-token.ts";
 import { noteRecovered } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceDistance, sequenceLessThan } from "./sequence.ts";
@@ -38,7 +39,9 @@ export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
     messages.highSeqReceived = seq;
   }
   messages.advanceAru(messages.regular);
-  if (core.state === "operational") deliverReceived(core);
+  if (core.state !== "operational") return null;
+  if (isNew) noteNewPacket(core);
+  deliverReceived(core);
   return null;
 }
 

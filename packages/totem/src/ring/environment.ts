@@ -128,6 +128,11 @@ export interface RingEnvironment {
   /** Called when packets to a node seem to be getting lost, so that the transport can test its links to that node. */
   checkLinks?(nodeId: number): void;
   /**
+   * Called while the token is waiting in a queue behind other packets (spec totem 10.10). The transport's pings are
+   * waiting there too, so their delay must not take a link down.
+   */
+  restartLinkTimeouts?(): void;
+  /**
    * Schedules a call of `Ring.wake` at `deadlineMs` on the clock of `now`, or slightly later. A pending request for an
    * earlier time remains in effect.
    */

@@ -630,3 +630,30 @@ it("a node is no longer silent once the token has passed it (spec totem 13.6)", 
   detector.tokenReturned(590, 600);
   expect(detector.status(600).silent.includes(2)).toBe(false);
 });
+
+describe("a token that is waiting behind packets (spec totem 10.10)", () => {
+  /** The last sign of those packets comes at 1000, with a margin of 100 ms. */
+  function waiting(): FailureDetector {
+    const detector = probing(TIMEOUT_MS);
+    detector.tokenQueued(100, 1000);
+    return detector;
+  }
+
+  it("is not overdue until the margin has passed", () => {
+    expect(waiting().schedulePoll(1000)).toBe(1100);
+  });
+
+  it("does not become overdue sooner than it would otherwise", () => {
+    const detector = detectorOf(NO_TIMEOUT);
+    detector.tokenPassed(2000, 2000, 0);
+    detector.tokenQueued(100, 1000);
+    expect(detector.schedulePoll(1000)).toBe(2040);
+  });
+
+  it("renews the lease from the beginning of the margin, even if the token then returns from an earlier time", () => {
+    const detector = waiting();
+    detector.tokenReturned(0, 1050);
+    detector.poll(1100);
+    expectFailuresAt(detector, 900 + 0.9 * TIMEOUT_MS, silent(2, 3));
+  });
+});

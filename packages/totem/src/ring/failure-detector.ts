@@ -206,6 +206,17 @@ export class FailureDetector {
     this.#schedule.tokenNeeded(nowMs);
   }
 
+  /**
+   * Records that the token is waiting in a queue behind packets that are still arriving (spec totem 10.10). Probes
+   * would wait in the same queue, so this counts as a rotation of the token.
+   * @param marginMs how long ago that rotation counts as having begun, and how long the next probes are put off. The
+   *   members learn of the packets at different times, and an isolated node must still be the first to give up.
+   */
+  tokenQueued(marginMs: number, nowMs: number): void {
+    this.#records.rotated(nowMs - marginMs, nowMs);
+    this.#schedule.expectTokenUntil(nowMs + marginMs);
+  }
+
   // ---- evidence of liveness and of failure
 
   /**

@@ -4,6 +4,7 @@ import { sameRing } from "../wire/ring-id-field.ts";
 import { type Evidence, GATHER_PART } from "./failure-detector.ts";
 import { excludeFailed, gatherAfterFailures } from "./gather.ts";
 import { without } from "./node-set.ts";
+import { noteProgressNotice } from "./queued-token.ts";
 import type { RingCore } from "./ring-core.ts";
 import { logFailureTimeout, logTokenMismatch } from "./timeout-mismatch.ts";
 import { expectReleasedToken, sendHoldCancel, sendTokenAgain, tokenMissed } from "./token-timing.ts";
@@ -66,6 +67,7 @@ export function receiveProbe(core: RingCore, packet: ByteSpan): void {
   core.armProbe();
   if (core.state !== "operational" || !sameRing(probe.ringId, core.ringId)) return;
   logFailureTimeout(core);
+  noteProgressNotice(core, probe);
   if (probe.tokenOverdue || core.detector.report(core.nowMs).isTokenOverdue) logTokenMismatch(core, probe);
   if (probe.isAnswer || !probe.tokenOverdue) return;
   // This node may be needed as a witness, so it must stop assuming that the token is held.

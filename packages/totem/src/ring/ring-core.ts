@@ -23,6 +23,7 @@ import {
   type MembershipState,
   MessageState,
   type OldRing,
+  QueuedTokenState,
   type RecoveryState,
   RepairState,
   RotationState,
@@ -128,6 +129,7 @@ export class RingCore {
   readonly hold: TokenHold = new TokenHold(this);
   readonly flow = new FlowState();
   repair: RepairState;
+  queuedToken = new QueuedTokenState();
   readonly congestion = new CongestionWindow();
   readonly policy: MembershipPolicy;
   /** The nodes that the membership policy currently tells the ring to ignore, by node id, each with the reason. */
@@ -142,8 +144,8 @@ export class RingCore {
   readonly pause = { checkedMs: 0, ms: 0, endMs: 0, recoveredMs: 0 };
   readonly health = new LocalHealth();
   /**
-   * Limits the rate at which retransmit requests are logged, because a request can stay in the token for thousands of
-   * rotations.
+   * Limits the rate at which retransmit requests and a queued token are logged. A request can stay in the token for
+   * thousands of rotations.
    */
   readonly requestLog = new LogLimiter();
   readonly timeoutWarnings = new TimeoutWarnings();
@@ -241,6 +243,7 @@ export class RingCore {
   becomeOperational(): void {
     this.#become("operational");
     this.gather = new GatherState(this.members);
+    this.queuedToken = new QueuedTokenState();
     this.#oldRing = null;
     this.#recovery = null;
   }

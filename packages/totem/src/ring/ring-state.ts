@@ -354,3 +354,15 @@ export class FlowState {
    */
   wrongCounts = 0;
 }
+
+/** What a member needs to tell that the token is waiting behind packets in the installed ring (spec totem 10.10). */
+export class QueuedTokenState {
+  /** The new packets that have arrived since the token's last visit, or since this node's last progress notice. */
+  packets = 0;
+  /** When this node sent its last progress notice. */
+  noticeMs = LONG_AGO;
+  /** When this node last sent or received a progress notice, and so restarted its timeouts. */
+  restartedMs = LONG_AGO;
+  /** Whether the other members have ever sent more in one rotation than this node's configured window allows. */
+  hasSeenGrowth = false;
+}

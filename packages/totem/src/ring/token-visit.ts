@@ -18,6 +18,7 @@ import { abandonRecovery, excludeThisNode } from "./gather.ts";
 import { multicastNew, multicastRecovered } from "./multicast.ts";
 import { type PacketStore, SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { checkProgress } from "./progress.ts";
+import { noteRotationSize } from "./queued-token.ts";
 import { dropRecovered, recoveryTokenVisit } from "./recovery.ts";
 import {
   answerRequests,
@@ -76,6 +77,7 @@ export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null
   // This compares with the aru of the saved token, so it must run before `adoptToken` replaces that.
   if (core.state === "operational") noteSafe(core, packet.u32(OrfToken.aruAt));
   tokenReturned(core);
+  noteRotationSize(core, seq);
   // Only a token that arrives restarts the timers. If the end of a hold did, a representative that is cut off would
   // notice that later than the others.
   rotation.lastReceivedMs = core.nowMs;

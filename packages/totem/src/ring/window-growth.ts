@@ -43,6 +43,11 @@ export class WindowGrowth {
     return this.#scale;
   }
 
+  /** Whether the settings allow a scale above the configured one. */
+  get isEnabled(): boolean {
+    return this.#least < this.#most;
+  }
+
   get canGrow(): boolean {
     return this.#scale < this.#most;
   }

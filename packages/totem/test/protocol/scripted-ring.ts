@@ -46,7 +46,13 @@ export interface ScriptedRingOptions {
   readonly environment?: Partial<
     Pick<
       RingEnvironment,
-      "checkLinks" | "ping" | "fragmentBytes" | "wouldBeQuorate" | "multicast" | "quarantineChanged"
+      | "checkLinks"
+      | "restartLinkTimeouts"
+      | "ping"
+      | "fragmentBytes"
+      | "wouldBeQuorate"
+      | "multicast"
+      | "quarantineChanged"
     >
   >;
 }

@@ -129,7 +129,7 @@ export class NodeRecords {
 
   /** Records that the token has visited all watched nodes between these two times. */
   rotated(startMs: number, endMs: number): void {
-    this.#rotationStartMs = startMs;
+    this.#rotationStartMs = Math.max(this.#rotationStartMs, startMs);
     this.#rotationEndMs = endMs;
     this.#isRotationApplied = false;
   }

@@ -88,6 +88,10 @@ export class ProbeSchedule {
     this.#overdueMs = Math.min(this.#overdueMs, nowMs + this.#graceMs);
   }
 
+  expectTokenUntil(untilMs: number): void {
+    this.#overdueMs = Math.max(this.#overdueMs, untilMs);
+  }
+
   /** Makes an overdue token reason enough to probe every node, until the token returns. */
   probeAll(): void {
     this.#probesAll = true;

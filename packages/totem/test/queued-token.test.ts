@@ -1,0 +1,78 @@
+import { describe, expect, it } from "vitest";
+import type { TotemSettings } from "../src/ring/totem-config.ts";
+import { FIXED_VISIT_BYTES, FIXED_WINDOW, ShapedRing, type ShapedRingOptions } from "./shaped-ring.ts";
+
+const FAILURE_TIMEOUT_MS = 800;
+const EMBEDDED = { failureTimeoutMs: FAILURE_TIMEOUT_MS };
+const SENDER = 2;
+const RECEIVER = 3;
+
+/** A ring whose sender has had the time to grow its window to more than five times the fixed one. */
+function grownRing(settings: TotemSettings, options: Partial<ShapedRingOptions> = {}) {
+  const ring = new ShapedRing({ settings: () => settings, ...options });
+  ring.load(40 * 5 * ring.ids.length);
+  const timeoutMs = ring.nodes[0]!.totem.silenceLimitMs;
+  /** Slows a link down, so that a visit of the fixed window takes this many timeouts. */
+  const slow = (side: "uplink" | "downlink", timeouts: number) => {
+    const [nodeId, copies] = side === "uplink" ? [SENDER, ring.ids.length - 1] : [RECEIVER, 1];
+    ring[side](nodeId).bytesPerMs = (copies * FIXED_VISIT_BYTES) / (timeouts * timeoutMs);
+  };
+  const membersOf = (nodeId: number) => ring.nodes[nodeId - 1]!.totem.members;
+  return { ring, timeoutMs, slow, membersOf };
+}
+
+describe("a token behind a grown window (spec totem 10.10)", { tags: "slow" }, () => {
+  it.each([
+    { side: "uplink", timer: "failure", settings: EMBEDDED },
+    { side: "downlink", timer: "failure", settings: EMBEDDED },
+    { side: "uplink", timer: "token", settings: {} },
+    { side: "downlink", timer: "token", settings: {} },
+  ] as const)("outlasts the $timer timeout on a slow $side", ({ side, settings }) => {
+    const { ring, timeoutMs, slow } = grownRing(settings);
+    slow(side, 0.8);
+    ring.load(14 * timeoutMs);
+    const { delivered } = ring;
+    ring.load(2 * timeoutMs);
+    expect(ring.ringSizes).toEqual([]);
+    expect(ring.delivered).toBeGreaterThan(delivered);
+    expect(ring.nodes[RECEIVER - 1]!.logs).toContainEqual(
+      expect.stringMatching(/^warning The token has been waiting behind other packets .* of node 2 are/),
+    );
+  });
+
+  it("is awaited by a slow receiver whose own window is fixed", () => {
+    const settings = (id: number) => ({ ...EMBEDDED, ...(id !== SENDER && FIXED_WINDOW) });
+    const { ring, timeoutMs, slow } = grownRing({}, { settings });
+    slow("downlink", 0.8);
+    ring.load(14 * timeoutMs);
+    expect(ring.ringSizes).toEqual([]);
+  });
+
+  it("is not awaited on a path that is far too slow for the fixed window", () => {
+    const { ring, timeoutMs, slow, membersOf } = grownRing(EMBEDDED);
+    slow("uplink", 100);
+    ring.load(2 * timeoutMs);
+    expect(membersOf(1)).toEqual([1, 3]);
+  });
+
+  it.each([
+    { fault: "is cut off", nodeId: SENDER, drops: ["from", "to"] },
+    { fault: "is deaf", nodeId: RECEIVER, drops: ["to"] },
+    { fault: "is mute", nodeId: SENDER, drops: ["from"] },
+  ] as const)("does not delay the exclusion of node $nodeId, which $fault", ({ nodeId, drops }) => {
+    const { ring, timeoutMs, membersOf } = grownRing(EMBEDDED);
+    ring.network.filter = (packet) => !drops.some((end) => packet[end] === nodeId);
+    expect(ring.load(2 * timeoutMs, () => membersOf(nodeId).length === 1)).toBeLessThan(timeoutMs);
+    expect(ring.load(2 * timeoutMs, () => membersOf(1).length === 2)).toBeLessThan(timeoutMs / 2);
+  });
+
+  it("lets a slow sender that is then cut off give up before the others exclude it", () => {
+    const { ring, timeoutMs, slow, membersOf } = grownRing(EMBEDDED);
+    slow("uplink", 0.8);
+    ring.load(2 * timeoutMs);
+    ring.network.split([1, 3], [SENDER]);
+    ring.load(timeoutMs, () => membersOf(SENDER).length === 1);
+    expect(membersOf(SENDER)).toEqual([SENDER]);
+    expect(ring.nodes[0]!.totem.state).toBe("operational");
+  });
+});
