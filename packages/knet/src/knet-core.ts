@@ -196,6 +196,14 @@ export class KnetCore {
   }
 
   /**
+   * Gives every link that is not down a full `pongTimeoutMs` from now. Call this method while pings are known to be
+   * waiting in a queue behind messages.
+   */
+  restartLinkTimeouts(): void {
+    this.#monitor.restartLinkTimeouts();
+  }
+
+  /**
    * Pings a host on each link, except on links that have too many unanswered pings. Returns true if a ping from an
    * earlier call has been answered since the previous call.
    */

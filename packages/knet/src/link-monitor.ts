@@ -202,6 +202,11 @@ export class LinkMonitor {
     });
   }
 
+  restartLinkTimeouts(): void {
+    const nowMs = this.#environment.now();
+    this.#table.eachLink((link) => link.extendTimeouts(Number.POSITIVE_INFINITY, nowMs));
+  }
+
   checkLinks(hostId: number): void {
     const host = this.#table.hosts.get(hostId);
     const nowMs = this.#environment.now();

@@ -401,6 +401,18 @@ describe("links", () => {
     expect(network.host(1).log).toEqual([]);
   });
 
+  it("stay up while their timeouts are being restarted, and go down a timeout later", () => {
+    const network = connected(2, 1);
+    const { core, reachable } = network.host(1);
+    network.links[0]!.cut = true;
+    for (let i = 0; i < 10; i++) {
+      core.restartLinkTimeouts();
+      network.run(500);
+    }
+    expect(reachable.has(2)).toBe(true);
+    expect(network.until(() => !reachable.has(2))).toBeLessThan(2000);
+  });
+
   it("go down within their timeout if they have failed during a pause of this process", () => {
     const network = connected(2, 1);
     const { core, reachable } = network.host(1);

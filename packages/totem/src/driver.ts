@@ -367,6 +367,10 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     this.transport.checkLinks?.(nodeId);
   }
 
+  restartLinkTimeouts(): void {
+    this.transport.restartLinkTimeouts?.();
+  }
+
   multicast(batch: PacketBatch): void {
     const { audience } = this.totem;
     if (audience === null) this.transport.multicast(batch);

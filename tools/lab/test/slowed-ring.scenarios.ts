@@ -5,7 +5,7 @@ import { buildSites, createLab, execute, type Lab } from "../src/index.ts";
 
 const SENDER = 2;
 const RECEIVER = 3;
-const TRANSPORTS = ["udpu"];
+const TRANSPORTS = ["udpu", "knet"];
 /**
  * The window grows only while it prolongs a rotation by less than the line's round trip, and by less than an eighth of
  * the failure timeout. Both are long, so that it grows on a busy machine too.

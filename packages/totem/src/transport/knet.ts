@@ -279,6 +279,10 @@ export class KnetTransport implements Transport {
     this.knet.core.checkLinks(nodeId);
   }
 
+  restartLinkTimeouts(): void {
+    this.knet.core.restartLinkTimeouts();
+  }
+
   isProven(nodeId: number): boolean {
     return this.knet.core.isProven(nodeId);
   }

@@ -181,6 +181,11 @@ interface LinkMonitoring {
    */
   checkLinks?(nodeId: number): void;
   /**
+   * Restarts the timeouts after which links count as down. Called repeatedly while the ring's packets are leaving a long
+   * queue, in which the transport's pings may be waiting too.
+   */
+  restartLinkTimeouts?(): void;
+  /**
    * Sends a ping to a node, of a kind that C Corosync also answers. Returns true if an earlier ping has been answered
    * since the previous call.
    */
