@@ -87,8 +87,10 @@ describe("a join", () => {
       connection.errors.set(REQUEST_ID.join, errors);
       return CpgGroup.join(soleConnection(connection), "again", { pid: 5 });
     };
-    await (await join()).leave();
+    const former = await join();
+    await former.leave();
     await join(EXIST, EXIST);
+    await former.leave();
     await expect(join(EXIST)).rejects.toMatchObject({ code: "CS_ERR_EXIST" });
   });
 

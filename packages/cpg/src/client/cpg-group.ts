@@ -255,12 +255,14 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    */
   async leave(options?: { readonly signal?: AbortSignal }): Promise<void> {
     signalOf(options)?.throwIfAborted();
+    const isFirstLeave = !this.#leaving;
     this.#leaving = true;
     const sender = this.#sender;
     const connection = this.#connection;
     if (sender === null || connection === null) return this.close();
     const request = encodeRequest(REQUEST_ID.leave, leaveRequest, { name: this.name, pid: this.pid });
-    void this.closed.then(noteLeaving(this.#member));
+    // After an earlier leave, the member with this pid may be a new one, which is staying.
+    if (isFirstLeave) void this.closed.then(noteLeaving(this.#member));
     const leaving = sender
       .drain(new CsError("CS_ERR_NOT_EXIST", "cpg multicast after leave"))
       .then(() => ask(connection, request, "cpg leave"));
