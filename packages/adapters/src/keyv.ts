@@ -36,6 +36,8 @@ export class KeyvStore extends EventEmitter implements Store {
   #hasKeyv = false;
   /** The number of listeners for `error` that do not come from a new Keyv object. */
   #knownListeners = 0;
+  /** The default namespace in which this store has made a request. No other store may then use that namespace. */
+  #claimed: string | undefined;
   #hasWarned = false;
 
   /** Creates the store synchronously, for code that cannot use `await`. Equivalent to calling `keyvStore`. */
@@ -183,14 +185,15 @@ export class KeyvStore extends EventEmitter implements Store {
   }
 
   /**
-   * Refuses a request if an earlier store has a Keyv object with the same default namespace. This cannot be checked
+   * Refuses a request if another store has already made a request in the same default namespace. This cannot be checked
    * sooner, because libraries such as Cacheable set the namespace after they have created the Keyv object.
    */
   #checkSharing(namespace: string): void {
-    const first = this.#map.users
-      .values()
-      .find((store) => store.#hasKeyv && (store.#namespace ?? "") === namespace);
-    if (first === this || !this.#map.users.has(this)) return;
+    if (this.#claimed === namespace || !this.#map.users.has(this)) return;
+    if (!this.#map.users.values().some((store) => store.#claimed === namespace)) {
+      this.#claimed = namespace;
+      return;
+    }
     const message =
       'This program has two Keyv objects without a namespace, which would share their entries. Give the second object its own namespace, or pass name: "default" to its keyvStore to share them.';
     // By default, Keyv 5 hides the errors of a store.

@@ -127,9 +127,10 @@ describe.each([
     await using single = await openTestCluster(1);
     const add = async (options = {}) =>
       new Keyv({ store: await keyvStore(single.nodes[0]!, options), throwOnErrors: true });
-    const [first, second, shared] = [await add(), await add(), await add({ name: "default" })];
-    await expect(second.set("42", "tea")).rejects.toThrow("two Keyv objects without a namespace");
+    // The entries belong to the object that is used first, whichever was opened first.
+    const [second, first, shared] = [await add(), await add(), await add({ name: "default" })];
     await first.set("42", "ada");
+    await expect(second.set("42", "tea")).rejects.toThrow("two Keyv objects without a namespace");
     await expect(second.get("42")).rejects.toThrow("two Keyv objects without a namespace");
     expect(warning.mock.calls.filter(([text]) => `${text}`.includes("two Keyv"))).toHaveLength(1);
     expect(await shared.get("42")).toBe("ada");

@@ -78,6 +78,7 @@ it("refuses a program's second server without a name while the first is open", a
   await (await serve(node, context)).io.close();
   await (await serve(node, context)).adapter.close();
   const first = await add();
+  first.adapter(await socketIoAdapter(node));
   await context.expect(add()).rejects.toThrow("Give the second socketIoAdapter its own name");
   await add({ name: "default" });
   await waitFor(async () =>

@@ -281,17 +281,18 @@ function detailsOf({ id, handshake, rooms, data }: SocketDetails): SocketDetails
   return { id, handshake: { ...handshake, sessionStore: undefined }, rooms: [...rooms], data };
 }
 
-/** For each cluster object, the servers with the default name. */
-const defaultServers = new WeakMap<Cluster, ServerGroup[]>();
+/** For each cluster object, the Socket.IO servers with the default name, and the latest group of each. */
+const defaultServers = new WeakMap<Cluster, Map<object, ServerGroup>>();
 
 /** Records a server with the default name. A second one must ask for that name, because the two share all broadcasts. */
-function addDefaultServer(cluster: Cluster, group: ServerGroup, isExplicit: boolean): void {
-  const others = defaultServers.get(cluster)?.filter(({ isInUse }) => isInUse) ?? [];
-  if (others.length > 0 && !isExplicit)
+function addDefaultServer(cluster: Cluster, server: object, group: ServerGroup, isExplicit: boolean): void {
+  const servers = defaultServers.get(cluster) ?? new Map<object, ServerGroup>();
+  for (const [other, { isInUse }] of servers) if (other === server || !isInUse) servers.delete(other);
+  if (servers.size > 0 && !isExplicit)
     throw new TypeError(
       'This program already has a Socket.IO server with the default name, and a second one would share its rooms and broadcasts. Give the second socketIoAdapter its own name, or pass name: "default" to share them.',
     );
-  defaultServers.set(cluster, [...others, group]);
+  defaultServers.set(cluster, servers.set(server, group));
 }
 
 /**
@@ -342,7 +343,8 @@ export async function socketIoAdapter(
   await group.joined;
   return class extends NamespaceAdapter {
     constructor(nsp: Namespace) {
-      if (name === "default" && !group.isInUse) addDefaultServer(cluster, group, options.name !== undefined);
+      if (name === "default" && !group.isInUse)
+        addDefaultServer(cluster, nsp.server, group, options.name !== undefined);
       super(nsp, group, waitMs);
     }
 
