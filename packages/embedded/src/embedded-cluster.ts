@@ -42,9 +42,10 @@ export interface EmbeddedCluster extends Cluster {
    */
   registerMetrics(registry: MetricsRegistry): () => void;
   /**
-   * Leaves the cluster, and stops this program's node. The node first waits until the other nodes have the messages
-   * that the program has multicast. That wait outlasts a membership change: its limit is twice the sum of the token
-   * timeout and the consensus timeout, which is 16 s with three nodes and default settings.
+   * Leaves the cluster, and stops this program's node. The node first waits until the members of its ring have the
+   * messages that the program has multicast. If the node is cut off, it is the only member. That wait outlasts a
+   * membership change: its limit is twice the sum of the token timeout and the consensus timeout, which is 16 s with
+   * three nodes and default settings. Before that, a group with a full send queue can delay the call by up to 60 s.
    *
    * The node has stopped even if the call rejects.
    * @throws Error if a message may be lost, or if a service with a hand-written engine could not save its state
