@@ -48,6 +48,24 @@ describe("a token behind a grown window (spec totem 10.10)", { tags: "slow" }, (
     expect(ring.ringSizes).toEqual([]);
   });
 
+  it.each([
+    { side: "uplink", visitTimeouts: 0.8, when: "after", joinMs: 400 },
+    { side: "downlink", visitTimeouts: 0.6, when: "before", joinMs: 100 },
+  ] as const)(
+    "is awaited on a slow $side if a node joins $when the first notice",
+    ({ side, visitTimeouts, joinMs }) => {
+      const { ring, timeoutMs, slow, membersOf } = grownRing(EMBEDDED, { count: 4 });
+      ring.network.split([1, 2, 3], [4]);
+      ring.network.runUntil(() => ring.network.isRing([1, 2, 3]) && ring.network.isRing([4]));
+      ring.load(timeoutMs);
+      slow(side, visitTimeouts);
+      ring.load(joinMs);
+      ring.network.heal();
+      ring.load(14 * timeoutMs, () => `${membersOf(1)}` !== "1,2,3");
+      expect(membersOf(1)).toEqual([1, 2, 3, 4]);
+    },
+  );
+
   it("is not awaited on a path that is far too slow for the fixed window", () => {
     const { ring, timeoutMs, slow, membersOf } = grownRing(EMBEDDED);
     slow("uplink", 100);

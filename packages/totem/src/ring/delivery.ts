@@ -39,8 +39,8 @@ export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
     messages.highSeqReceived = seq;
   }
   messages.advanceAru(messages.regular);
-  if (core.state !== "operational") return null;
   if (isNew) noteNewPacket(core);
+  if (core.state !== "operational") return null;
   deliverReceived(core);
   return null;
 }

@@ -12,6 +12,7 @@ import { ignoresCommitToken, isOutdated, isOvertaken, noteRingOf } from "./late-
 import { addAll, ascending, proposedMembers, sameNodes, without } from "./node-set.ts";
 import { discardIfPaused } from "./pause.ts";
 import { applyActions, snapshot } from "./policy-calls.ts";
+import { isTokenQueued } from "./queued-token.ts";
 import { causeOf, failureCause, unlistedCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { LONG_AGO } from "./times.ts";
@@ -38,11 +39,12 @@ import { noteJoinDuringHold } from "./token-timing.ts";
  *   sender's own failed list is not adopted.
  * - `dropUnlisted` and the policy's action `enterGather` enter GATHER, so that `excludeCandidates` can exclude a node.
  *
- * Three more of our rules are not part of the policy:
+ * Four more of our rules are not part of the policy:
  *
  * - The failure detector (failure-detector.ts) can put a node on the failed list early; see `excludeFailed`. With a
  *   failure timeout, the consensus timeout is shorter too; see `consensusExpired`.
- * - Outside nodes wait until all members have installed a new ring; see `mayAdmit`.
+ * - Outside nodes wait until all members have installed a new ring, and while its token is queued; see `mayAdmit`.
+ * - The consensus timeout restarts while packets of the old ring keep arriving; see queued-token.ts.
  * - A join is dropped if its sender has since been heard in a later ring; see late-joins.ts.
  */
 
@@ -119,11 +121,12 @@ function excludeMore(core: RingCore): void {
 
 /**
  * Whether a packet may make its sender a candidate. Outside nodes also wait until all members have installed the ring,
- * which takes one rotation of the token. A ring of one waits for its services instead, for at most `mergeMs`.
+ * which takes one rotation of the token. A ring of one waits for its services instead, for at most `mergeMs`. They
+ * also wait while the token is queued, because the slow member could not agree in time (spec totem 10.10).
  * @param join the packet, or null if the packet is a merge detect or a mcast of another ring
  */
 function mayAdmit(core: RingCore, nodeId: number, join: Join | null): boolean {
-  if (core.isBeingInstalled && !core.members.includes(nodeId)) return false;
+  if ((core.isBeingInstalled || isTokenQueued(core)) && !core.members.includes(nodeId)) return false;
   return core.policy.mayAdmit(nodeId, join, snapshot(core));
 }
 

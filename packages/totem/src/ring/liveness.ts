@@ -65,9 +65,10 @@ export function receiveProbe(core: RingCore, packet: ByteSpan): void {
   }
   if (probe.unresponsive.size > 0) excludeFailed(core, core.detector.failures(core.nowMs));
   core.armProbe();
-  if (core.state !== "operational" || !sameRing(probe.ringId, core.ringId)) return;
-  logFailureTimeout(core);
+  if (!sameRing(probe.ringId, core.ringId)) return;
   noteProgressNotice(core, probe);
+  if (core.state !== "operational") return;
+  logFailureTimeout(core);
   if (probe.tokenOverdue || core.detector.report(core.nowMs).isTokenOverdue) logTokenMismatch(core, probe);
   if (probe.isAnswer || !probe.tokenOverdue) return;
   // This node may be needed as a witness, so it must stop assuming that the token is held.

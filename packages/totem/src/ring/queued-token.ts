@@ -52,7 +52,7 @@ export function noteNewPacket(core: RingCore): void {
   if (waitedMs < LATE_PART * timeoutMs || waitedMs > TIMEOUTS_MAX * timeoutMs) return;
   // No window grows in a ring with a C member, and that member would not wait.
   if (nowMs - queuedToken.noticeMs < NOTICE_PART * timeoutMs || core.includesCNode(members)) return;
-  if (hasTimedOut(core)) return;
+  if (!mayWait(core)) return;
   queuedToken.packets = 0;
   queuedToken.noticeMs = nowMs;
   sendProgressNotice(core);
@@ -62,25 +62,37 @@ export function noteNewPacket(core: RingCore): void {
 
 /** Handles a liveness probe of the installed ring, which may be a progress notice. */
 export function noteProgressNotice(core: RingCore, { isAnswer, sentMs }: LivenessProbe): void {
-  if (isAnswer && sentMs === ANSWERS_NO_PROBE && !hasTimedOut(core)) restartTimeouts(core);
+  if (isAnswer && sentMs === ANSWERS_NO_PROBE && mayWait(core)) restartTimeouts(core);
 }
 
-/** True after a long pause of this process. The packets in its socket are then old, and it may have been excluded. */
-function hasTimedOut(core: RingCore): boolean {
+/** True from a progress notice until the token arrives or the ring ends. A join would wait in the same queue. */
+export function isTokenQueued({ state, queuedToken, rotation }: RingCore): boolean {
+  return state === "operational" && queuedToken.restartedMs > rotation.lastReceivedMs;
+}
+
+/** False after a long pause of this process. The packets in its socket are then old, and it may have been excluded. */
+function mayWait(core: RingCore): boolean {
+  if (core.state !== "operational" && core.state !== "gather") return false;
   const sinceMs = Math.max(core.rotation.lastReceivedMs, core.queuedToken.restartedMs);
-  return core.nowMs - sinceMs >= shortestTimeoutMs(core);
+  return core.nowMs - sinceMs < shortestTimeoutMs(core);
 }
 
 /** Restarts every timeout that the token or an answer could miss because it is waiting behind packets. */
 function restartTimeouts(core: RingCore): void {
   const { deadlines, heartbeatMs, nowMs } = core;
   core.queuedToken.restartedMs = nowMs;
-  core.armTokenTimers();
   if (heartbeatMs !== null && deadlines.isArmed(Timer.heartbeat))
     deadlines.arm(Timer.heartbeat, nowMs + heartbeatMs);
   const lateMs = LATE_PART * shortestTimeoutMs(core);
-  // Copies of the token and probes would pile up in the queue, and delay the next rotation.
-  if (!core.hold.isHolding) deadlines.arm(Timer.tokenRetransmit, nowMs + lateMs);
+  if (core.state === "gather") {
+    // The joins of the slow member are in the same queue.
+    core.gather.startedMs = nowMs;
+    deadlines.arm(Timer.consensus, nowMs + core.consensusMs);
+  } else {
+    core.armTokenTimers();
+    // Copies of the token and probes would pile up in the queue, and delay the next rotation.
+    if (!core.hold.isHolding) deadlines.arm(Timer.tokenRetransmit, nowMs + lateMs);
+  }
   core.detector.tokenQueued(lateMs, nowMs);
   core.armProbe();
   expectProgress(core);
