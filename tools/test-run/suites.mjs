@@ -20,7 +20,7 @@ import { AREAS } from "./mutation-areas.mjs";
 /** The oldest supported release of Node, and the newest release of its line. */
 const NODES = ["26.0.0", "26"];
 const SCENARIOS = ".scenarios.ts";
-const LINE_OF_WORDS = /\S.{0,109}(?= |$)/g;
+const LINE_OF_WORDS = /\S.{0,119}(?= |$)/g;
 /** @type {Record<string, string[]>} */
 const PROGRAMS = {
   newest: ["debootstrap"],
