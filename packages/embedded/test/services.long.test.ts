@@ -69,13 +69,19 @@ describe("the option services", () => {
     const isUsed = () => readFileSync(record, "utf8") !== before;
 
     const abort = new AbortController();
-    const opening = openCluster({ ...options, signal: abort.signal });
     const neverChanged = new Int32Array(new SharedArrayBuffer(4));
-    // biome-ignore lint/plugin: this thread is blocked, so that it cannot hear that the node is ready
-    for (let polls = 0; polls < 3000 && !isUsed(); polls++) Atomics.wait(neverChanged, 0, 0, 10);
-    const wasUsed = isUsed();
-    abort.abort(new Error("aborted"));
-    await expect(opening).rejects.toThrow("aborted");
+    let wasUsed = false;
+    // Prolongs the wait of guarded-load.ts, which is the last thing that the node needs from this thread.
+    const wait = vi.spyOn(Atomics, "wait").mockImplementation(() => {
+      wait.mockRestore();
+      // biome-ignore lint/plugin: this thread is blocked, so that it cannot hear that the node is ready
+      for (let polls = 0; polls < 3000 && !isUsed(); polls++) Atomics.wait(neverChanged, 0, 0, 10);
+      wasUsed = isUsed();
+      abort.abort(new Error("aborted"));
+      return "ok";
+    });
+    onTestFinished(() => wait.mockRestore());
+    await expect(openCluster({ ...options, signal: abort.signal })).rejects.toThrow("aborted");
     expect(wasUsed).toBe(true);
 
     await using again = await openCluster(options);
