@@ -118,12 +118,11 @@ export interface ServiceProblem {
    * - `restart`: the service's process has died or hung, and was restarted.
    * - `lag`: the service's process has fallen behind the other nodes.
    * - `callback`: a timer or callback has thrown.
+   * - `difference`: a command has had different effects on different nodes.
    *
    * These kinds describe a condition:
    *
    * - `conflict`: another node has an incompatible service with the same id.
-   * - `difference`: the members' states have differed.
-   * - `serialization`: the state cannot be serialized.
    * - `size`: the state is larger than its limit.
    * - `timers`: pending timers need commands that not all nodes have.
    * - `upgrade`: an upgrade function has thrown.
@@ -140,7 +139,6 @@ export interface ServiceProblem {
     | "callback"
     | "conflict"
     | "difference"
-    | "serialization"
     | "size"
     | "timers"
     | "upgrade";

@@ -24,13 +24,17 @@ export class BackOff {
     this.#servingSinceMs ??= this.host.nowMs();
   }
 
+  /** True if the service has served for so long since the last failure that this failure no longer counts. */
+  get hasRecovered(): boolean {
+    return this.#servingSinceMs !== null && this.host.nowMs() - this.#servingSinceMs >= RECOVERED_AFTER_MS;
+  }
+
   /**
    * Schedules `attempt` after the next delay, and cancels any attempt that is already scheduled. Returns a function that
    * cancels the new attempt.
    */
   retry(attempt: () => void): () => void {
-    const servedMs = this.#servingSinceMs === null ? 0 : this.host.nowMs() - this.#servingSinceMs;
-    const delayMs = servedMs >= RECOVERED_AFTER_MS ? FIRST_DELAY_MS : this.#nextDelayMs;
+    const delayMs = this.hasRecovered ? FIRST_DELAY_MS : this.#nextDelayMs;
     this.#servingSinceMs = null;
     this.#nextDelayMs = Math.min(2 * delayMs, LONGEST_DELAY_MS);
     this.cancel();

@@ -29,6 +29,7 @@ const OPTIONS = [
   "version",
   "requireQuorum",
   "onLoss",
+  "timeZone",
   "events",
   "initial",
   "commands",
@@ -131,6 +132,10 @@ function checkDefinition(definition: ServiceDefinition): void {
     throw new TypeError(
       'onLoss: "wait" needs requireQuorum, because without requireQuorum the service runs in every partition',
     );
+  if (definition.timeZone !== undefined && !isTimeZone(definition.timeZone))
+    throw new RangeError(
+      `timeZone must be the name of a time zone, such as "Europe/Berlin", but is ${JSON.stringify(definition.timeZone)}`,
+    );
   if (typeof commands !== "object" || commands === null)
     throw new TypeError("commands must be an object of functions");
 
@@ -169,6 +174,17 @@ function checkDefinition(definition: ServiceDefinition): void {
       throw new TypeError(`schemas.${key} names no command or query`);
     if (typeof schema?.["~standard"]?.validate !== "function")
       throw new TypeError(`schemas.${key} is not a Standard Schema validator`);
+  }
+}
+
+/** An offset such as "+01:00" is refused, because a process cannot have it as its time zone. */
+function isTimeZone(timeZone: unknown): boolean {
+  if (typeof timeZone !== "string" || !/^[a-z]/i.test(timeZone)) return false;
+  try {
+    new Intl.DateTimeFormat("en", { timeZone });
+    return true;
+  } catch {
+    return false;
   }
 }
 

@@ -14,6 +14,14 @@ export function encodeUtf8(text: string): Uint8Array {
   return Buffer.from(text);
 }
 
+export function encodeBase64(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("base64");
+}
+
+export function decodeBase64(text: string): Uint8Array {
+  return Buffer.from(text, "base64");
+}
+
 /** Formats milliseconds since 1970, as in "2027-01-05T12:00:00Z". */
 export function formatTime(ms: number): string {
   return `${new Date(ms).toJSON()}`.replace(/\.\d+/, "");

@@ -19,6 +19,7 @@ import {
 } from "./protocol/process-messages.ts";
 import { describeThrown, describeWithStack } from "./protocol/requests.ts";
 import type { Activity, Task, TaskResult } from "./protocol/tasks.ts";
+import { wrapBuiltIns } from "./values/guards/built-ins.ts";
 
 disableDebugSignal();
 // In a bundle this file has the name of the tool corosync-service, so `ps` and `pkill -f` would confuse the two.
@@ -69,10 +70,11 @@ function reportProgress(): void {
   void send({ type: "results", results: [] });
 }
 
-async function load({ url, settings, commandTimeoutMs }: Load): Promise<void> {
+async function load({ url, settings, commandTimeoutMs, hasOldEnvironment }: Load): Promise<void> {
   // Stacks then name the author's files instead of a bundle.
   process.setSourceMapsEnabled(true);
   installWrappers();
+  if (!hasOldEnvironment) wrapBuiltIns();
   const { service } = await import(/* webpackIgnore: true */ url);
   const definition: ServiceDefinition | undefined = service?.definition;
   try {

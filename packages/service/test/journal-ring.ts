@@ -231,7 +231,8 @@ export class JournalRing extends TestRing<TestNode> {
   async diverge(nodeId: number, change: (lines: unknown[]) => unknown): Promise<void> {
     const transaction = new Transaction(this.#machines.get(nodeId)!.snapshot);
     change(this.linesOf(nodeId));
-    transaction.commit(false);
+    transaction.prepare(false);
+    transaction.commit([]);
     // Only a state that has been used is compared.
     await this.on(nodeId).count();
   }

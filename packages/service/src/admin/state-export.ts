@@ -1,8 +1,8 @@
 /**
  * Serializes the state for a backup, or a part of the state for `corosync-service show`.
  *
- * The journal would be quicker to send, but its entries can be replayed only by the code that has written them, and a
- * backup is often restored under later code. So the state machine writes a snapshot, and applies no entries meanwhile.
+ * The journal would be quicker to send, but it also holds data that has been deleted, and the commands' arguments.
+ * So the state machine writes a snapshot, and applies no entries meanwhile.
  * The node keeps the compressed result, so that a slow reader delays nobody.
  */
 

@@ -164,8 +164,8 @@ export type Schemas<Operations> = {
  * All functions in the definition, except for the schemas, must be synchronous. Except for `initial`, the queries and
  * the schemas, they run on every node and must have the same effect everywhere. In such a function, `Date` gives the
  * agreed time, and `Math.random` and the random functions of `crypto` give the same values on all nodes. `setTimeout`,
- * `fetch` and similar functions throw. The function must not depend on module-level variables that change, files, the
- * environment, the time zone or the locale.
+ * `fetch` and similar functions throw. The function should not depend on module-level variables that change, files or
+ * the environment. The nodes compare its effects, and a node on which they differ takes the state of the others.
  *
  * The state, arguments, results and events may contain JSON values, and also `Map`, `Set`, `Date`, `RegExp`, `URL`,
  * `Buffer`, typed arrays, `bigint`, `undefined` and cyclic references. They must not contain functions, getters,
@@ -224,6 +224,11 @@ export interface ServiceDefinition<
    * - `"continue"`: report the loss, and continue with the newest remaining state, or else with the initial state.
    */
   readonly onLoss?: "continue" | "wait";
+  /**
+   * The time zone of the service's process, such as `"Europe/Berlin"`. Defaults to `"UTC"`, whatever the hosts use. A
+   * service that is given as an object has no process of its own, and runs in the time zone of its program.
+   */
+  readonly timeZone?: string;
   /**
    * Declares the type of the events that the service emits, as in `events: {} as Added | Removed`. Only the type is
    * used, not the value. The event types `synchronized`, `unavailable`, `stateLost`, `disconnected`, `reconnected` and
@@ -347,6 +352,7 @@ export interface ServiceOutline {
   readonly requireQuorum: boolean;
   readonly waitsAfterLoss: boolean;
   readonly hasCallerLeft: boolean;
+  readonly timeZone?: string;
   /**
    * The names of the service's commands, timer commands and queries, and `MEMBERS_CHANGED` if the service defines
    * `membersChanged`.
@@ -371,6 +377,7 @@ export function outlineOf(definition: ServiceDefinition): ServiceOutline {
     requireQuorum,
     waitsAfterLoss,
     hasCallerLeft: definition.callerLeft !== undefined,
+    ...(definition.timeZone !== undefined && { timeZone: definition.timeZone }),
     operations,
     commands: Object.keys(commands),
     queries: Object.keys(queries ?? {}),

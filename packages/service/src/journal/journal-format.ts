@@ -5,7 +5,7 @@
  * each, and are followed by a space. The checksum is the CRC-32 of the texts of all lines so far, so a line that is
  * missing or out of place is noticed. The texts are, in this order:
  *
- * 1. `#format 5`.
+ * 1. `#format 6`.
  * 2. The lines of a state transfer (snapshot.ts): a snapshot, and possibly the entries that followed it on the sender.
  * 3. At least one `Batch` as JSON. Each further batch is one write, and is appended after its entries have run.
  *
@@ -63,7 +63,7 @@ export class JournalEnd {
 /** Checks the bytes of a journal, and turns them into the lines of a state transfer. */
 export class JournalParser {
   readonly end = new JournalEnd();
-  /** True if the file has an older format, so that nothing may be appended to it. */
+  /** True if the file has an older format, so that it must be converted before anything is appended. */
   isOld = false;
   /** The bytes since the last newline. */
   #partial: Uint8Array[] = [];

@@ -1,14 +1,13 @@
 /**
- * Keeps this node's copy of the state on disk, as a snapshot and the entries that were applied after the snapshot.
+ * Keeps this node's copy of the state on disk, as a snapshot and the changes of the entries that followed the snapshot.
  *
  * Unlike a write-ahead log, the journal receives an entry after the entry has run. A command that hangs or exhausts the
- * heap is therefore on no disk. Restarting the service's process from the journal undoes that command, and no replay
- * ever meets it. The caller's answer waits for the write (commit.ts), so nothing acknowledged is lost.
+ * heap is therefore on no disk. Restarting the service's process from the journal undoes that command.
+ * The caller's answer waits for the write (commit.ts), so nothing acknowledged is lost.
  *
  * All entries that finish while the disk is busy share the next write. journal-format.ts has the file's layout.
  */
 import type { ServiceHost } from "@corosync/engine";
-import type { Entry } from "../protocol/entry.ts";
 import type { Head } from "../protocol/messages.ts";
 import type { Batch } from "../protocol/transfer-lines.ts";
 import { Histogram } from "../status/histogram.ts";
@@ -20,13 +19,12 @@ const BATCHES_BYTES_MIN = 8 * 1024 * 1024;
 const GROWTH = 4;
 /** The size at which a batch takes no further entries. */
 const BATCH_BYTES = 1024 * 1024;
-/** The estimated size of an entry, in addition to the length of its text. */
-const ENTRY_BYTES = 128;
 const READ_BYTES = 256 * 1024;
 
 /** A batch that is waiting for the disk. */
 interface WaitingBatch {
-  readonly entries: Entry[];
+  /** The entries as JSON. */
+  readonly entries: string[];
   head: Head;
   stored(): void;
   bytes: number;
@@ -38,6 +36,8 @@ interface WaitingBatch {
 export interface Portion {
   readonly lines: readonly string[];
   readonly head: Head | null;
+  /** True if the file has an older format. */
+  readonly isOld: boolean;
 }
 
 /** Reads the next portion of a journal. Call it again only after `done` has been called. */
@@ -91,14 +91,15 @@ export class Journal {
   /**
    * Adds an entry that has just been applied. The write begins with the next call of `flush` at the latest.
    *
+   * @param entry a `StoredEntry` as JSON
    * @param head describes the copy after the entry
    * @param stored called when the entry is on disk, unless a later entry shares the same write
    */
-  append(entry: Entry, head: Head, stored: () => void): void {
-    // A replay takes the round's members from the batch's head, so a batch must not span two rounds.
-    if (entry.type === "start") this.#closeBatch();
+  append(entry: string, head: Head, stored: () => void): void {
+    // The head of a batch describes one round.
+    if (this.#open?.head.copy !== head.copy) this.#closeBatch();
     const batch = this.#open ?? this.#openBatch(head, stored);
-    const bytes = ENTRY_BYTES + ("text" in entry ? entry.text.length : 0);
+    const bytes = entry.length;
     batch.entries.push(entry);
     batch.head = head;
     batch.stored = stored;
@@ -118,7 +119,7 @@ export class Journal {
    * @param failed if given, the old file holds the same copy. An error is then passed to this function, and the old file
    *   stays in use. Otherwise the write is repeated until it succeeds.
    */
-  replace(lines: readonly string[], head: Head, failed?: (error: Error) => void): void {
+  replace(lines: readonly string[], head: Omit<Batch, "entries">, failed?: (error: Error) => void): void {
     const texts = [FORMAT_LINE, ...lines, JSON.stringify({ ...head, entries: [] } satisfies Batch)];
     const queue = this.#queue;
     function* chunks(end: JournalEnd): Generator<Uint8Array> {
@@ -154,7 +155,7 @@ export class Journal {
 
   /**
    * Reads the whole file for a new state machine. Afterwards, entries are appended behind the last valid line. A file of
-   * an older format is first written again with the current format number, so that an older release refuses it.
+   * an older format must be replaced first.
    */
   readForRestore(): JournalReader {
     return this.#reader(null);
@@ -213,26 +214,20 @@ export class Journal {
   #closeBatch(): void {
     const batch = this.#open;
     if (batch === null) return;
-    batch.json = JSON.stringify({ ...batch.head, entries: batch.entries.splice(0) } satisfies Batch);
+    batch.json = `${JSON.stringify(batch.head).slice(0, -1)},"entries":[${batch.entries.splice(0).join(",")}]}`;
     this.#open = null;
   }
 
   #reader(limit: { readonly bytes: number } | null): JournalReader {
     const parser = new JournalParser();
-    const oldLines: string[] = [];
     let offset = 0;
     const parse = (bytes: Uint8Array): Portion => {
       offset += bytes.length;
-      if (bytes.length > 0) {
-        const lines = parser.push(bytes);
-        if (parser.isOld) for (const line of lines) oldLines.push(line);
-        return { lines, head: null };
-      }
+      if (bytes.length > 0) return { lines: parser.push(bytes), head: null, isOld: parser.isOld };
       const head = parser.finish();
-      if (parser.isOld) this.replace(oldLines, head);
       if (limit === null) this.#end = parser.end;
       else if (parser.end.bytes !== limit.bytes) throw new Error("the end of the file is missing or damaged");
-      return { lines: [], head };
+      return { lines: [], head, isOld: parser.isOld };
     };
     return (take) =>
       this.enqueue((done) => {

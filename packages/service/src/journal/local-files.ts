@@ -4,7 +4,7 @@ import { shellOperand } from "@corosync/support";
 import type { ServiceOutline } from "../definition/definition.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
 import { type Announcement, coversRecord, type Head } from "../protocol/messages.ts";
-import { describeThrown } from "../protocol/requests.ts";
+import { describeThrown, JOURNAL_FORMATS } from "../protocol/requests.ts";
 import { piecesOf } from "../protocol/transfer-lines.ts";
 import type { ServiceStatus } from "../status/service-status.ts";
 import { hasFormat3, readSnapshot } from "./format-3.ts";
@@ -23,8 +23,8 @@ export interface FileRules {
 interface FileParts {
   readonly outline: Pick<ServiceOutline, "name" | "version" | "waitsAfterLoss">;
   readonly rules: FileRules;
-  readonly host: Pick<ServiceHost, "storage" | "map" | "nowMs" | "timeOfDayMs">;
-  readonly tasks: Pick<TaskQueue, "run" | "failMachine">;
+  readonly host: Pick<ServiceHost, "storage" | "map" | "nowMs" | "timeOfDayMs" | "setTimer">;
+  readonly tasks: Pick<TaskQueue, "run" | "failMachine" | "hasOldEnvironment" | "replaceMachine">;
   readonly replica: LocalReplica;
   readonly status: Pick<ServiceStatus, "log" | "reportIncident" | "reportKeptFile">;
 }
@@ -39,6 +39,8 @@ export class LocalFiles {
   #journalsInDoubt: OtherFile[] = [];
   /** Whether the node has a snapshot of format 3, and whether that snapshot still has to be converted. */
   #oldSnapshot: "none" | "unconverted" | "obsolete" = "none";
+  /** True if a journal of an older format has proved unusable, so that the next state machine must not try again. */
+  #hasConversionFailed = false;
 
   /** @throws Error if the files exist but cannot be read */
   constructor(private readonly parts: FileParts) {
@@ -82,8 +84,16 @@ export class LocalFiles {
    * @param isCancelled returns true once the state machine has been lost, or the node has stopped
    */
   restore(done: () => void, isCancelled: () => boolean): void {
+    const { replica, tasks } = this.parts;
+    const loadsJournal = replica.journal.exists && !this.#hasConversionFailed;
+    this.#hasConversionFailed = false;
+    // A state machine with the old environment only converts the journal, and must never serve.
+    const giveUp = () => {
+      this.#hasConversionFailed = true;
+      this.#replaceMachine(false, isCancelled);
+    };
     if (this.#oldSnapshot === "unconverted") void this.#convert(done, isCancelled);
-    else if (this.parts.replica.journal.exists) this.#replay(done, isCancelled);
+    else if (loadsJournal) this.#load(tasks.hasOldEnvironment ? giveUp : done, isCancelled);
     else done();
   }
 
@@ -100,11 +110,11 @@ export class LocalFiles {
   }
 
   /**
-   * Brings the files into their best form for the next start, and calls `done`. Call it after the node has left the
-   * rounds. Files that are not intact stay as they are, and so do those of a version that this code cannot replay.
+   * Waits for the last entries, brings the record up to date, and calls `done`. Call it after the node has left the
+   * rounds. Files that are not intact stay as they are.
    */
   saveAtStop(done: () => void): void {
-    const { replica, outline } = this.parts;
+    const { replica } = this.parts;
     if (replica.copy === null || replica.journal.isBlocked) {
       done();
       return;
@@ -112,11 +122,8 @@ export class LocalFiles {
     replica.afterTasksAndWrites(() => {
       const { copy, record } = replica;
       const isIntact = copy !== null && record !== null && coversRecord(copy, record) && !hasFormat3(record);
-      if (isIntact && copy.release.version <= outline.version) {
-        if (replica.hasEntries) replica.saveSnapshot("optional");
-        // The record then shows if the journal is truncated, or replaced with an earlier journal of the same round.
-        replica.saveRecord({ ...record, epoch: copy.epoch, applied: copy.applied });
-      }
+      // The record then shows if the journal is truncated, or replaced with an earlier journal of the same round.
+      if (isIntact) replica.saveRecord({ ...record, epoch: copy.epoch, applied: copy.applied });
       replica.afterTasksAndWrites(done);
     });
   }
@@ -144,7 +151,7 @@ export class LocalFiles {
     this.restore(done, isCancelled);
   }
 
-  #replay(done: () => void, isCancelled: () => boolean): void {
+  #load(done: () => void, isCancelled: () => boolean): void {
     const { replica, tasks } = this.parts;
     const read = replica.journal.readForRestore();
     const next = () =>
@@ -156,7 +163,8 @@ export class LocalFiles {
         else if (portion instanceof Error) {
           this.reportDamage(portion.message);
           done();
-        } else if (portion.head !== null) this.#adopt(portion.head, done, isCancelled);
+        } else if (portion.isOld && !tasks.hasOldEnvironment) this.#replaceMachine(true, isCancelled);
+        else if (portion.head !== null) this.#adopt(portion.head, done, isCancelled);
         else {
           for (const piece of portion.lines.flatMap(piecesOf)) tasks.run({ type: "read", source: 0, piece });
           tasks.run({ type: "ping" }, next);
@@ -165,39 +173,74 @@ export class LocalFiles {
     next();
   }
 
+  /** Starts another state machine, for which `restore` is called again. */
+  #replaceMachine(hasOldEnvironment: boolean, isCancelled: () => boolean): void {
+    const { replica, tasks, host } = this.parts;
+    // The current machine may still be reporting its results.
+    host.setTimer(0, () => {
+      if (isCancelled()) return;
+      replica.loseMachine();
+      tasks.replaceMachine(hasOldEnvironment);
+    });
+  }
+
+  /** Replaces a journal of an older format, which the state machine has just loaded, with a snapshot. */
+  #saveConverted(isCancelled: () => boolean): void {
+    const { replica, tasks, status } = this.parts;
+    replica.saveSnapshot("required", (failure) => {
+      if (failure !== null) {
+        tasks.failMachine(this.#describeUnloadable(failure));
+        return;
+      }
+      replica.journal.afterWrites(() => {
+        status.log("notice", `The journal has been converted to format ${JOURNAL_FORMATS.newest}.`);
+        this.#replaceMachine(false, isCancelled);
+      });
+    });
+  }
+
   #adopt({ copy, nowMs }: Head, done: () => void, isCancelled: () => boolean): void {
-    const { replica, tasks, host, rules } = this.parts;
+    const { replica, tasks, host, rules, outline } = this.parts;
     const { version, operations } = copy.release;
     const view = { epochId: copy.epoch.id, members: [], operations };
     const parts = [{ source: 0, members: copy.members }];
-    tasks.run({ type: "prepare", parts, version, view, startMs: nowMs, seed: "" }, (result) => {
-      if (isCancelled()) return;
-      if ("failure" in result) {
-        this.#refuse(result.failure, done);
-        return;
-      }
-      const startMs = rules.restoredTimeMs(nowMs, host.timeOfDayMs());
-      const { record } = replica;
-      if (record !== null && !record.isCopied && !hasFormat3(record) && !coversRecord(copy, record))
-        this.parts.status.reportIncident("damage", [
-          `The file ${host.storage.journal.name} lacks entries that this node has stored, so it has been truncated or replaced.`,
-          "The node takes the state from the other nodes if they have it. Check the node's disk.",
-        ]);
-      // The first record is written after the journal, and before any command.
-      const isUnused = replica.record === null && copy.history.length === 0;
-      const isOutdated = copy.isOutdated || !(isUnused || coversRecord(copy, replica.record));
-      replica.accept({ ...copy, isRestored: true, isOutdated }, startMs - host.nowMs());
-      replica.hasEntries = true;
-      replica.isFromDisk = true;
-      done();
-    });
+    tasks.run(
+      { type: "prepare", parts, version, view, startMs: nowMs, seed: "", isFromDisk: true },
+      (result) => {
+        if (isCancelled()) return;
+        if ("failure" in result) {
+          // The node must not announce that it has no copy, because it may have the only copy of a newer version.
+          if (version > outline.version) tasks.failMachine(this.#describeUnloadable(result.failure));
+          else this.#refuse(result.failure, done);
+          return;
+        }
+        if (tasks.hasOldEnvironment) {
+          replica.accept(copy, nowMs - host.nowMs(), result.checksums);
+          this.#saveConverted(isCancelled);
+          return;
+        }
+        const startMs = rules.restoredTimeMs(nowMs, host.timeOfDayMs());
+        const { record } = replica;
+        if (record !== null && !record.isCopied && !hasFormat3(record) && !coversRecord(copy, record))
+          this.parts.status.reportIncident("damage", [
+            `The file ${host.storage.journal.name} lacks entries that this node has stored, so it has been truncated or replaced.`,
+            "The node takes the state from the other nodes if they have it. Check the node's disk.",
+          ]);
+        // The first record is written after the journal, and before any command.
+        const isUnused = replica.record === null && copy.history.length === 0;
+        const isOutdated = copy.isOutdated || !(isUnused || coversRecord(copy, replica.record));
+        replica.accept({ ...copy, isRestored: true, isOutdated }, startMs - host.nowMs(), result.checksums);
+        replica.isFromDisk = true;
+        done();
+      },
+    );
   }
 
   #describeUnloadable(cause: string): string {
     return `This node cannot load its file ${this.parts.host.storage.journal.name}: ${cause}.`;
   }
 
-  /** Called if the journal is undamaged, but the service's code cannot load it. */
+  /** Called if the journal's lines are undamaged, but the state machine cannot load them. */
   #refuse(cause: string, done: () => void): void {
     const { replica, tasks, status, rules } = this.parts;
     const text = this.#describeUnloadable(cause);

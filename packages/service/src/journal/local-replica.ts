@@ -4,19 +4,14 @@ import { MemoryJournalFile } from "@corosync/engine/internal";
 import { invariantViolated } from "@corosync/support";
 import * as v from "valibot";
 import type { TaskQueue } from "../process/task-queue.ts";
-import type { Entry } from "../protocol/entry.ts";
+import { decodeChecksums, FIRST_CHECKSUM } from "../protocol/checksums.ts";
 import { type Copy, type EpochRecord, type Head, recordSchema, stateIdOf } from "../protocol/messages.ts";
 import { RECORD_FORMATS } from "../protocol/requests.ts";
 import type { ServiceStatus } from "../status/service-status.ts";
+import { ChecksumLog } from "./checksum-log.ts";
 import { upgradeRecord } from "./format-3.ts";
 import { Journal } from "./journal.ts";
 
-/**
- * A snapshot is also due when the state machine has worked for this long, and for `WORK_PER_SNAPSHOT` times as long as
- * the last snapshot took. That limits the time of a replay, if the commands are small but slow.
- */
-const WORK_MS_MIN = 60_000;
-const WORK_PER_SNAPSHOT = 50;
 const START_ANEW =
   "the state cannot be converted. Read the data that you need with the release that wrote it. Then stop all nodes, and move this file and its .snapshot to a safe place on each node; the service starts again with its initial state";
 
@@ -27,6 +22,8 @@ const START_ANEW =
 export class LocalReplica {
   /** The description of the state after the last completed task. Null if this node has no state. */
   copy: Copy | null = null;
+  /** The checksums of that copy's last entries. Each accepted copy has a log of its own. */
+  checksums: ChecksumLog = new ChecksumLog(0, [FIRST_CHECKSUM]);
   /** The record as it is on disk. Null if the node has no valid record. */
   record: EpochRecord | null;
   readonly journal: Journal;
@@ -34,8 +31,6 @@ export class LocalReplica {
   mustKeepJournal = false;
   /** The name under which the node has last kept a journal on disk, or null. */
   keptFile: string | null = null;
-  /** True if the journal has entries after its snapshot. */
-  hasEntries = false;
   /** True if the copy has been read from disk, and no round has accepted it yet. It may be outdated. */
   isFromDisk = false;
   /**
@@ -45,8 +40,6 @@ export class LocalReplica {
   #withheld: (() => void)[] = [];
   /** The agreed time minus this node's monotonic clock. */
   #clockOffsetMs = 0;
-  /** The state machine's `busyMs` at the last snapshot, and how long that snapshot took. */
-  #lastSnapshot = { busyMs: 0, durationMs: 0 };
 
   /**
    * @param diskBlocked called when the disk fails, stalls or falls too far behind
@@ -54,7 +47,7 @@ export class LocalReplica {
    */
   constructor(
     private readonly host: Pick<ServiceHost, "storage" | "nowMs" | "timeOfDayMs" | "setTimer">,
-    private readonly tasks: Pick<TaskQueue, "run" | "repeat" | "loseMachine" | "busyMs">,
+    private readonly tasks: Pick<TaskQueue, "run" | "repeat" | "loseMachine">,
     private readonly status: Pick<ServiceStatus, "log" | "reportKeptFile">,
     diskBlocked: (cause: string) => void,
   ) {
@@ -98,22 +91,24 @@ export class LocalReplica {
    * @param copy the description of the new state
    * @param clockOffsetMs the agreed time minus this node's monotonic clock. It is used only if the state differs from
    *   the node's previous state.
+   * @param checksums the `checksums` in the result of that task
    */
-  accept(copy: Copy, clockOffsetMs: number): void {
+  accept(copy: Copy, clockOffsetMs: number, checksums?: string): void {
     if (this.copy === null || stateIdOf(this.copy) !== stateIdOf(copy)) {
       this.#withheld = [];
       this.#clockOffsetMs = clockOffsetMs;
     }
+    this.checksums = new ChecksumLog(copy.applied, checksums ? decodeChecksums(checksums) : [FIRST_CHECKSUM]);
+    copy.checksum = this.checksums.last;
     this.copy = copy;
     this.isFromDisk = false;
     this.tasks.run({ type: "accept" });
   }
 
   /** Adds an entry that has just been applied to `copy` to the journal; see `Journal.append`. */
-  store(entry: Entry, copy: Copy, stored: () => void): void {
+  store(entry: string, copy: Copy, stored: () => void): void {
     if (copy !== this.copy)
       invariantViolated(`an entry of epoch ${copy.epoch.id} is added to the journal of another copy`);
-    this.hasEntries = true;
     this.journal.append(entry, this.#headOf(copy), stored);
   }
 
@@ -121,15 +116,9 @@ export class LocalReplica {
   replaceJournal(lines: readonly string[], copy: Copy, failed?: (error: Error) => void): void {
     if (this.mustKeepJournal) this.journal.setAside((name) => this.#kept(name));
     // Once the old journal has been set aside, the node cannot continue without the new journal.
-    this.journal.replace(lines, this.#headOf(copy), this.mustKeepJournal ? undefined : failed);
+    const head = { ...this.#headOf(copy), checksums: this.checksums.encode() };
+    this.journal.replace(lines, head, this.mustKeepJournal ? undefined : failed);
     this.mustKeepJournal = false;
-  }
-
-  /** How urgent a snapshot is. A snapshot is due from the value 1 on. */
-  get snapshotUrgency(): number {
-    const { busyMs, durationMs } = this.#lastSnapshot;
-    const work = (this.tasks.busyMs - busyMs) / Math.max(WORK_MS_MIN, WORK_PER_SNAPSHOT * durationMs);
-    return Math.max(this.journal.growth, work);
   }
 
   /**
@@ -149,17 +138,14 @@ export class LocalReplica {
     const lines: string[] = [];
     const failed = ({ message }: Error) =>
       status.log("warning", `A snapshot cannot be written, so the journal keeps growing: ${message}.`);
-    tasks.run({ type: "ping" }, () => {
-      this.journal.noteSnapshotAttempt();
-      this.#lastSnapshot.busyMs = tasks.busyMs;
-    });
+    tasks.run({ type: "ping" }, () => this.journal.noteSnapshotAttempt());
     tasks.repeat({ type: "write" }, (result) => {
       if (isCancelled()) return false;
-      if ("failure" in result) done(result.failure);
-      else if (result.line !== null) return lines.push(result.line) > 0;
+      if ("failure" in result) {
+        if (use === "optional") failed(new Error(result.failure));
+        done(result.failure);
+      } else if (result.line !== null) return lines.push(result.line) > 0;
       else if (this.copy !== null) {
-        this.#lastSnapshot = { busyMs: tasks.busyMs, durationMs: tasks.busyMs - this.#lastSnapshot.busyMs };
-        this.hasEntries = false;
         this.replaceJournal(lines, this.copy, use === "optional" ? failed : undefined);
         done(null);
       }

@@ -11,8 +11,10 @@ import type { CommandEntry, Entry, RoundView } from "../protocol/entry.ts";
 import type { Culprit } from "../protocol/messages.ts";
 import { argumentOf, operationOf, RETRY_WINDOW_MS, type Reply } from "../protocol/requests.ts";
 import type { Activity, Effects } from "../protocol/tasks.ts";
+import { mix } from "../values/hash.ts";
 import { deserialize } from "../values/state-slices.ts";
-import { aged, isFull, recall, remember, TABLE_FULL, tableKeyOf } from "./idempotency.ts";
+import { beginEntry, EntryRecord } from "./changes/entry-record.ts";
+import { argumentDigestOf, isFull, recall, storedReplyOf, TABLE_FULL, tableKeyOf } from "./idempotency.ts";
 import { changeOf } from "./known-members.ts";
 import {
   emit,
@@ -21,18 +23,12 @@ import {
   type Outcome,
   replyOf,
   requireSynchronous,
+  summaryOf,
   unsupported,
 } from "./outcomes.ts";
 import type { Snapshot } from "./snapshot.ts";
 import { TimerChanges } from "./timer-changes.ts";
-import {
-  cancelTimer,
-  firstTimer,
-  isPending,
-  parkFirstTimer,
-  type Timer,
-  unparkTimers,
-} from "./timer-queue.ts";
+import { firstTimer, isPending, parkFirstTimer, type Timer, unparkTimers } from "./timer-queue.ts";
 import { type Agreed, runIn } from "./transaction/determinism.ts";
 import { SeededRandom } from "./transaction/seeded-random.ts";
 import { Transaction } from "./transaction/transaction.ts";
@@ -51,14 +47,20 @@ const RETRY_TOO_LATE: Reply = {
 /** The entry that is being applied. */
 interface Step {
   readonly effects: Effects;
-  /**
-   * The random values of the entry, or null for an entry of format 4. Such an entry is replayed as it once ran: with the
-   * real clock, and without a rollback.
-   */
-  readonly random: SeededRandom | null;
+  readonly record: EntryRecord;
+  readonly random: SeededRandom;
 }
 
-/** Applies entries to a snapshot. Each function of the service runs as a transaction. */
+/** One call of a function of the service, before its transaction has ended. */
+export interface Attempt {
+  readonly outcome: Outcome;
+  readonly commits: boolean;
+}
+
+/**
+ * Applies entries to a snapshot, and records what they change. Each function of the service runs as a transaction. The
+ * protected methods are those in which the entries of older formats differ; see old-entries.ts.
+ */
 export class EntryRunner {
   #view: RoundView;
   #memberIds: readonly number[];
@@ -67,15 +69,12 @@ export class EntryRunner {
   /** The timers that were pending at the start of the round, and whose commands not all nodes have. */
   #stranded: Timer[] = [];
 
-  /**
-   * @param running called before each command, timer or callback, and with null after the timers and after each
-   *   callback. It is null for the replay of a journal.
-   */
+  /** @param running called before each command, timer or callback, and with null after the timers and each callback */
   constructor(
     readonly definition: ServiceDefinition,
     readonly snapshot: Snapshot,
     view: RoundView,
-    readonly running: ((activity: Activity | null) => void) | null,
+    readonly running: (activity: Activity | null) => void,
   ) {
     this.#allCommands = { ...definition.commands, ...definition.timerCommands };
     this.#view = view;
@@ -89,17 +88,17 @@ export class EntryRunner {
   apply(entry: Entry): Effects {
     const { snapshot } = this;
     const effects: Effects = {};
-    const step = { effects, random: entry.seed === undefined ? null : new SeededRandom(entry.seed) };
-    const elapsedMs = Math.max(0, entry.nowMs - snapshot.nowMs);
-    snapshot.nowMs += elapsedMs;
+    const record = new EntryRecord(snapshot);
+    const step = { effects, record, random: new SeededRandom(entry.seed) };
+    beginEntry(snapshot, entry);
     // Run `membersChanged` before the timers, so that it can cancel an overdue timer for a node that has returned.
     if (entry.type === "start") {
       this.#view = entry.view;
       this.#memberIds = memberIdsOf(entry.view);
-      dropCulprits(snapshot, entry.culprits);
+      dropCulprits(snapshot, entry.culprits, record);
       unparkTimers(snapshot.timers);
       this.#tellMembers(entry.culprits, step);
-    } else if (snapshot.replies !== undefined) snapshot.replies = aged(snapshot.replies, elapsedMs);
+    }
     this.#runDueTimers(step);
 
     if (entry.type === "command") this.#runCall(entry, step);
@@ -116,14 +115,45 @@ export class EntryRunner {
     const nextTimer = firstTimer(snapshot.timers);
     if (nextTimer !== undefined) effects.nextTimerMs = nextTimer.atMs;
     if (snapshot.timers.byKey.size > 0) effects.pendingTimers = snapshot.timers.byKey.size;
+    effects.hash = record.hash;
+    if (record.steps.length > 0) effects.changes = record.toText();
     return effects;
   }
 
   /** Runs `callerLeft` for the callers on absent nodes, before a merge. Returns its errors, and discards its events. */
   removeAbsentCallers(random: SeededRandom): string[] {
     const effects: Effects = {};
-    this.#removeAbsentCallers({ effects, random });
+    this.#removeAbsentCallers({ effects, record: new EntryRecord(this.snapshot), random });
     return effects.mistakes ?? [];
+  }
+
+  protected begin(): Transaction {
+    return new Transaction(this.snapshot);
+  }
+
+  protected attempt(transaction: Transaction, world: Agreed, work: () => unknown): Attempt {
+    try {
+      const outcome = { result: runIn(world, work) };
+      transaction.prepare();
+      return { outcome, commits: true };
+    } catch (thrown) {
+      // The error's data may refer to the state, so describe the error before the rollback.
+      return { outcome: failureOf(thrown), commits: false };
+    }
+  }
+
+  /** Returns the hash of the event. */
+  protected emit(effects: Effects, event: TypedEvent): number {
+    return emit(effects, event);
+  }
+
+  protected remember(record: EntryRecord, key: string, reply: Reply, argumentDigest: number): void {
+    record.keep("reply", key, storedReplyOf(reply, argumentDigest));
+  }
+
+  /** Called if the round has an operation with this name, but this code has no such command or callback. */
+  protected lacks(_name: string): void {
+    // In a running round, the name is that of a query.
   }
 
   /** Returns false once the service has cancelled or replaced all timers whose commands are missing. */
@@ -137,9 +167,10 @@ export class EntryRunner {
     const { snapshot, definition, running } = this;
     const name = operationOf(entry.text);
     const key = entry.key === undefined ? null : tableKeyOf(entry.text, entry.key);
+    const digest = key === null ? 0 : (entry.argumentDigest ?? argumentDigestOf(entry.text));
     snapshot.callers.add(entry.caller);
-    running?.({ type: "command", name });
-    let outcome: Outcome | null = key === null ? null : this.#replyWithoutRunning(key, entry);
+    running({ type: "command", name });
+    let outcome: Outcome | null = key === null ? null : this.#replyWithoutRunning(key, digest, entry);
     if (outcome === null && Object.hasOwn(definition.timerCommands ?? {}, name))
       outcome = { kind: "unsupported", text: "Only a timer can run this command." };
     else if (outcome === null && !this.#canRun(name)) outcome = unsupported(snapshot.version);
@@ -148,15 +179,18 @@ export class EntryRunner {
       if ("error" in outcome && outcome.isBug)
         noteMistake(step.effects, `The command ${name}`, outcome.error);
       // The stack differs between nodes, so it is not stored.
-      if (key !== null) snapshot.replies = remember(snapshot.replies, key, replyOf(outcome, false));
+      if (key !== null) this.remember(step.record, key, replyOf(outcome, false), digest);
     }
-    if (entry.needsReply && running !== null) step.effects.reply = replyOf(outcome);
+    const { hash, text } = summaryOf(outcome);
+    step.record.count(hash);
+    step.effects.outcome = text;
+    if (entry.needsReply) step.effects.reply = replyOf(outcome);
   }
 
   /** Returns the reply to a command with an idempotency key, or null if the command must run. */
-  #replyWithoutRunning(key: string, { firstSentMs }: CommandEntry): Reply | null {
+  #replyWithoutRunning(key: string, digest: number, { firstSentMs }: CommandEntry): Reply | null {
     const { replies, nowMs } = this.snapshot;
-    const known = recall(replies, key);
+    const known = recall(replies, key, digest);
     if (known !== null) return known;
     // The client checks this too, but its clock may have stood still while its machine was paused.
     if (firstSentMs !== undefined && nowMs - firstSentMs > RETRY_WINDOW_MS) return RETRY_TOO_LATE;
@@ -168,11 +202,10 @@ export class EntryRunner {
     return this.#view.operations.includes(name) && Object.hasOwn(this.#allCommands, name);
   }
 
-  /** The same, for a command that is about to run. @throws Error if a replay needs a command that this code lacks */
+  /** The same, for a command that is about to run. */
   #canRun(name: string): boolean {
     if (this.#hasCommand(name)) return true;
-    const isQuery = Object.hasOwn(this.definition.queries ?? {}, name);
-    if (this.running === null && this.#view.operations.includes(name) && !isQuery) refuseReplay(name);
+    if (this.#view.operations.includes(name)) this.lacks(name);
     return false;
   }
 
@@ -186,16 +219,17 @@ export class EntryRunner {
   /** Runs one of the service's functions. If the function throws, it has no effect on the state, timers or events. */
   #transact(
     caller: Caller,
-    { effects, random }: Step,
+    { effects, record, random }: Step,
     work: (state: object, context: CommandContext<TypedEvent>) => unknown,
   ): Outcome {
     const { snapshot } = this;
-    const transaction = new Transaction(snapshot);
+    const transaction = this.begin();
     const timers = new TimerChanges(snapshot, caller, (name) => {
       transaction.assertOpen();
       return this.#hasCommand(name);
     });
     const emitted: Effects = {};
+    let eventsHash = 0;
     const context: CommandContext<TypedEvent> = {
       caller,
       nodeId: nodeOfCaller(caller),
@@ -203,26 +237,21 @@ export class EntryRunner {
       version: snapshot.version,
       now: snapshot.nowMs,
       timers: timers.timers,
-      emit(event) {
+      emit: (event) => {
         transaction.assertOpen();
-        if (random !== null) emit(emitted, event);
+        eventsHash = mix(eventsHash, this.emit(emitted, event));
       },
     };
-    const world: Agreed | null = random && { nowMs: snapshot.nowMs, random };
-    let outcome: Outcome;
-    try {
-      outcome = { result: runIn(world, () => requireSynchronous(work(snapshot.state, context))) };
-      if (random !== null) transaction.commit();
-    } catch (thrown) {
-      // The error's data may refer to the state, so describe the error before the rollback.
-      outcome = failureOf(thrown);
-      if (random !== null) {
-        transaction.rollBack();
-        return outcome;
-      }
+    const { outcome, commits } = this.attempt(transaction, { nowMs: snapshot.nowMs, random }, () =>
+      requireSynchronous(work(snapshot.state, context)),
+    );
+    if (!commits) {
+      transaction.rollBack();
+      return outcome;
     }
-    if (random === null) transaction.commit(false);
-    timers.apply();
+    record.count(transaction.commit(record.steps));
+    record.count(eventsHash);
+    timers.apply(record);
     if (effects.events !== undefined) for (const event of emitted.events ?? []) effects.events.push(event);
     else if (emitted.events !== undefined) effects.events = emitted.events;
     if (emitted.lostEvent !== undefined) effects.lostEvent = emitted.lostEvent;
@@ -242,15 +271,16 @@ export class EntryRunner {
       }
       hasRun = true;
       step.effects.hasRunCallback = true;
-      cancelTimer(timers, timer.key);
-      this.running?.({ type: "timer", name, atMs: timer.atMs, keyHash: crc32(timer.key) });
+      step.effects.timerCommand ??= name;
+      step.record.keep("cancel", timer.key);
+      this.running({ type: "timer", name, atMs: timer.atMs, keyHash: crc32(timer.key) });
       noteFailedCallback(
         step.effects,
         `The command ${name} of a timer`,
         this.#command(timer.text, timer.caller, step),
       );
     }
-    if (hasRun) this.running?.(null);
+    if (hasRun) this.running(null);
   }
 
   #removeAbsentCallers(step: Step): void {
@@ -261,15 +291,16 @@ export class EntryRunner {
   }
 
   #removeCaller(caller: Caller, step: Step): void {
-    const wasKnown = this.snapshot.callers.delete(caller);
-    if (!wasKnown || this.definition.callerLeft === undefined) return;
+    if (!this.snapshot.callers.has(caller)) return;
+    step.record.keep("left", caller);
+    if (this.definition.callerLeft === undefined) return;
     step.effects.hasRunCallback = true;
-    this.running?.({ type: "callerLeft", caller });
+    this.running({ type: "callerLeft", caller });
     const outcome = this.#transact(caller, step, (state, context) =>
       this.definition.callerLeft?.(state, caller, context),
     );
     noteFailedCallback(step.effects, "callerLeft", outcome);
-    this.running?.(null);
+    this.running(null);
   }
 
   #tellMembers(culprits: readonly Culprit[], step: Step): void {
@@ -279,20 +310,20 @@ export class EntryRunner {
     const hung = culprits.findLast((culprit) => culprit.type === "membersChanged");
     if (hung !== undefined) {
       // The call that has hung counts as made. No further call is made until its members have returned.
-      snapshot.knownMembers = { toSomePart: hung.members, toAllParts: hung.members };
+      step.record.keep("members", hung.members);
       if (hung.members.some(({ nodeId }) => !this.#memberIds.includes(nodeId))) return;
     }
     const change = changeOf(snapshot.knownMembers, members);
     if (change === null) return;
-    if (this.definition.membersChanged === undefined) refuseReplay("membersChanged");
-    snapshot.knownMembers = { toSomePart: members, toAllParts: members };
+    if (this.definition.membersChanged === undefined) this.lacks("membersChanged");
+    step.record.keep("members", members);
     step.effects.hasRunMembersChanged = true;
-    this.running?.({ type: "membersChanged", members: [...members] });
+    this.running({ type: "membersChanged", members: [...members] });
     const outcome = this.#transact(NO_CALLER, step, (state, context) =>
       this.definition.membersChanged?.(state, change, context),
     );
     noteFailedCallback(step.effects, "membersChanged", outcome);
-    this.running?.(null);
+    this.running(null);
   }
 }
 
@@ -305,14 +336,14 @@ export function tellsMembers({ operations }: RoundView): boolean {
 }
 
 /** Removes the causes of the timers and of the calls of `callerLeft` that have hung; see culprits.ts. */
-export function dropCulprits({ timers, callers }: Snapshot, culprits: readonly Culprit[]): void {
+export function dropCulprits({ timers }: Snapshot, culprits: readonly Culprit[], record: EntryRecord): void {
   for (const culprit of culprits) {
-    if (culprit.type === "callerLeft") callers.delete(culprit.caller);
+    if (culprit.type === "callerLeft") record.keep("left", culprit.caller);
     if (culprit.type !== "timer") continue;
     const timer = [...timers.byKey.values()].find(
       ({ atMs, key }) => atMs === culprit.atMs && crc32(key) === culprit.keyHash,
     );
-    if (timer !== undefined) cancelTimer(timers, timer.key);
+    if (timer !== undefined) record.keep("cancel", timer.key);
   }
 }
 
@@ -325,11 +356,4 @@ function noteFailedCallback(effects: Effects, subject: string, outcome: Outcome)
   if (!("error" in outcome)) return;
   noteMistake(effects, subject, outcome.error);
   effects.failedCallback ??= effects.mistakes!.at(-1)!;
-}
-
-/** Ends a replay that needs a function which this code lacks. Skipping the entry would lose its effect. */
-function refuseReplay(name: string): never {
-  throw new Error(
-    `the journal has a call of ${name}, which the service's code no longer has. Start the node with the previous code, and stop it cleanly before you upgrade it`,
-  );
 }

@@ -6,12 +6,31 @@
  * at most, or up to three if entries are rare, because only an entry can start a generation. Only the time during which
  * a round is serving counts, so neither an outage nor a jump of the clocks expires a key.
  */
-import { KEY_LIFETIME_MS, operationOf, type Reply } from "../protocol/requests.ts";
+import { invalid } from "../protocol/invalid-argument.ts";
+import {
+  argumentOf,
+  KEY_LIFETIME_MS,
+  operationOf,
+  type Reply,
+  type ThrownError,
+} from "../protocol/requests.ts";
+import { digestOf } from "../values/digest.ts";
+import { hashOfText } from "../values/hash.ts";
+import { deserialize } from "../values/state-slices.ts";
 
 /** When the current generation has this size, commands with new keys are refused. No key is dropped early. */
 const GENERATION_BYTES_MAX = 64 * 1024 * 1024;
 /** The size that a key counts in addition to its own text and that of its reply. */
 const KEY_BYTES = 64;
+/** The size that the text of an error counts. Its real length may differ between versions of Node. */
+const ERROR_BYTES = 1024;
+
+const OTHER_ARGUMENT: Reply = invalid([
+  {
+    message:
+      "This idempotency key has been used with another argument. The key's first command has run, and this one has not. Give each intended command a key of its own.",
+  },
+]).reply;
 
 export const TABLE_FULL: Reply = {
   kind: "full",
@@ -19,7 +38,7 @@ export const TABLE_FULL: Reply = {
 };
 
 export interface ReplyTable {
-  /** For each key, the kind of its reply, a space, and the reply's text. */
+  /** For each key, the kind of its reply, a colon, the digest of the argument, a space, and the reply's text. */
   readonly current: Map<string, string>;
   readonly previous: Map<string, string>;
   /** The size and the age of the current generation. */
@@ -32,28 +51,67 @@ export function tableKeyOf(text: string, key: string): string {
   return `${operationOf(text)} ${key}`;
 }
 
-export function recall(table: ReplyTable | undefined, key: string): Reply | null {
+/** Returns a hash of the argument in the text of a call. The order of an object's properties does not count. */
+export function argumentDigestOf(text: string): number {
+  try {
+    return digestOf(deserialize(argumentOf(text))).hash;
+  } catch {
+    // The command will fail for the same reason.
+    return hashOfText(text) >>> 0;
+  }
+}
+
+/** @param argumentDigest null for a key of format 5, which matches any argument */
+export function storedReplyOf({ kind, text }: Reply, argumentDigest: number | null): string {
+  return `${kind}${argumentDigest === null ? "" : `:${argumentDigest}`} ${text}`;
+}
+
+function parseStored(stored: string): Reply & { readonly digest: string | undefined } {
+  const space = stored.indexOf(" ");
+  const [kind, digest] = stored.slice(0, space).split(":");
+  return { kind: kind as Reply["kind"], digest, text: stored.slice(space + 1) };
+}
+
+export function hasKey(table: ReplyTable | undefined, key: string): boolean {
+  return table !== undefined && (table.current.has(key) || table.previous.has(key));
+}
+
+/** Returns the reply to a command that repeats a key, or null if the key is new. */
+export function recall(table: ReplyTable | undefined, key: string, argumentDigest: number): Reply | null {
   const stored = table?.current.get(key) ?? table?.previous.get(key);
   if (stored === undefined) return null;
-  const space = stored.indexOf(" ");
-  return { kind: stored.slice(0, space) as Reply["kind"], text: stored.slice(space + 1) };
+  const { digest, ...reply } = parseStored(stored);
+  return digest === undefined || Number(digest) === argumentDigest ? reply : OTHER_ARGUMENT;
 }
 
 export function isFull(table: ReplyTable | undefined): boolean {
   return table !== undefined && table.bytes >= GENERATION_BYTES_MAX;
 }
 
-/** Adds a reply to the table, and returns the table. */
-export function remember(table: ReplyTable | undefined, key: string, { kind, text }: Reply): ReplyTable {
+/** Adds the result of `storedReplyOf` to the table, and returns the table. */
+export function remember(
+  table: ReplyTable | undefined,
+  key: string,
+  stored: string,
+  replyBytes = replyBytesOf(stored),
+): ReplyTable {
   const result = table ?? { current: new Map(), previous: new Map(), bytes: 0, ageMs: 0 };
-  const stored = `${kind} ${text}`;
   result.current.set(key, stored);
-  result.bytes += bytesOf(key, stored);
+  result.bytes += KEY_BYTES + key.length + replyBytes;
   return result;
 }
 
-function bytesOf(key: string, stored: string): number {
-  return KEY_BYTES + key.length + stored.length;
+/** Computes the size of the current generation anew. */
+export function recount(table: ReplyTable): ReplyTable {
+  table.bytes = 0;
+  for (const [key, stored] of table.current) table.bytes += KEY_BYTES + key.length + replyBytesOf(stored);
+  return table;
+}
+
+function replyBytesOf(stored: string): number {
+  const { kind, text } = parseStored(stored);
+  if (kind === "result") return text.length;
+  return ERROR_BYTES + (kind === "thrown" ? ((deserialize(text) as ThrownError).data?.length ?? 0) : 0);
 }
 
 /** Returns the table after `elapsedMs`, which is the time since the previous entry, or undefined if it is empty. */
@@ -71,10 +129,8 @@ export function mergeTables(
 ): ReplyTable | undefined {
   if (first === undefined || other === undefined) return first ?? other;
   const generation = (name: "current" | "previous") =>
-    new Map([...first[name], ...[...other[name]].filter(([key]) => recall(first, key) === null)]);
-  const current = generation("current");
+    new Map([...first[name], ...[...other[name]].filter(([key]) => !hasKey(first, key))]);
+  const ageMs = Math.min(first.ageMs, other.ageMs);
   // Both tables have the keys from before the partition, which must count only once.
-  let bytes = 0;
-  for (const [key, stored] of current) bytes += bytesOf(key, stored);
-  return { current, previous: generation("previous"), bytes, ageMs: Math.min(first.ageMs, other.ageMs) };
+  return recount({ current: generation("current"), previous: generation("previous"), bytes: 0, ageMs });
 }

@@ -3,12 +3,20 @@ import type { TypedEvent } from "@corosync/engine/internal";
 import { RESERVED_EVENT_TYPES } from "../definition/definition.ts";
 import { describeThrown, MAX_BYTES, type Reply, type ThrownError, withStack } from "../protocol/requests.ts";
 import type { Effects } from "../protocol/tasks.ts";
-import { serialize } from "../values/state-slices.ts";
+import { digestOf } from "../values/digest.ts";
+import { hashOfPrimitive, hashOfText, mix } from "../values/hash.ts";
+import { deserialize, serialize } from "../values/state-slices.ts";
 
 /** JavaScript throws these for mistakes in the code. A service refuses a call with an error of any other class. */
 const BUGS: readonly unknown[] = [TypeError, ReferenceError, SyntaxError, RangeError];
 /** The limit on an error's serialized `data`. */
 const DATA_CHARACTERS_MAX = 64 * 1024;
+/** A result with more keys and values than this cannot be sent, so the rest of it need not be hashed. */
+const RESULT_ITEMS_MAX = MAX_BYTES / 2;
+/** The limits on the result or the error message that the journal shows. */
+const SHOWN_ITEMS_MAX = 16;
+const SHOWN_CHARACTERS_MAX = 200;
+const UNSENDABLE_HASH = hashOfText("unsendable");
 
 export interface Thrown {
   readonly error: ThrownError;
@@ -66,11 +74,36 @@ export function replyOf(outcome: Outcome, hasStack = true): Reply {
 }
 
 /**
- * Serializes an event, and adds it to `effects`. An event that cannot be sent is noted in `effects.lostEvent`.
+ * Returns the hash of a command's outcome, and a short description for the journal. Every member needs these, whether or
+ * not it answers the caller. The hash omits an error's message, which may differ between versions of Node.
+ */
+export function summaryOf(outcome: Outcome): { readonly hash: number; readonly text: string } {
+  const summary = (hash: number, text: string) => ({ hash, text: text.slice(0, SHOWN_CHARACTERS_MAX) });
+  if ("kind" in outcome) return summary(hashOfText(outcome.kind), `not run: ${outcome.kind}`);
+  if ("error" in outcome) {
+    const { message, code, data } = outcome.error;
+    const hash = mix(hashOfPrimitive(code), data === undefined ? 0 : digestOf(deserialize(data)).hash);
+    return summary(mix(hashOfText("thrown"), hash), `thrown ${message}`);
+  }
+  const { result } = outcome;
+  try {
+    const { hash, items } = digestOf(result, RESULT_ITEMS_MAX);
+    return summary(
+      hash,
+      result === undefined || items > SHOWN_ITEMS_MAX ? "result" : `result ${serialize(result)}`,
+    );
+  } catch {
+    return summary(UNSENDABLE_HASH, "unsendable");
+  }
+}
+
+/**
+ * Serializes an event, adds it to `effects`, and returns its hash. An event that cannot be sent is noted in
+ * `effects.lostEvent`.
  *
  * @throws TypeError if the event has one of the library's types
  */
-export function emit(effects: Effects, event: TypedEvent): void {
+export function emit(effects: Effects, event: TypedEvent): number {
   if ((RESERVED_EVENT_TYPES as readonly string[]).includes(event?.type))
     throw new TypeError(`The event type "${event.type}" is reserved for the library. Choose another type.`);
   try {
@@ -78,8 +111,10 @@ export function emit(effects: Effects, event: TypedEvent): void {
       throw new TypeError("An event must be an object whose type is a string.");
     effects.events ??= [];
     effects.events.push(serializeBounded(event));
+    return digestOf(event).hash;
   } catch (error) {
     effects.lostEvent = describeThrown(error).message;
+    return UNSENDABLE_HASH;
   }
 }
 

@@ -10,7 +10,7 @@ export function* reportsOf(results: readonly TaskResult[]): Generator<Report> {
   let collected: TaskResult[] = [];
   let collectedBytes = 0;
   for (let result of results) {
-    const { events = [], reply } = (result ?? {}) as Effects;
+    const { events = [], reply, changes } = (result ?? {}) as Effects;
     const eventBytes = events.reduce((sum, text) => sum + eventBytesOf(text), 0);
     if (collected.length > 0 && collectedBytes + eventBytes > REPORT_BYTES) {
       yield { type: "results", results: collected };
@@ -25,7 +25,7 @@ export function* reportsOf(results: readonly TaskResult[]): Generator<Report> {
       result = { ...result, events: [] };
     }
     collected.push(result);
-    collectedBytes += eventBytes + (reply?.text.length ?? 0);
+    collectedBytes += eventBytes + (reply?.text.length ?? 0) + (changes?.length ?? 0);
   }
   yield { type: "results", results: collected };
 }

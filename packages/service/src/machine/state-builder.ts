@@ -2,6 +2,7 @@ import type { ServiceSettings } from "@corosync/engine";
 import { FIRST_VERSION, type ServiceDefinition, type SetupContext } from "../definition/definition.ts";
 import { NO_CALLER } from "../protocol/caller.ts";
 import type { Activity, Prepare } from "../protocol/tasks.ts";
+import { EntryRecord } from "./changes/entry-record.ts";
 import { dropCulprits, EntryRunner, tellsMembers } from "./entry-runner.ts";
 import { mergeTables } from "./idempotency.ts";
 import { mergeKnownMembers } from "./known-members.ts";
@@ -95,7 +96,7 @@ export class StateBuilder {
   }
 
   #readyToMerge(part: ReceivedPart): Snapshot & Pick<ReceivedPart, "members"> {
-    dropCulprits(part.snapshot, this.task.culprits ?? []);
+    dropCulprits(part.snapshot, this.task.culprits ?? [], new EntryRecord(part.snapshot));
     const snapshot = this.upgraded(part.snapshot);
     // Remove absent callers first. Otherwise `merge` might keep an absent caller's data instead of a present caller's
     // data.
@@ -115,7 +116,7 @@ function setUp(
   const allCommands = { ...commands, ...timerCommands };
   const changes = new TimerChanges(snapshot, NO_CALLER, (command) => Object.hasOwn(allCommands, command));
   const state = requireObject(work({ now: snapshot.nowMs, timers: changes.timers }), name);
-  changes.apply();
+  changes.apply(new EntryRecord(snapshot));
   return state;
 }
 

@@ -1,17 +1,19 @@
 import type { ServiceSettings } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
 import { FIRST_VERSION, type ServiceDefinition } from "../definition/definition.ts";
+import { encodeChecksums } from "../protocol/checksums.ts";
 import type { RoundView } from "../protocol/entry.ts";
 import { argumentOf, describeThrown, describeWithStack, operationOf } from "../protocol/requests.ts";
-import type { Activity, Effects, Failure, Prepare, Task, TaskResult } from "../protocol/tasks.ts";
-import type { Batch } from "../protocol/transfer-lines.ts";
+import type { Activity, Effects, Failure, Prepare, Task, TaskResult, Verdict } from "../protocol/tasks.ts";
+import { digestOf } from "../values/digest.ts";
 import { deserialize } from "../values/state-slices.ts";
 import { EntryRunner } from "./entry-runner.ts";
-import { recall, tableKeyOf } from "./idempotency.ts";
+import { argumentDigestOf, hasKey, tableKeyOf } from "./idempotency.ts";
+import { runOldEntries } from "./old-entries.ts";
 import { failureOf, noteMistake, replyOf, requireSynchronous, unsupported } from "./outcomes.ts";
-import { comparedPartOf, PieceReader, type Snapshot, writeLines } from "./snapshot.ts";
+import { PieceReader } from "./piece-reader.ts";
+import { comparedPartOf, type Snapshot, writePart, writeSnapshot } from "./snapshot.ts";
 import { initialSnapshot, StateBuilder } from "./state-builder.ts";
-import { digestSteps } from "./state-digest.ts";
 import { valueAt } from "./state-path.ts";
 import { sizeSteps } from "./state-size.ts";
 import { leaveWorld, runIn } from "./transaction/determinism.ts";
@@ -30,13 +32,12 @@ export class StateMachine {
   #writer: Iterator<string, undefined> | null = null;
   readonly #readers = new Map<number, PieceReader>();
   #prepared: EntryRunner | null = null;
-  readonly #digests = new Walk(digestSteps);
   readonly #sizes = new Walk(sizeSteps);
   readonly #validators: Validators;
 
   /**
    * @param running called before each command, query, timer or callback, and with null when the timers or a callback
-   *   have returned. One task may call many functions. During a replay, it is called with null after each entry.
+   *   have returned. One task may call many functions. It is also called with null after each old entry that runs again.
    * @throws any error from `initial` or `upgrades`; TypeError if the state that they return could never be sent to
    *   another node
    */
@@ -69,19 +70,14 @@ export class StateMachine {
       case "query":
         return this.#query(task.text);
       case "validate":
-        if (task.key !== undefined && recall(this.snapshot.replies, tableKeyOf(task.text, task.key)) !== null)
-          return { isKeyKnown: true };
-        this.running({ type: "query", name: operationOf(task.text) });
-        return this.#validators.validate(task.id, task.text);
+        return this.#validate(task);
       case "verdict":
         return this.#validators.verdict(task.id, task.isLast);
-      case "digest":
-        return orFailure(() => this.#digests.step(comparedPartOf(this.snapshot)));
       case "measure":
         return orFailure(() => this.#sizes.step(this.snapshot));
       case "write":
         return orFailure(() => {
-          this.#writer ??= writeLines(this.#valueToWrite(task));
+          this.#writer ??= this.#linesOf(task);
           return { line: this.#writer.next().value ?? null };
         });
       case "read":
@@ -98,7 +94,6 @@ export class StateMachine {
       case "ping":
         return null;
       case "reset":
-        this.#digests.reset();
         this.#sizes.reset();
         this.#validators.reset();
         this.#discardParts();
@@ -119,9 +114,18 @@ export class StateMachine {
     this.#prepared = null;
   }
 
-  #valueToWrite({ initialAtMs, path }: Extract<Task, { type: "write" }>): unknown {
-    if (initialAtMs !== undefined) return initialSnapshot(this.definition, this.settings, initialAtMs);
-    return path === undefined ? this.snapshot : valueAt(this.snapshot.state, path);
+  #linesOf({ initialAtMs, path }: Extract<Task, { type: "write" }>): Iterator<string, undefined> {
+    if (initialAtMs !== undefined)
+      return writeSnapshot(initialSnapshot(this.definition, this.settings, initialAtMs));
+    return path === undefined ? writeSnapshot(this.snapshot) : writePart(valueAt(this.snapshot.state, path));
+  }
+
+  #validate({ id, text, key }: Extract<Task, { type: "validate" }>): Verdict {
+    if (key !== undefined && hasKey(this.snapshot.replies, tableKeyOf(text, key)))
+      return { isKeyKnown: true };
+    this.running({ type: "query", name: operationOf(text) });
+    const verdict = this.#validators.validate(id, text);
+    return key === undefined ? verdict : { ...verdict, argumentDigest: argumentDigestOf(text) };
   }
 
   #query(text: string): Effects {
@@ -143,56 +147,40 @@ export class StateMachine {
     }
   }
 
-  /** Applies a batch from a journal to a snapshot that is being read. The current state is not changed. */
-  #replay(snapshot: Snapshot, { copy, entries }: Batch): void {
-    const { version, operations } = copy.release;
-    snapshot.version = version;
-    // Older code cannot run these entries. Its node never serves this state; see `versionConflict` in plan.ts.
-    if (version > (this.definition.version ?? FIRST_VERSION)) return;
-    // Only a start entry needs the members' incarnations, and that entry has its own view.
-    const members = copy.members.map((nodeId) => ({ nodeId, incarnation: 0 }));
-    const runner = new EntryRunner(
-      this.definition,
-      snapshot,
-      { epochId: copy.epoch.id, members, operations },
-      null,
-    );
-    for (const entry of entries) {
-      runner.apply(entry);
-      this.running(null);
-    }
-  }
-
   #ensureReader(source: number): PieceReader {
-    const reader =
-      this.#readers.get(source) ?? new PieceReader((snapshot, batch) => this.#replay(snapshot, batch));
-    this.#readers.set(source, reader);
-    return reader;
+    const runOld: PieceReader["runOldEntries"] = (snapshot, batch) =>
+      runOldEntries(this.definition, snapshot, batch, () => this.running(null));
+    return this.#readers.getOrInsertComputed(source, () => new PieceReader(runOld));
   }
 
   #prepare(task: Prepare): TaskResult<Prepare> {
     const [first, ...others] = task.parts.map(({ source, members }) => ({
       snapshot: source === null ? this.snapshot : this.#ensureReader(source).finish(),
       members,
+      reader: source === null ? undefined : this.#readers.get(source),
     }));
     if (first === undefined) return invariantViolated("a state is prepared from no parts");
     const isMerge = others.length > 0;
     const builder = new StateBuilder(this.definition, task, this.running);
-    const prepared = (snapshot: Snapshot) =>
-      new EntryRunner(this.definition, snapshot, task.view, this.running);
+    const prepared = (snapshot: Snapshot) => {
+      this.#prepared = new EntryRunner(this.definition, snapshot, task.view, this.running);
+      const isChanged =
+        isMerge || snapshot.state !== first.snapshot.state || first.reader?.hasOldEntries === true;
+      if (task.isTrial || !(isChanged || task.isFromDisk)) return { isChanged };
+      // No record describes how this state has come about, so its checksum covers the whole state.
+      const known = isChanged ? [] : (first.reader?.checksums ?? []);
+      const checksums = known.length > 0 ? known : [digestOf(comparedPartOf(snapshot)).hash];
+      return { isChanged, checksums: encodeChecksums(checksums) };
+    };
     try {
-      this.#prepared = prepared(isMerge ? builder.merged(first, others) : builder.upgraded(first.snapshot));
-      return {
-        ...(builder.failedCallbacks.length > 0 && { failedCallbacks: builder.failedCallbacks }),
-        upgradeFailure: null,
-        isChanged: isMerge || this.#prepared.snapshot.state !== first.snapshot.state,
-      };
+      const result = prepared(isMerge ? builder.merged(first, others) : builder.upgraded(first.snapshot));
+      const { failedCallbacks } = builder;
+      return { ...(failedCallbacks.length > 0 && { failedCallbacks }), upgradeFailure: null, ...result };
     } catch (error) {
       const { message } = describeThrown(error);
       const withStack = describeWithStack(error);
       if (isMerge) return { failure: message, withStack };
-      this.#prepared = prepared(first.snapshot);
-      return { upgradeFailure: message, isChanged: false, withStack };
+      return { upgradeFailure: message, ...prepared(first.snapshot), withStack };
     }
   }
 }

@@ -1,7 +1,6 @@
 /**
- * Estimates the serialized size of a state, in short steps between which commands may change the state. Unlike a digest,
- * the estimate does not read the characters of strings, and need not be the same on all nodes. So it is many times
- * faster.
+ * Estimates the serialized size of a state, in short steps between which commands may change the state. The
+ * estimate does not read the characters of strings, and need not be the same on all nodes.
  */
 import type { SizeStep } from "../protocol/tasks.ts";
 import { sourceOf } from "../values/guards/guard.ts";
@@ -46,8 +45,7 @@ export function* sizeSteps(state: object): Generator<SizeStep, undefined, undefi
       if (left-- === 0) break;
       if (object instanceof Map) for (const part of item) add(part);
       else add(item);
-      // A getter must not run here. It makes the state unserializable, which the comparison of digests reports.
-      if (!isCollection) add(Object.getOwnPropertyDescriptor(object, item)?.value);
+      if (!isCollection) add((object as Record<string, unknown>)[item]);
       if (visited < STEP_VALUES) continue;
       visited = 0;
       yield { bytes, isLast: false };

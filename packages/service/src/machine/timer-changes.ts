@@ -1,7 +1,10 @@
 import type { Caller, Timers } from "../definition/definition.ts";
+import { digestOf } from "../values/digest.ts";
+import { hashOfPrimitive, hashOfText, mix, mixInAnyOrder } from "../values/hash.ts";
 import { serialize } from "../values/state-slices.ts";
+import type { EntryRecord } from "./changes/entry-record.ts";
 import type { Snapshot } from "./snapshot.ts";
-import { cancelTimer, setTimer, type Timer } from "./timer-queue.ts";
+import type { Timer } from "./timer-queue.ts";
 
 /** Collects the timers that one function sets and cancels, so that a function that throws changes no timer. */
 export class TimerChanges {
@@ -11,7 +14,7 @@ export class TimerChanges {
     cancel: (key) => this.#cancel(key),
   };
   /** The new timer for each changed key, or null if the key's timer is cancelled. */
-  #changes: Map<string, Timer | null> | null = null;
+  #changes: Map<string, (Timer & { readonly hash: number }) | null> | null = null;
 
   /** @param canRun returns true if all nodes have a command */
   constructor(
@@ -20,12 +23,15 @@ export class TimerChanges {
     readonly canRun: (command: string) => boolean,
   ) {}
 
-  apply(): void {
-    const queue = this.snapshot.timers;
+  apply(record: EntryRecord): void {
+    let sum = 0;
     for (const [key, timer] of this.#changes ?? []) {
-      if (timer === null) cancelTimer(queue, key);
-      else setTimer(queue, timer);
+      if (timer !== null) record.keep("timer", key, timer.atMs, timer.text, timer.caller);
+      else if (this.snapshot.timers.byKey.has(key)) record.keep("cancel", key);
+      else continue;
+      sum = mixInAnyOrder(sum, mix(hashOfText(key), timer?.hash ?? 0));
     }
+    record.count(sum);
   }
 
   #set(key: string, delayMs: number, command: string, argument: unknown): void {
@@ -36,8 +42,10 @@ export class TimerChanges {
       throw new RangeError(`The delay of a timer must be finite, but is ${delayMs}`);
     if (!this.canRun(command))
       throw new RangeError(`A timer cannot run "${command}", which is not a command on all nodes`);
+    const text = `${command} ${serialize(argument)}`;
+    const hash = mix(mix(hashOfText(command), hashOfPrimitive(atMs)), digestOf(argument).hash);
     this.#changes ??= new Map();
-    this.#changes.set(key, { key, atMs, text: `${command} ${serialize(argument)}`, caller: this.caller });
+    this.#changes.set(key, { key, atMs, text, caller: this.caller, hash });
   }
 
   #cancel(key: string): boolean {

@@ -23,7 +23,8 @@ export function availabilityOf(parts: AvailabilityParts): Availability {
   const { state } = participation;
   if (departure.hasBegun) return { state: "synchronizing", reason: SHUTTING_DOWN };
   if (state.name === "withdrawn") return { state: "stopped", reason: state.reason };
-  if (state.name === "restarting") return { state: "joining", reason: state.reason };
+  if (state.name === "restarting" || state.name === "suspended")
+    return { state: "joining", reason: state.reason };
 
   const round = rounds.current?.state;
   // A node whose ring is stalled, or that cannot form a ring, loses quorum without changing its state.

@@ -9,6 +9,7 @@ import { decodeDatagram } from "../protocol/messages.ts";
 import { BacklogWatch } from "../rounds/backlog-watch.ts";
 import { Culprits } from "../rounds/culprits.ts";
 import { Departure } from "../rounds/departure.ts";
+import { Differences } from "../rounds/differences.ts";
 import { Participation } from "../rounds/participation.ts";
 import { RingChannel } from "../rounds/ring-channel.ts";
 import { low32Bits } from "../rounds/ring-view.ts";
@@ -47,7 +48,7 @@ export class ServiceMember {
 
   constructor(outline: ServiceOutline, rules: ServiceRules, runner: Runner, host: ServiceHost) {
     const status = new ServiceStatus(outline, host);
-    const tasks = new TaskQueue(host, runner, () => this.#backlog.changed());
+    const tasks = new TaskQueue(runner, () => this.#backlog.changed());
     const replica = new LocalReplica(host, tasks, status, (cause) => this.#participation.diskBlocked(cause));
     // Postponed requests are retried after each token. Registering this empty callback makes an idle ring pass the
     // token.
@@ -60,14 +61,19 @@ export class ServiceMember {
       { outline, host, self, calls, status },
       {
         membersChanged: () => this.#participation.membersChanged(),
+        roundWaits: () => this.#participation.roundWaits(),
         deliver: (sender, message) => this.rounds.deliver(sender, message),
       },
+    );
+    const differences = new Differences({ self, replica, calls, status }, (reason) =>
+      this.#participation.outvoted(reason),
     );
     const rounds = new Rounds(
       { outline, rules, host, self, channel, tasks, replica, files, calls, subscribers, culprits, status },
       {
         override: () => this.#admin.restoration,
         changed: (round) => this.#roundChanged(round),
+        decided: (decision) => differences.decided(decision),
         established: (serving) => this.#established(serving),
         late: () => this.#participation.fallBehind(),
         failed: (reason) => this.#participation.withdraw(reason),

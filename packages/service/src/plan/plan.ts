@@ -27,6 +27,7 @@ import { joinHistories } from "./history.ts";
 import {
   type Announced,
   absentOf,
+  type Difference,
   type Holder,
   idsOf,
   isHolder,
@@ -44,8 +45,6 @@ export interface Part {
   readonly holders: readonly number[];
   /** The id of the member that multicasts this part if a state transfer is needed. */
   readonly sender: number;
-  /** True if the sender must take a snapshot first, because a member's code could not replay the sender's journal. */
-  readonly needsSnapshot: boolean;
   /** The pieces of a backup, if this node sends them instead of its journal; see admin/restoration.ts. */
   readonly backup?: Piece[];
 }
@@ -72,6 +71,10 @@ export interface Plan {
   readonly culprits: readonly Culprit[];
   /** The ids of the members whose copies may have commands that the round's state lacks. These members keep their files. */
   readonly passedOver: readonly number[];
+  /** Set if copies of the same entries differ, so that the round replaces some of them. */
+  readonly difference: Difference | null;
+  /** True if the nodes that keep their copies after a difference can commit entries without the other members. */
+  readonly isKeptByMajority: boolean;
 }
 
 /** The decision that a round waits. `isInactive` is true if that wait is a normal step of a rolling upgrade. */
@@ -95,7 +98,7 @@ export function decide(facts: RoundFacts, rules: PlanRules): Decision {
 }
 
 function planOf(facts: RoundFacts, selection: Selection): Decision {
-  const { members, chosen, served, loss, passedOver } = selection;
+  const { members, chosen, served, loss, passedOver, difference, isKeptByMajority = false } = selection;
   const { clusterId, isIdRecorded = false, isOutdated = false } = selection;
   const { voters, formerVoters } = votersFor(members, chosen[0]);
   const isComplete = absentOf(facts, voters).length === 0;
@@ -108,7 +111,14 @@ function planOf(facts: RoundFacts, selection: Selection): Decision {
   return {
     type: "serve",
     parts: [first, ...others],
-    copy: { ...result, clusterId, timeMs: nowMs, isRestored, isOutdated },
+    copy: {
+      ...result,
+      clusterId,
+      voterLists: [voters, ...formerVoters],
+      timeMs: nowMs,
+      isRestored,
+      isOutdated,
+    },
     nowMs,
     seed: members[0]!.seed,
     voters,
@@ -116,6 +126,8 @@ function planOf(facts: RoundFacts, selection: Selection): Decision {
     isIdRecorded,
     culprits: culpritsOf(members, [first, ...others]),
     passedOver,
+    difference,
+    isKeptByMajority,
   };
 }
 
@@ -137,10 +149,8 @@ function culpritsOf(members: readonly Announced[], parts: readonly Part[]): Culp
 function partOf({ nodeId, copy }: Holder, members: readonly Announced[]): Part {
   const isSame = (other: Holder) =>
     stateIdOf(other.copy) === stateIdOf(copy) && other.copy.release.version === copy.release.version;
-  const lacksOperation = ({ release }: Announced) =>
-    copy.release.operations.some((name) => !release.operations.includes(name));
   const holders = idsOf(members.filter(isHolder).filter(isSame));
-  return { copy, holders, sender: nodeId, needsSnapshot: members.some(lacksOperation) };
+  return { copy, holders, sender: nodeId };
 }
 
 /**
@@ -148,7 +158,7 @@ function partOf({ nodeId, copy }: Holder, members: readonly Announced[]): Part {
  * `initial` depends on settings that may differ between nodes.
  */
 function initialPart(members: readonly Announced[]): Part {
-  return { copy: null, holders: [], sender: Math.min(...idsOf(members)), needsSnapshot: false };
+  return { copy: null, holders: [], sender: Math.min(...idsOf(members)) };
 }
 
 /**

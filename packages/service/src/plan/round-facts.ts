@@ -1,6 +1,6 @@
 /** What the members of a round have announced, and the questions about it that plan.ts and the rules share. */
 
-import type { Voters } from "@corosync/engine/internal";
+import { isMajority, type Voters } from "@corosync/engine/internal";
 import { invariantViolated } from "@corosync/support";
 import type { ServiceOutline } from "../definition/definition.ts";
 import { formatTime } from "../node-library.ts";
@@ -46,6 +46,18 @@ export interface RoundFacts {
   readonly epoch: Epoch;
 }
 
+/** Says where the copies of one epoch differ; see versions.ts. */
+export interface Difference {
+  readonly epochId: string;
+  /** The first position at which the copies are known to differ. */
+  readonly position: number;
+  /** False if the copies may differ earlier too, because some checksums are no longer known. */
+  readonly isFirst: boolean;
+  /** The ids of the nodes whose version has been chosen, and the ids of the nodes with other versions. */
+  readonly kept: readonly number[];
+  readonly replaced: readonly number[];
+}
+
 /** The copies that a round starts from, before they are turned into a plan. */
 export interface Selection {
   /** The members, without any files that the round must ignore. */
@@ -60,6 +72,9 @@ export interface Selection {
   readonly isIdRecorded?: boolean;
   /** The value of the new copy's `isOutdated`. */
   readonly isOutdated?: boolean;
+  readonly difference: Difference | null;
+  /** See `Plan`. */
+  readonly isKeptByMajority?: boolean;
 }
 
 /** The decision to wait. The reason is a message for the administrator. */
@@ -67,6 +82,8 @@ export interface Wait {
   readonly reason: string;
   /** The ids of the absent nodes that may have a newer state, if the round is waiting for such nodes. */
   readonly absent?: readonly number[];
+  /** Set if the round waits because the copies differ. */
+  readonly difference?: Difference | null;
 }
 
 export function isHolder(member: Announced): member is Holder {
@@ -88,6 +105,20 @@ export function votersFor(
     (list) => JSON.stringify(list) !== JSON.stringify(voters),
   );
   return { voters, formerVoters };
+}
+
+/**
+ * Returns true if these members of a round can commit an entry.
+ *
+ * @param voterLists the round's nodelists
+ */
+export function isCommitMajority(
+  nodeIds: readonly number[],
+  memberCount: number,
+  voterLists: readonly Voters[],
+): boolean {
+  // After a forced start, the members may be fewer than a majority.
+  return nodeIds.length === memberCount || voterLists.every((list) => isMajority(list, nodeIds));
 }
 
 /**

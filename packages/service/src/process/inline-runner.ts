@@ -12,6 +12,7 @@ export interface Machine {
  */
 export class InlineRunner implements Runner {
   readonly commandTimeoutMs = DEFAULT_COMMAND_TIMEOUT_MS;
+  hasOldEnvironment = false;
   readonly #tasks: Task[] = [];
   /** The state machine, or null between `fail` and `restart`. */
   #machine: Machine | null;
@@ -53,7 +54,9 @@ export class InlineRunner implements Runner {
     this.#node?.listener.failed(reason, suspect);
   }
 
-  restart(): void {
+  restart(hasOldEnvironment = false): void {
+    this.hasOldEnvironment = hasOldEnvironment;
+    this.#tasks.length = 0;
     this.#machine = this.createMachine();
     this.#node?.listener.restarted();
   }

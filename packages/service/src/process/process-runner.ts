@@ -27,7 +27,8 @@ const LISTED_CALLS_MAX = 5;
  */
 export class ProcessRunner implements Runner {
   readonly commandTimeoutMs: number;
-  readonly #load: Load;
+  hasOldEnvironment = false;
+  readonly #load: Omit<Load, "hasOldEnvironment">;
   readonly #heapMb: number;
   /** Null before `load`, after a failure and after `stop`. */
   #process: ServiceProcess | null = null;
@@ -60,6 +61,11 @@ export class ProcessRunner implements Runner {
    */
   async load(): Promise<ServiceOutline | null> {
     this.#outline = await this.#startProcess().loaded;
+    if (this.#outline?.timeZone !== undefined) {
+      // The module's top level must see the time zone too.
+      this.#kill();
+      await this.#reload();
+    }
     return this.#outline;
   }
 
@@ -76,7 +82,9 @@ export class ProcessRunner implements Runner {
     else this.#endOfTurn ??= setImmediate(() => this.#sendTasks());
   }
 
-  restart(): void {
+  restart(hasOldEnvironment = false): void {
+    this.#kill();
+    this.hasOldEnvironment = hasOldEnvironment;
     this.#reload().then(
       () => {
         this.#failWhenEnded();
@@ -99,7 +107,9 @@ export class ProcessRunner implements Runner {
   }
 
   #startProcess(): ServiceProcess {
-    const started: ServiceProcess = new ServiceProcess(this.#load, this.#heapMb, (report) => {
+    const load = { ...this.#load, hasOldEnvironment: this.hasOldEnvironment };
+    const options = { heapMb: this.#heapMb, timeZone: this.#outline?.timeZone ?? "UTC" };
+    const started: ServiceProcess = new ServiceProcess(load, options, (report) => {
       if (started === this.#process) this.#receive(report);
     });
     this.#process = started;

@@ -9,6 +9,8 @@ export const DEFAULT_COMMAND_TIMEOUT_MS = 10_000;
  */
 export interface Runner {
   readonly commandTimeoutMs: number;
+  /** The argument of the last call of `restart`. */
+  readonly hasOldEnvironment: boolean;
   start(listener: RunnerListener, host: ServiceHost): void;
   /**
    * Queues a task for the state machine.
@@ -20,10 +22,13 @@ export interface Runner {
   /** Discards the state machine, and calls the listener's `failed`. */
   fail(reason: string): void;
   /**
-   * Starts a new state machine, without the old state, after the listener's `failed` was called. The runner then calls
-   * either `restarted` or `failed`.
+   * Starts a new state machine, and discards the current one if there is one. The runner then calls either
+   * `restarted` or `failed`.
+   *
+   * @param hasOldEnvironment true for a machine that converts a journal of format 4 or 5. Its process gets the node's
+   *   time zone, locale and `pow`, with which the journal's commands first ran.
    */
-  restart(): void;
+  restart(hasOldEnvironment?: boolean): void;
   stop(): void;
 }
 

@@ -14,6 +14,15 @@ import type { Activity } from "../protocol/tasks.ts";
 
 /** A module may loop, or wait for something at its top level. */
 const LOAD_TIMEOUT_MS = 30_000;
+/** ICU reads this locale as en-US, and the C library has it on every host. */
+const LOCALE = "C.UTF-8";
+/** The C library's `pow` gives different results on different processors. Only Node takes this option. */
+const OWN_POW = "bun" in process.versions || "deno" in process.versions ? [] : ["--no-use-std-math-pow"];
+
+export interface ProcessOptions {
+  readonly heapMb: number;
+  readonly timeZone: string;
+}
 
 /** One child process of a service, from its start until it ends. */
 export class ServiceProcess {
@@ -31,7 +40,7 @@ export class ServiceProcess {
   #isProbeOpen = false;
 
   /** @throws Error if the file of the process is missing, or the system has no memory for a process */
-  constructor(load: Load, heapMb: number, receive: (report: Report) => void) {
+  constructor(load: Load, { heapMb, timeZone }: ProcessOptions, receive: (report: Report) => void) {
     // This path is valid both from the sources and from the build.
     const installed = import.meta.url && new URL("../../dist/service-main.js", import.meta.url);
     const file = threadFile({
@@ -39,10 +48,13 @@ export class ServiceProcess {
       installed: installed || "",
       bundledName: "corosync-service",
     });
+    // `TZ` needs the usual spelling of the name.
+    const zone = () => new Intl.DateTimeFormat("en", { timeZone }).resolvedOptions().timeZone;
+    const fixed = { TZ: timeZone === "UTC" ? timeZone : zone(), LC_ALL: LOCALE };
     // The child ignores its argument, which only identifies the service in the output of `ps`.
     const child = fork(file, [load.url], {
-      execArgv: [`--max-old-space-size=${heapMb}`],
-      env: childEnvironment(),
+      execArgv: [`--max-old-space-size=${heapMb}`, ...(load.hasOldEnvironment ? [] : OWN_POW)],
+      env: { ...childEnvironment(), ...(!load.hasOldEnvironment && fixed) },
       // The last two are `LIFELINE_FD` and `ACTIVITY_FD`.
       stdio: ["ignore", "inherit", "inherit", "ipc", "pipe", "pipe"],
     });

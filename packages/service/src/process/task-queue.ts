@@ -1,4 +1,3 @@
-import type { ServiceHost } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
 import type { Task, TaskResult } from "../protocol/tasks.ts";
 import type { Runner } from "./runner.ts";
@@ -29,9 +28,6 @@ export function backlogBytesOf(item: object): number {
 /** The tasks that this node's state machine has not finished, and the size of the node's backlog. */
 export class TaskQueue {
   isBacklogFull = false;
-  /** The total time for which the state machine has had unfinished tasks, up to its last result. */
-  busyMs = 0;
-  #busySinceMs = 0;
   /**
    * The tasks in order. Those from `#first` on are waiting for a result, and those from `#unsent` on have not been
    * passed to the runner.
@@ -46,7 +42,6 @@ export class TaskQueue {
 
   /** @param backlogChanged called when the backlog becomes full, or stops being full */
   constructor(
-    private readonly host: Pick<ServiceHost, "nowMs">,
     private readonly runner: Runner,
     private readonly backlogChanged: () => void,
   ) {}
@@ -58,6 +53,15 @@ export class TaskQueue {
 
   get commandTimeoutMs(): number {
     return this.runner.commandTimeoutMs;
+  }
+
+  get hasOldEnvironment(): boolean {
+    return this.runner.hasOldEnvironment;
+  }
+
+  /** Starts another state machine after `loseMachine`, although nothing has failed; see `Runner.restart`. */
+  replaceMachine(hasOldEnvironment: boolean): void {
+    this.runner.restart(hasOldEnvironment);
   }
 
   /** Discards the state machine, so that the node restarts it from the journal. */
@@ -86,9 +90,6 @@ export class TaskQueue {
 
   /** Passes results from the state machine to the callbacks of the oldest pending tasks. */
   completed(results: readonly TaskResult[]): void {
-    const nowMs = this.host.nowMs();
-    if (this.#first < this.#pending.length) this.busyMs += nowMs - this.#busySinceMs;
-    this.#busySinceMs = nowMs;
     for (const result of results) if (this.#hasMachine) this.#complete(result);
     // Remove completed tasks only once they make up half of the array, so that the array is rarely copied.
     if (2 * this.#first < this.#pending.length) return;
@@ -130,7 +131,6 @@ export class TaskQueue {
 
   #add(pending: PendingTask): void {
     if (!this.#hasMachine) return;
-    if (this.#first === this.#pending.length) this.#busySinceMs = this.host.nowMs();
     this.#pending.push(pending);
     this.#send();
     this.addBacklog(backlogBytesOf(pending.task));

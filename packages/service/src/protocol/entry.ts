@@ -13,10 +13,9 @@ export interface RoundView {
 
 /**
  * A task that may change the state. All members of a round apply the same entries in the same order. `nowMs` is the
- * agreed time that the entry proposes. The entry's random values derive from `seed`, which only the entries of format 4
- * lack.
+ * agreed time that the entry proposes. The entry's random values derive from `seed`.
  */
-export type Entry = { readonly nowMs: number; readonly seed?: string } & (
+export type Entry = { readonly nowMs: number; readonly seed: string } & (
   | { readonly type: "start"; readonly view: RoundView; readonly culprits: readonly Culprit[] }
   | CommandEntry
   | { readonly type: "callerLeft"; readonly caller: Caller }
@@ -28,4 +27,30 @@ export interface CommandEntry extends Omit<RequestOptions, "local"> {
   readonly text: string;
   readonly caller: Caller;
   readonly needsReply: boolean;
+}
+
+/** An entry in a journal. Loading it needs `type`, `nowMs`, `caller` and `changes`. Most other fields are for people. */
+export interface StoredEntry {
+  readonly type: Entry["type"];
+  readonly nowMs: number;
+  readonly caller?: Caller | undefined;
+  /** The name of the command, a space, and the serialized argument. */
+  readonly text?: string | undefined;
+  readonly key?: string | undefined;
+  readonly outcome?: string | undefined;
+  /** The running checksum after this entry. */
+  readonly checksum: number;
+  /** The steps of the entry's record, or those steps as compressed JSON; see machine/changes. */
+  readonly changes?: readonly unknown[] | string;
+}
+
+/** Returns a `StoredEntry` as JSON. @param changes the JSON of its changes, which this thread need not parse */
+export function formatEntry(
+  entry: Entry,
+  { outcome, changes }: { readonly outcome?: string; readonly changes?: string },
+  checksum: number,
+): string {
+  const { type, nowMs, caller, text, key } = entry as Entry & Partial<Omit<CommandEntry, "type">>;
+  const json = JSON.stringify({ type, nowMs, caller, text, key, outcome, checksum } satisfies StoredEntry);
+  return changes === undefined ? json : `${json.slice(0, -1)},"changes":${changes}}`;
 }

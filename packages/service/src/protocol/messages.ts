@@ -4,6 +4,7 @@
  */
 import { ByteSpan } from "@corosync/codec";
 import * as v from "valibot";
+import { FIRST_CHECKSUM } from "./checksums.ts";
 import { decodeText, parseRequest, type Request } from "./requests.ts";
 import { SEED_DIGITS } from "./seed.ts";
 
@@ -18,7 +19,15 @@ const RING_AT = 16;
 const ROUND_AT = 20;
 const TEXT_AT = 24;
 const COMMAND = { numberAt: 24, nowAt: 32, connectionAt: 40, seedAt: 44, textAt: 44 + SEED_DIGITS } as const;
-const DATAGRAM = { ringAt: 0, roundAt: 4, incarnationAt: 8, numberAt: 12, typeAt: 20, bytes: 21 } as const;
+const DATAGRAM = {
+  ringAt: 0,
+  roundAt: 4,
+  incarnationAt: 8,
+  numberAt: 12,
+  typeAt: 20,
+  checksumAt: 21,
+  bytes: 25,
+} as const;
 const DATAGRAM_TYPES = ["stored", "question", "answer"] as const;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -65,6 +74,12 @@ const copy = v.object({
   epoch,
   /** The number of entries that have been applied to this copy in the round that `epoch` names. */
   applied: count,
+  /** The running checksum after those entries. Only the journals of earlier formats lack it. */
+  checksum: v.optional(u32),
+  /** With `requireQuorum`, the position up to which the node knows that a majority has stored this copy's entries. */
+  committed: v.optional(count),
+  /** The nodelists of which that round needs a majority each to commit an entry. */
+  voterLists: v.optional(v.array(voters)),
   /** The id of the state's contents at the start of the round, before any entry was applied; see `stateIdOf`. */
   baseId: v.string(),
   /** The agreed time of the last entry, in ms since 1970. */
@@ -95,7 +110,7 @@ const copy = v.object({
    * flag is cleared when a client runs a command or all nodes have met. It has an effect only without `requireQuorum`.
    */
   isOutdated: v.optional(v.boolean()),
-  /** The id of this copy's node, if the copy is known to differ from the other copies with the same entries. */
+  /** The id of this copy's node, if the copy is a backup, or was interrupted in format 3. */
   divergedOn: v.optional(u32),
   /**
    * The most recent state loss in this state's past: the epoch of the round that accepted the loss, and the text of the
@@ -123,6 +138,8 @@ const announcement = v.object({
   /** The version and the operations that the sender's code declares. */
   release,
   copy: v.nullable(copy),
+  /** The checksums of the copy's last entries; see checksum-log.ts. The text is empty if there is no copy. */
+  checksums: v.string(),
   record: v.nullable(recordSchema),
   /**
    * The node ids in the names of the service's files that the sender does not use; see `OtherFile`. The list is empty
@@ -159,19 +176,18 @@ export const controlSchema = v.variant("type", [
   }),
   v.object({ type: v.literal("withdrawal") }),
   v.object({ type: v.literal("rejoin") }),
+  v.object({ type: v.literal("waiting") }),
   v.object({ type: v.literal("backlog"), isFull: v.boolean() }),
   // These messages begin a round, and establish its state.
   v.object({ type: v.literal("nextRound") }),
   announcement,
   v.object({ type: v.literal("failure"), reason: v.string() }),
   // These messages are sent while the service is serving.
-  v.object({ type: v.literal("stored"), position: count }),
+  v.object({ type: v.literal("stored"), position: count, checksum: u32 }),
   v.object({ type: v.literal("snapshot"), isDone: v.boolean() }),
   v.object({ type: v.literal("callerLeft"), caller: v.string(), nowMs: count, seed: v.string() }),
   v.object({ type: v.literal("tick"), nowMs: count, seed: v.string() }),
   v.object({ type: v.literal("confirm"), number: count }),
-  v.object({ type: v.literal("compare"), number: count }),
-  v.object({ type: v.literal("digest"), digest: v.nullable(u32) }),
 ]);
 
 /**
@@ -237,7 +253,7 @@ export interface RoundTag {
 /**
  * A message that goes directly to one member.
  *
- * - `stored`: the sender has stored the round's entries up to the position `number`; see commit.ts.
+ * - `stored`: the sender has stored the round's entries up to the position `number`, with `checksum`; see commit.ts.
  * - `question`: asks whether the receiver is still in the round; see confirmations.ts.
  * - `answer`: affirms the question with the same `number`.
  */
@@ -246,6 +262,7 @@ export interface Datagram extends RoundTag {
   /** The sender's incarnation. In an answer, it is the incarnation of the member that has asked. */
   readonly incarnation: number;
   readonly number: number;
+  readonly checksum?: number;
 }
 
 export function compareEpochs(a: Epoch, b: Epoch): number {
@@ -253,12 +270,12 @@ export function compareEpochs(a: Epoch, b: Epoch): number {
 }
 
 /**
- * Returns an id for the contents of a copy. Two copies with the same id have had the same entries applied, because each
- * node applies a prefix of its round's total order. The id of a diverged copy includes the node id.
+ * Returns an id for the contents of a copy. Two copies with the same id have had the same entries applied with the same
+ * effects, because each node applies a prefix of its round's total order. The id of a diverged copy includes the node id.
  */
-export function stateIdOf({ applied, baseId, epoch, divergedOn }: Copy): string {
-  if (divergedOn !== undefined) return `${epoch.id}/${applied}/${divergedOn}`;
-  return applied === 0 ? baseId : `${epoch.id}/${applied}`;
+export function stateIdOf({ applied, baseId, epoch, divergedOn, checksum = FIRST_CHECKSUM }: Copy): string {
+  if (divergedOn !== undefined) return `${epoch.id}/${applied}/node ${divergedOn}`;
+  return applied === 0 && checksum === FIRST_CHECKSUM ? baseId : `${epoch.id}/${applied}/${checksum}`;
 }
 
 /** Returns true if `record` is its node's own record, and `copy` has all the entries that the record names. */
@@ -315,7 +332,7 @@ function decodeCommand(bytes: ByteSpan): CommandMessage | null {
   const nowMs = bytes.view.getFloat64(bytes.offset + COMMAND.nowAt, true);
   if (!Number.isSafeInteger(number) || number < 0 || !Number.isSafeInteger(nowMs)) return null;
   const whole = decodeText(bytes.subarray(COMMAND.seedAt));
-  const request = parseRequest(whole.slice(SEED_DIGITS));
+  const request = parseRequest(whole.slice(SEED_DIGITS), "node");
   if (request === null) return null;
   const { options, text } = request;
   const seed = whole.slice(0, SEED_DIGITS);
@@ -331,7 +348,14 @@ function decodeOther(fn: number, bytes: ByteSpan): ProtocolMessage | null {
   return parsed.success ? parsed.output : null;
 }
 
-export function encodeDatagram({ type, ring, round, incarnation, number }: Datagram): Uint8Array {
+export function encodeDatagram({
+  type,
+  ring,
+  round,
+  incarnation,
+  number,
+  checksum = 0,
+}: Datagram): Uint8Array {
   const bytes = new Uint8Array(DATAGRAM.bytes);
   const view = new DataView(bytes.buffer);
   view.setUint32(DATAGRAM.ringAt, ring, true);
@@ -339,6 +363,7 @@ export function encodeDatagram({ type, ring, round, incarnation, number }: Datag
   view.setUint32(DATAGRAM.incarnationAt, incarnation, true);
   view.setFloat64(DATAGRAM.numberAt, number, true);
   view.setUint8(DATAGRAM.typeAt, DATAGRAM_TYPES.indexOf(type));
+  view.setUint32(DATAGRAM.checksumAt, checksum, true);
   return bytes;
 }
 
@@ -355,5 +380,6 @@ export function decodeDatagram(bytes: Uint8Array): Datagram | null {
     round: view.getUint32(DATAGRAM.roundAt, true),
     incarnation: view.getUint32(DATAGRAM.incarnationAt, true),
     number,
+    ...(type === "stored" && { checksum: view.getUint32(DATAGRAM.checksumAt, true) }),
   };
 }

@@ -18,10 +18,9 @@ export const BATCH_MS = 20;
 
 /**
  * The least limits of the tasks whose time depends on the size of the state. Only `prepare` handles all of it at once.
- * `read` replays commands, which must succeed even if they are slower than when they first ran.
+ * `read` runs the commands of an old journal, which must succeed even if they are slower than when they first ran.
  */
 const LONG_TASK_MS: Record<string, number> = {
-  digest: 5000,
   measure: 5000,
   write: 5000,
   start: 5000,
@@ -34,6 +33,8 @@ export interface Load {
   readonly url: string;
   readonly settings: readonly [key: string, value: string][];
   readonly commandTimeoutMs: number;
+  /** True if the process only converts a journal of an older format; see `Runner.restart`. */
+  readonly hasOldEnvironment: boolean;
 }
 
 export type ToProcess = Load | { readonly type: "tasks"; readonly tasks: readonly Task[] };

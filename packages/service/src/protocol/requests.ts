@@ -3,8 +3,8 @@ import { ByteSpan } from "@corosync/codec";
 import * as v from "valibot";
 
 /** The format of a defined service's messages between nodes. */
-export const SERVICE_FORMATS = { oldest: 5, newest: 5 } as const;
-/** The formats of the journal that a node can read. A node rewrites an older journal when it starts. */
+export const SERVICE_FORMATS = { oldest: 6, newest: 6 } as const;
+/** The formats of the journal that a node can read. A node converts an older journal when it starts. */
 export const JOURNAL_FORMATS = { oldest: 4, newest: SERVICE_FORMATS.newest } as const;
 /** The formats of the record that a node can read. format-3.ts converts the older files. */
 export const RECORD_FORMATS = { oldest: 3, newest: SERVICE_FORMATS.newest } as const;
@@ -101,7 +101,13 @@ export const callOptionsSchema = v.object({
   /** True if a query may be answered without a confirmation. */
   local: v.exactOptional(v.boolean()),
 });
-export type RequestOptions = v.InferOutput<typeof callOptionsSchema>;
+/** The options of a command on the ring. */
+export const commandOptionsSchema = v.object({
+  ...callOptionsSchema.entries,
+  /** If the command has a key and a schema, the digest of the argument as the client has sent it. */
+  argumentDigest: v.exactOptional(v.pipe(v.number(), v.safeInteger())),
+});
+export type RequestOptions = v.InferOutput<typeof commandOptionsSchema>;
 
 /** A command or query, as a client sends it. */
 export interface Request {
@@ -116,15 +122,18 @@ export function formatRequest({ options, text }: Request): string {
   return `${json === "{}" ? "" : json}\n${text}`;
 }
 
-const optionsLine = v.pipe(v.string(), v.parseJson(), callOptionsSchema);
+const OPTIONS_LINES = {
+  client: v.pipe(v.string(), v.parseJson(), callOptionsSchema),
+  node: v.pipe(v.string(), v.parseJson(), commandOptionsSchema),
+};
 
 /** Returns null if the options are malformed. */
-export function parseRequest(whole: string): Request | null {
+export function parseRequest(whole: string, sender: "client" | "node" = "client"): Request | null {
   const end = whole.indexOf("\n");
   if (end === -1) return null;
   const text = whole.slice(end + 1);
   if (end === 0) return { options: {}, text };
-  const parsed = v.safeParse(optionsLine, whole.slice(0, end));
+  const parsed = v.safeParse(OPTIONS_LINES[sender], whole.slice(0, end));
   return parsed.success ? { options: parsed.output, text } : null;
 }
 

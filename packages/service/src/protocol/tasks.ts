@@ -11,6 +11,14 @@ import type { Reply } from "./requests.ts";
 /** The output of an entry or a query. Empty fields are omitted, because most fields are usually empty. */
 export interface Effects {
   reply?: Reply;
+  /** The hash of an entry's net changes, events and result. It is the same on all members that behave alike. */
+  hash?: number;
+  /** What the entry has changed, as JSON for the journal. */
+  changes?: string;
+  /** A short description of a command's result or error, for the journal. */
+  outcome?: string;
+  /** The command of the first timer that the entry has run. */
+  timerCommand?: string;
   /** The events that the entry emitted, serialized. */
   events?: string[];
   /** The reason why an emitted event cannot be sent, if there was such an event. */
@@ -47,6 +55,8 @@ export interface Verdict extends Pick<Effects, "reply" | "mistakes"> {
   readonly isPending?: true;
   /** True if the schema has not run, because the state has the reply for the call's idempotency key. */
   readonly isKeyKnown?: true;
+  /** If the call has an idempotency key, the digest of its argument before the schema. */
+  readonly argumentDigest?: number;
 }
 
 /** Describes a call of one of the service's functions. */
@@ -83,6 +93,8 @@ export interface Prepare {
   readonly culprits?: readonly Culprit[];
   /** Set if only the result is needed. The parts and the prepared state are then discarded. */
   readonly isTrial?: true;
+  /** Set if the only part is this node's journal. The result then has the journal's `checksums`. */
+  readonly isFromDisk?: true;
 }
 
 export type Task =
@@ -97,15 +109,13 @@ export type Task =
     }
   /** Returns the result of an asynchronous schema. If `isLast` is true, the node will not ask again. */
   | { readonly type: "verdict"; readonly id: number; readonly isLast: boolean }
-  /** Hashes the next portion of the state for the comparison between members, or begins a new walk over the state. */
-  | { readonly type: "digest" }
   /** Measures the next portion of the state, or begins a new measurement. */
   | { readonly type: "measure" }
   /** Does nothing. Its result shows that the earlier tasks are done. */
   | { readonly type: "ping" }
   /**
    * Discards what is left from an earlier round: an unfinished state transfer, the prepared state, the results of
-   * schemas, and the walks that compute digests and the size.
+   * schemas, and the walk that measures the size.
    */
   | { readonly type: "reset" }
   /**
@@ -118,12 +128,6 @@ export type Task =
   | Prepare
   /** Replaces the current state with the state that the `prepare` task has built. */
   | { readonly type: "accept" };
-
-export interface DigestStep {
-  /** The hash so far of the object in which the step ended. The digest of the last step covers the whole state. */
-  readonly digest: number;
-  readonly isLast: boolean;
-}
 
 export interface SizeStep {
   /** The size of the part of the state that has been visited so far. */
@@ -139,15 +143,16 @@ interface Results
   extends Record<Entry["type"] | "query", Effects>,
     Record<"validate" | "verdict", Verdict>,
     Record<"ping" | "reset" | "read" | "accept", null> {
-  digest: DigestStep | Failure;
   measure: SizeStep | Failure;
   write: { readonly line: string | null } | Failure;
   /**
    * The result of a `prepare` task. If `upgradeFailure` is set, the prepared state is the state before the upgrade.
    * `withStack` describes the error with its stack, and is only for the log: in the service's status, a stack would
-   * crowd out the advice. `isChanged` is true if `merge` or an upgrade function has produced the state.
+   * crowd out the advice. `isChanged` is true if the service's code has produced the state, so that no journal holds
+   * it. `checksums` then has one checksum, which covers the whole state.
    */
   prepare: ({ readonly upgradeFailure: string | null; readonly isChanged: boolean } | Failure) & {
+    readonly checksums?: string;
     readonly withStack?: string;
     /** The errors of the calls of `callerLeft` that have preceded a merge. */
     readonly failedCallbacks?: readonly string[];

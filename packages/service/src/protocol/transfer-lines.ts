@@ -1,16 +1,18 @@
 /**
  * The form in which a state is transferred between nodes: lines of text, which are split into pieces. The first lines
  * are the compressed slices of a snapshot. Each further line holds compressed batches from the sender's journal, whose
- * entries the receiver applies to the snapshot.
+ * changes the receiver applies to the snapshot.
  */
 
 import { compress } from "./compression.ts";
-import type { Entry } from "./entry.ts";
+import type { StoredEntry } from "./entry.ts";
 import type { Head, Piece } from "./messages.ts";
 
 /** One write to a journal: some entries of one round, and the description of the copy after the last of them. */
 export interface Batch extends Head {
-  readonly entries: readonly Entry[];
+  readonly entries: readonly StoredEntry[];
+  /** In the batch that follows a snapshot, the checksums of the last entries before it; see checksum-log.ts. */
+  readonly checksums?: string | undefined;
 }
 
 /** Begins a line that holds batches. This character does not occur in base64. */

@@ -14,7 +14,7 @@ export type Conditions = Pick<Announcement, "isQuorate" | "voters" | "isForced">
 export interface AnnouncementParts {
   readonly outline: Pick<ServiceOutline, "version" | "operations" | "hasCallerLeft" | "waitsAfterLoss">;
   readonly host: Pick<ServiceHost, "random" | "timeOfDayMs">;
-  readonly replica: Pick<LocalReplica, "copy" | "record" | "nowMs">;
+  readonly replica: Pick<LocalReplica, "copy" | "checksums" | "record" | "nowMs">;
   readonly files: Pick<LocalFiles, "hasBegunAnew" | "unusedNodeIds">;
   readonly calls: Pick<Calls, "clients">;
   readonly culprits: Pick<Culprits, "list">;
@@ -28,6 +28,7 @@ export function announcementOf(parts: AnnouncementParts): Omit<Announcement, key
     type: "announcement",
     release: { version: outline.version, operations: [...outline.operations] },
     copy: replica.copy,
+    checksums: replica.copy === null ? "" : replica.checksums.encode(),
     record: replica.record,
     unusedFileNodeIds: hasOwnRecord && !files.hasBegunAnew ? [] : [...files.unusedNodeIds],
     culprits: culprits.list,

@@ -29,9 +29,8 @@ export interface DepartureListener {
 }
 
 /**
- * Prepares a clean stop: finishes the open calls, leaves the rounds, and takes a snapshot. Acknowledged commands are on
- * disk in any case, so no step is needed for safety, and each step has a time limit. The snapshot spares the next
- * start, which may run other code, from replaying the journal.
+ * Prepares a clean stop: finishes the open calls, leaves the rounds, and writes the record. Acknowledged commands are on
+ * disk in any case, so no step is needed for safety, and each step has a time limit.
  */
 export class Departure {
   readonly #state = new CurrentState<"departure", State>("departure", { name: "staying" });

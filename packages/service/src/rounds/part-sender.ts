@@ -15,7 +15,7 @@ const PIECES_IN_FLIGHT = 3;
 
 export interface SenderParts {
   readonly tasks: Pick<TaskQueue, "repeat">;
-  readonly replica: Pick<LocalReplica, "journal" | "hasEntries" | "saveSnapshot">;
+  readonly replica: Pick<LocalReplica, "journal" | "saveSnapshot">;
   readonly files: Pick<LocalFiles, "reportDamage">;
 }
 
@@ -38,18 +38,10 @@ export class PartSender {
     part: Part,
     nowMs: number,
   ) {
-    const { replica } = parts;
-    const begin = () => {
-      this.#read = replica.journal.readForTransfer();
-      this.#send();
-    };
-    if (part.backup !== undefined) {
-      this.#ready = [...part.backup.splice(0), LAST_PIECE];
-      this.#send();
-    } else if (part.copy === null) this.#sendInitial(nowMs);
-    else if (part.needsSnapshot && replica.hasEntries)
-      replica.saveSnapshot("optional", begin, () => this.#hasEnded);
-    else begin();
+    if (part.backup !== undefined) this.#ready = [...part.backup.splice(0), LAST_PIECE];
+    else if (part.copy === null) this.#sendInitial(nowMs);
+    else this.#read = parts.replica.journal.readForTransfer();
+    this.#send();
   }
 
   /** Called when the ring has delivered one of this node's pieces. */

@@ -29,6 +29,11 @@ export type ParticipationState =
    */
   | { readonly name: "behind" }
   /**
+   * The node's copy has differed again and again, and the other members serve without it. The node rejoins when the timer
+   * expires, when a round waits, or in the next ring.
+   */
+  | { readonly name: "suspended"; readonly reason: string; cancelTimer?: () => void }
+  /**
    * The node has withdrawn after a failure. It keeps its copy, and tries to rejoin when the timer expires or in the next
    * ring, but not before its disk works.
    */
@@ -76,6 +81,8 @@ export interface ParticipationListener {
 export class Participation {
   readonly #state: CurrentState<"participation", ParticipationState>;
   readonly #backOff: BackOff;
+  /** The delays after repeated differences. Null until this node's copy has differed. */
+  #differenceBackOff: BackOff | null = null;
 
   constructor(
     private readonly parts: ParticipationParts,
@@ -103,18 +110,22 @@ export class Participation {
       : state.name === "restarting" || state.name === "left";
   }
 
+  get #isPausing(): boolean {
+    return this.state.name === "withdrawn" || this.state.name === "suspended";
+  }
+
   ringEnded(): void {
     if (this.#isDown) return;
     this.parts.rounds.end();
     // The node's introduction in the next ring takes the place of `rejoin`.
-    if (this.state.name === "withdrawn" || this.state.name === "rejoining") this.#enter({ name: "active" });
+    if (this.#isPausing || this.state.name === "rejoining") this.#enter({ name: "active" });
     this.listener.paused();
   }
 
   /** Called when the set of members has changed. Begins a round if this node is a member, and is able to take part. */
   membersChanged(): void {
     const { channel, rounds, tasks } = this.parts;
-    if (this.state.name === "withdrawn" || this.#isDown) return;
+    if (this.#isPausing || this.#isDown) return;
     if (!channel.isMember) {
       this.#sitOut(this.state.name === "active" ? { name: "rejoining" } : null);
       return;
@@ -127,6 +138,30 @@ export class Participation {
   /** Called when a round has begun to serve. */
   served(): void {
     this.#backOff.served();
+    this.#differenceBackOff?.served();
+  }
+
+  /**
+   * Called when a round replaces this node's copy, and can serve without this node. The first time, the node takes the
+   * state at once. If it keeps differing, it returns ever later, because each return costs a round and a transfer.
+   */
+  outvoted(cause: string): void {
+    const { host, channel, status } = this.parts;
+    if (this.#differenceBackOff === null || this.#differenceBackOff.hasRecovered) {
+      this.#differenceBackOff = new BackOff(host);
+      return;
+    }
+    const sequel = "This node keeps differing, so it stays out for a while, unless the other nodes need it.";
+    const state: StateNamed<"suspended"> = { name: "suspended", reason: `${cause} ${sequel}` };
+    status.log("warning", sequel);
+    channel.send({ type: "withdrawal" });
+    this.#sitOut(state);
+    state.cancelTimer = this.#differenceBackOff.retry(() => this.#rejoin());
+  }
+
+  /** Called when a round of the other members is waiting. */
+  roundWaits(): void {
+    if (this.state.name === "suspended") this.#rejoin();
   }
 
   /** Withdraws this node because its state machine is too slow, so that the other members can continue. */

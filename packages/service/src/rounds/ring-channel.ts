@@ -18,6 +18,8 @@ interface ChannelParts {
 export interface ChannelListener {
   /** Called at the end of a synchronization, and when the ring has delivered `rejoin` or `withdrawal`. */
   membersChanged(): void;
+  /** Called when a round is waiting, and may need the nodes that are not its members. */
+  roundWaits(): void;
   /** Called with a member's message of the last round that this node has begun. */
   deliver(sender: Member, message: Message): void;
 }
@@ -121,7 +123,8 @@ export class RingChannel {
     if (message.type === "withdrawal") {
       view.noteWithdrawal(nodeId);
       this.listener.membersChanged();
-    } else if (message.type === "backlog") {
+    } else if (message.type === "waiting") this.listener.roundWaits();
+    else if (message.type === "backlog") {
       if (message.isFull) view.congested.add(nodeId);
       else view.congested.delete(nodeId);
     } else if (isOfLastRound) this.listener.deliver(sender, message);

@@ -67,12 +67,10 @@ export type RoundParts = ExchangeParts &
 export interface RoundListener {
   /** Called when the round has entered `waiting`, `exchanging` or `serving`. */
   changed(): void;
-  /** Returns the members' decision as this node must carry it out. */
+  /** Returns the members' decision as this node must carry it out. The listener may end the round instead. */
   decided(decision: Decision): Decision;
   /** Called when the entry that starts the round is committed. */
   established(serving: Serving): void;
-  /** Called when the members' states have differed, so that another round must begin. */
-  differed(): void;
   /** Called when the other members have waited too long for this node's announcement. */
   late(): void;
   /** Called when this node cannot take part in the round. */
@@ -169,6 +167,7 @@ export class Round {
     files.announced(announced);
     const facts = this.#factsOf(announced);
     const decision = this.listener.decided(decide(facts, rules));
+    if (this.state.name === "ended") return;
     if (decision.type === "serve") {
       view.exclusionReason = null;
       this.#exchange(facts, decision);
@@ -201,6 +200,10 @@ export class Round {
     const reason = this.view.exclusionReason ?? decision.reason;
     status.log(reason === NO_QUORUM ? "info" : "warning", reason);
     this.#enter({ name: "waiting", facts, reason, isInactive, absent });
+    // A node that is suspended must return at once.
+    const { members, self, send } = this.context;
+    if (self.nodeId === Math.min(...members.keys()) && this.view.peers.size > members.size)
+      send({ type: "waiting" });
     // The calls whose tasks are already queued still get their real results if those are committed.
     tasks.run({ type: "reset" }, () => calls.abandonOrdered(reason));
   }
@@ -218,7 +221,6 @@ export class Round {
     const serving: Serving = new Serving(this.context, copy, exchange.plan, this.parts, {
       recorded: () => this.parts.files.recordSaved(),
       established: () => this.listener.established(serving),
-      differed: () => this.listener.differed(),
       isCongested: () => this.view.congested.size > 0,
     });
     this.#enter({ name: "serving", facts, exchange, serving });

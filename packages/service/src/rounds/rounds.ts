@@ -42,6 +42,8 @@ export interface RoundsListener {
   override(): RoundOverride | null;
   /** Called when a round has begun, and whenever it enters another state except `ended`. */
   changed(round: Round): void;
+  /** Called with the decision of a round, before this node carries it out. The listener may end the round. */
+  decided(decision: Decision): void;
   /** Called when the entry that starts the current round is committed. */
   established(serving: Serving): void;
   /** Called when the other members have waited too long for this node's announcement. */
@@ -78,12 +80,14 @@ export class Rounds {
     this.end();
     const round: Round = new Round(view, this.parts, {
       changed: () => listener.changed(round),
-      decided: (decision) => listener.override()?.decided(decision) ?? decision,
+      decided: (decision) => {
+        listener.decided(decision);
+        return listener.override()?.decided(decision) ?? decision;
+      },
       established: (serving) => {
         view.isForced = this.#conditionsIn(round).isForced;
         listener.established(serving);
       },
-      differed: () => this.begin(),
       late: () => listener.late(),
       failed: (reason) => listener.failed(reason),
     });

@@ -180,7 +180,7 @@ export class StateExchange {
           status.reportMistake(text);
           status.reportFailedCallback(text);
         }
-        if (!("failure" in result)) this.#accept(this.#describe(result.upgradeFailure), result.isChanged);
+        if (!("failure" in result)) this.#accept(this.#describe(result.upgradeFailure), result);
         else if (parts.length > 1)
           send({ type: "failure", reason: `The partitions' states cannot be merged: ${result.failure}.` });
         else this.listener.failed(`This node cannot load the service's state: ${result.failure}.`);
@@ -214,12 +214,12 @@ export class StateExchange {
     return copy;
   }
 
-  /** @param isChanged true if `merge` or an upgrade has produced the state, so that no journal holds the state yet */
-  #accept(copy: Copy, isChanged: boolean): void {
+  /** `isChanged` is true if the service's code has produced the state, so that no journal holds the state yet. */
+  #accept(copy: Copy, { isChanged, checksums }: { isChanged: boolean; checksums?: string }): void {
     const { replica, tasks, status } = this.parts;
     if (!this.#holdsFirstPart) this.#keepPassedOverJournal();
     if (isChanged || !this.#keepsOwnState) status.setNumber("bytes", NOT_MEASURED);
-    replica.accept(copy, this.#clockOffsetMs);
+    replica.accept(copy, this.#clockOffsetMs, checksums);
     if (isChanged)
       replica.saveSnapshot("required", (failure) => {
         if (failure !== null) tasks.failMachine(`The state cannot be serialized: ${failure}.`);
@@ -236,7 +236,9 @@ export class StateExchange {
     const isPassedOver = this.plan.passedOver.includes(self.nodeId);
     // The files of format 3 are kept in any case.
     if (hasFormat3(replica.record)) return;
-    if (isPassedOver || (replica.copy !== null && this.#newLoss() !== null)) replica.mustKeepJournal = true;
+    // A node that keeps differing would fill its disk with journals.
+    const isLost = replica.copy !== null && this.#newLoss() !== null && this.plan.difference === null;
+    if (isPassedOver || isLost) replica.mustKeepJournal = true;
     const problem = isPassedOver ? rules.describePassedOver(outline.name) : null;
     if (problem !== null) status.reportIncident("backup", problem);
   }

@@ -12,8 +12,9 @@ export const TRANSITIONS = {
   participation: {
     restarting: ["rejoining", "restarting", "left"],
     rejoining: ["active", "withdrawn", "restarting", "left"],
-    active: ["behind", "rejoining", "withdrawn", "restarting", "left"],
-    behind: ["active", "rejoining", "withdrawn", "restarting", "left"],
+    active: ["behind", "rejoining", "suspended", "withdrawn", "restarting", "left"],
+    behind: ["active", "rejoining", "suspended", "withdrawn", "restarting", "left"],
+    suspended: ["active", "rejoining", "withdrawn", "restarting", "left"],
     withdrawn: ["active", "rejoining", "withdrawn", "restarting", "left"],
     left: [],
   },

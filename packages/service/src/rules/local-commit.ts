@@ -8,6 +8,8 @@ const PROGRESS_PERIOD_MS = 1000;
  * after the round has ended.
  */
 export class LocalCommit extends Commit {
+  readonly agreedByMajority = null;
+
   received(): void {
     // It does not matter which other members have the entry.
   }
@@ -25,6 +27,6 @@ export class LocalCommit extends Commit {
   }
 
   protected report(): void {
-    this.reportLater(PROGRESS_PERIOD_MS, (position) => this.round.send({ type: "stored", position }));
+    this.reportLater(PROGRESS_PERIOD_MS, (report) => this.round.send(report));
   }
 }

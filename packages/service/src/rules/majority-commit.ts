@@ -1,8 +1,9 @@
-import { isMajority } from "@corosync/engine/internal";
+import { isMajority, type Voters } from "@corosync/engine/internal";
 import type { Plan } from "../plan/plan.ts";
+import { isCommitMajority } from "../plan/round-facts.ts";
 import { encodeDatagram } from "../protocol/messages.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
-import { Commit, type CommitParts } from "../serving/commit.ts";
+import { Commit, type CommitParts, type StoredReport } from "../serving/commit.ts";
 
 /**
  * A member repeats its report through the ring when it has sent no newer datagram for one period, and at the latest
@@ -15,7 +16,7 @@ type Nodelists = Pick<Plan, "voters" | "formerVoters">;
 
 /**
  * The commit of a service with `requireQuorum`. An entry is committed when two things are true. A majority has the entry
- * on disk, so the entry survives any crash. And all members have received the entry, so a later query sees the entry on
+ * on disk with this node's checksum, so the entry and its result survive any crash. And all members have received the entry, so a later query sees the entry on
  * every node.
  *
  * A member reports how far it has stored the round's entries in a datagram, which does not wait for the token. The
@@ -28,13 +29,15 @@ export class MajorityCommit extends Commit {
   /** The position up to which all members have received the entries. */
   #safe = 0;
   #hasEnded = false;
+  readonly #voterLists: readonly Voters[];
 
-  constructor(
-    round: RoundContext,
-    private readonly nodelists: Nodelists,
-    parts: CommitParts,
-  ) {
+  constructor(round: RoundContext, { voters, formerVoters }: Nodelists, parts: CommitParts) {
     super(round, parts);
+    this.#voterLists = [voters, ...formerVoters];
+  }
+
+  get agreedByMajority(): number {
+    return this.durable;
   }
 
   received(position: number): void {
@@ -46,14 +49,12 @@ export class MajorityCommit extends Commit {
   }
 
   isEnough(nodeIds: readonly number[]): boolean {
-    // After a forced start, the members may be fewer than a majority.
-    return nodeIds.length === this.round.members.size || this.canContinueWith(nodeIds);
+    return isCommitMajority(nodeIds, this.round.members.size, this.#voterLists);
   }
 
   /** Returns true if these members are a majority of each nodelist that counts in this round. */
   canContinueWith(nodeIds: readonly number[]): boolean {
-    const { voters, formerVoters } = this.nodelists;
-    return isMajority(voters, nodeIds) && formerVoters.every((list) => isMajority(list, nodeIds));
+    return this.#voterLists.every((list) => isMajority(list, nodeIds));
   }
 
   /** The remaining outputs are withheld until a later round is committed with the same state. */
@@ -73,33 +74,35 @@ export class MajorityCommit extends Commit {
     return this.#hasEnded || super.mayReveal(position);
   }
 
-  override storedHere(position: number): void {
-    if (!this.#hasEnded) super.storedHere(position);
+  override storedHere(position: number, checksum: number): void {
+    if (!this.#hasEnded) super.storedHere(position, checksum);
   }
 
   protected committedOf(durable: number): number {
     return Math.min(durable, this.#safe);
   }
 
-  protected report(position: number): void {
+  protected report(report: StoredReport): void {
+    const { position, checksum } = report;
     const { self, members, tag, send } = this.round;
     const datagram = encodeDatagram({
       type: "stored",
       ...tag,
       incarnation: self.incarnation,
       number: position,
+      checksum,
     });
     let isSent = true;
     for (const nodeId of members.keys())
       if (nodeId !== self.nodeId) isSent &&= this.parts.host.sendDatagram(nodeId, datagram);
     if (isSent) this.#repeatThroughRing(position, 1);
-    else send({ type: "stored", position });
+    else send(report);
   }
 
   #repeatThroughRing(previous: number, periods: number): void {
-    this.reportLater(REPORT_PERIOD_MS, (position) => {
-      if (position === previous || periods === PERIODS_MAX) this.round.send({ type: "stored", position });
-      else this.#repeatThroughRing(position, periods + 1);
+    this.reportLater(REPORT_PERIOD_MS, (report) => {
+      if (report.position === previous || periods === PERIODS_MAX) this.round.send(report);
+      else this.#repeatThroughRing(report.position, periods + 1);
     });
   }
 }

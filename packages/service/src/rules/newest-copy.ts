@@ -4,12 +4,14 @@
  * Why an acknowledged command is never rolled back, unless a loss is reported. The argument is that of Viewstamped
  * Replication:
  *
- * 1. A command is acknowledged only when a majority has it on disk, with all earlier entries of its round.
+ * 1. A command is acknowledged only when a majority has it on disk with the same checksum, and so with the same
+ *    effects of all entries of its round.
  * 2. A round serves only if a majority of the nodes are members with *intact* files. Such files are the node's own, and
  *    hold everything that the node has ever reported as stored. One of these members has the command, in a copy of the
  *    command's epoch or of a later epoch.
  * 3. The round takes the copy with the highest epoch, and of those the longest. That copy contains the command, because
- *    each later epoch has started from a copy that was chosen in the same way.
+ *    each later epoch has started from a copy that was chosen in the same way. If the copies of that epoch differ,
+ *    acknowledged-version.ts first chooses among them.
  * 4. Majorities of two different nodelists need not share a node. So, as in Raft's joint consensus, rounds need a
  *    majority of both lists until such a majority has recorded the new list.
  *
@@ -33,6 +35,7 @@ import {
   type Announced,
   absentOf,
   compareProgress,
+  type Difference,
   describeRemainder,
   type Holder,
   idsOf,
@@ -45,6 +48,7 @@ import {
   type Wait,
 } from "../plan/round-facts.ts";
 import { type Copy, compareEpochs, coversRecord } from "../protocol/messages.ts";
+import { chooseAcknowledged } from "./acknowledged-version.ts";
 
 /** The decision to serve from the newest copy. */
 export interface Choice {
@@ -58,10 +62,10 @@ export interface Choice {
   readonly intact: readonly number[];
   /** The text of a loss report, or null if the newest copy contains all acknowledged commands. */
   readonly loss: string | null;
+  readonly difference: Difference | null;
 }
 
 export function chooseNewest(announced: RoundFacts): Choice | Wait {
-  const { outline } = announced;
   if (!announced.members.some(({ isQuorate }) => isQuorate)) return { reason: NO_QUORUM };
   const recordedIds = [...new Set(announced.members.flatMap(({ record }) => record?.clusterId ?? []))];
   if (recordedIds.length > 1) {
@@ -73,14 +77,56 @@ export function chooseNewest(announced: RoundFacts): Choice | Wait {
   const facts = { ...announced, members };
   const byAge = (a: Holder, b: Holder) =>
     compareEpochs(b.copy.epoch, a.copy.epoch) || compareProgress(a.copy, b.copy);
-  const [newest] = members.filter(isHolder).sort(byAge);
+  const holders = members.filter(isHolder);
+  const [longest] = holders.toSorted(byAge);
+  const intact = idsOf(members.filter((member) => hasIntactFiles(member, members, longest?.copy)));
+  const ofEpoch = holders.filter(({ copy }) => copy.epoch.id === longest?.copy.epoch.id);
+  const chosen = longest && chooseAcknowledged(ofEpoch, intact);
+  const { newest, difference = null, undecidedWithout = null } = chosen ?? {};
+  const choice = requireMajority(facts, announced, {
+    members,
+    newest,
+    recordedId,
+    intact,
+    loss: null,
+    difference,
+  });
+  if ("reason" in choice || choice.loss !== null || undecidedWithout === null) return choice;
+  return { ...afterUndecided(facts, choice, undecidedWithout), difference };
+}
+
+/** Decides what follows if several versions of an entry may have been acknowledged. */
+function afterUndecided(facts: RoundFacts, choice: Choice, unknown: readonly number[]): Choice | Wait {
+  const absent = absentOf(
+    facts,
+    unknown.map((nodeId) => ({ nodeId, votes: 1 })),
+  );
+  const nodes = describeNodes(absent.length > 0 ? absent : unknown);
+  if (absent.length === 0 || facts.members.some(({ isForced }) => isForced))
+    return afterLoss(
+      facts,
+      choice,
+      `the nodes' copies differ, and only ${nodes} could show which one is right`,
+    );
+  return {
+    reason: `Service ${facts.outline.name} is waiting for ${nodes}, because the other nodes' copies differ, and either may have been acknowledged. Start or reconnect ${nodes}. If that is impossible, accept the loss of one copy with: ${forceCommand(facts)}`,
+    absent,
+  };
+}
+
+/**
+ * Returns the choice if a majority has intact files, and otherwise decides to wait or to report a loss.
+ *
+ * @param announced the facts with all the files that the members have announced
+ */
+function requireMajority(facts: RoundFacts, announced: RoundFacts, choice: Choice): Choice | Wait {
+  const { outline, members } = facts;
+  const { newest, intact } = choice;
   const { voters, formerVoters } = votersFor(members, newest);
   if (voters.length === 0)
     return {
       reason: `Service ${outline.name} cannot start, because the nodes of the cluster are not known. Configure a nodelist or quorum.expected_votes.`,
     };
-  const intact = idsOf(members.filter((member) => hasIntactFiles(member, members, newest?.copy)));
-  const choice = { members, newest, recordedId, intact, loss: null };
   const listsInDoubt = [voters, ...formerVoters].filter((list) => !isMajority(list, intact));
   if (listsInDoubt.length === 0) return choice;
 

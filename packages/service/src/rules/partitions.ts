@@ -1,3 +1,4 @@
+import { describeNodes } from "@corosync/engine/internal";
 import { contains } from "../plan/history.ts";
 import {
   type Announced,
@@ -13,15 +14,35 @@ import {
   type Selection,
   votersFor,
 } from "../plan/round-facts.ts";
+import { compareCopies, mostCommon } from "../plan/versions.ts";
 import { compareEpochs, coversRecord, type Epoch, stateIdOf } from "../protocol/messages.ts";
 
 /**
- * Selects the parts of a service without `requireQuorum`. An outdated copy, such as a backup, is only a last resort,
- * because merging that copy would bring back data that has been deleted since.
+ * Selects the parts of a service without `requireQuorum`. If copies of the same entries differ, the most common version
+ * is kept. The other nodes have already answered their callers, so their commands are lost.
  */
 export function selectParts(facts: RoundFacts): Selection {
+  const holders = facts.members.filter(isHolder);
+  const differences = [...Map.groupBy(holders, ({ copy }) => copy.epoch.id).values()].flatMap(
+    (ofEpoch) => compareCopies(ofEpoch, mostCommon).difference ?? [],
+  );
+  const replaced = holders.filter(({ nodeId }) => differences.some((each) => each.replaced.includes(nodeId)));
+  const selection = selectAmong(
+    facts,
+    holders.filter((holder) => !replaced.includes(holder)),
+  );
+  const loss = replaced.some(hasCommands)
+    ? `${LOSS_NOTICE}: commands have had other effects on ${describeNodes(idsOf(replaced))} than on the other nodes, and those effects have been discarded.`
+    : null;
+  return { ...selection, loss: selection.loss ?? loss, difference: differences[0] ?? null };
+}
+
+/**
+ * Selects the parts among the copies of these holders. An outdated copy, such as a backup, is only a last resort,
+ * because merging that copy would bring back data that has been deleted since.
+ */
+function selectAmong(facts: RoundFacts, holders: readonly Holder[]): Omit<Selection, "difference"> {
   const { members } = facts;
-  const holders = members.filter(isHolder);
   const current = holders.filter(({ copy }) => !copy.isOutdated);
   const hasLostFiles = members.some(({ copy, record }) =>
     copy === null ? record !== null : copy.isOutdated,

@@ -44,10 +44,11 @@ export const QUORUM_RULES: ServiceRules = {
 function selectNewest(facts: RoundFacts): Selection | Waiting {
   const choice = chooseNewest(facts);
   if ("reason" in choice) return { type: "wait", ...choice, isInactive: isInactive(facts) };
-  const { members, newest, intact, loss, recordedId } = choice;
+  const { members, newest, intact, loss, recordedId, difference } = choice;
   const chosen = newest === undefined ? [] : [newest];
   const doubtful = facts.members.filter(({ nodeId }) => loss !== null || !intact.includes(nodeId));
-  const hasMajority = isMajority(votersFor(members, newest).voters, idsOf(members));
+  const { voters, formerVoters } = votersFor(members, newest);
+  const hasMajority = isMajority(voters, idsOf(members));
   const proposedId = hasMajority ? members[0]?.randomId : undefined;
   return {
     members,
@@ -57,6 +58,9 @@ function selectNewest(facts: RoundFacts): Selection | Waiting {
     passedOver: idsOf(doubtful.filter(isHolder).filter(hasCommands)),
     clusterId: recordedId ?? newest?.copy.clusterId ?? proposedId,
     isIdRecorded: recordedId !== undefined,
+    difference,
+    isKeptByMajority:
+      loss === null && [voters, ...formerVoters].every((list) => isMajority(list, difference?.kept ?? [])),
   };
 }
 

@@ -2,6 +2,7 @@ import type { ServiceHost } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
 import type { LocalReplica } from "../journal/local-replica.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
+import type { Message } from "../protocol/messages.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
 
 /** The position of the entry that starts a round. A member that has stored this entry has the round's state on disk. */
@@ -13,6 +14,8 @@ export interface CommitParts {
   readonly replica: Pick<LocalReplica, "withhold">;
 }
 
+export type StoredReport = Extract<Message, { type: "stored" }>;
+
 interface HeldOutput {
   readonly position: number;
   readonly bytes: number;
@@ -20,7 +23,7 @@ interface HeldOutput {
 }
 
 /**
- * Tracks how far the members have stored the entries of a round, and holds back the round's answers and events until
+ * Tracks how far the members have stored the entries of a round with this node's checksum (agreement.ts), and holds back the round's answers and events until
  * their entries are committed. When an entry is committed depends on the kind of service: see rules/majority-commit.ts
  * and rules/local-commit.ts.
  */
@@ -30,8 +33,8 @@ export abstract class Commit {
   /** The position up to which enough members have stored the entries. */
   #durable = 0;
   #committed = 0;
-  /** The position of the last entry that this node's journal has stored. */
-  #storedHere = 0;
+  /** The last entry that this node's journal has stored. */
+  #storedHere: StoredReport = { type: "stored", position: 0, checksum: 0 };
   /** The outputs that are held back, in the order of their positions. */
   readonly #held: HeldOutput[] = [];
   #cancelReport: (() => void) | null = null;
@@ -42,6 +45,8 @@ export abstract class Commit {
     protected readonly parts: CommitParts,
   ) {}
 
+  /** The position up to which a majority has stored this node's entries, or null if no commit needs a majority. */
+  abstract readonly agreedByMajority: number | null;
   /** Called when the ring has delivered the entry at `position` to this node. */
   abstract received(position: number): void;
   /** Returns true if an entry is durable once these members have stored it. */
@@ -51,7 +56,11 @@ export abstract class Commit {
   /** Returns the committed position, given the position up to which the entries are durable. */
   protected abstract committedOf(durable: number): number;
   /** Tells the other members that this node has stored a position after the round's start. */
-  protected abstract report(position: number): void;
+  protected abstract report(report: StoredReport): void;
+
+  protected get durable(): number {
+    return this.#durable;
+  }
 
   /** The position up to which the entries are committed. */
   get committed(): number {
@@ -77,14 +86,14 @@ export abstract class Commit {
   }
 
   /** Called when this node has the entries up to `position` on disk. */
-  storedHere(position: number): void {
+  storedHere(position: number, checksum: number): void {
     const { self, members, send } = this.round;
-    if (position <= this.#storedHere)
-      invariantViolated(`the journal stores entry ${position} after entry ${this.#storedHere}`);
-    this.#storedHere = position;
+    if (position <= this.#storedHere.position)
+      invariantViolated(`the journal stores entry ${position} after entry ${this.#storedHere.position}`);
+    this.#storedHere = { type: "stored", position, checksum };
     // Report before answering, because other nodes may be waiting for the report too.
-    if (members.size > 1 && position === START_POSITION) send({ type: "stored", position });
-    else if (members.size > 1) this.report(position);
+    if (members.size > 1 && position === START_POSITION) send(this.#storedHere);
+    else if (members.size > 1) this.report(this.#storedHere);
     this.noteStored(self.nodeId, position);
   }
 
@@ -120,8 +129,8 @@ export abstract class Commit {
     this.#cancelReport?.();
   }
 
-  /** Calls `due` with this node's stored position after `delayMs`, unless such a call is already scheduled. */
-  protected reportLater(delayMs: number, due: (position: number) => void): void {
+  /** Calls `due` with this node's latest report after `delayMs`, unless such a call is already scheduled. */
+  protected reportLater(delayMs: number, due: (report: StoredReport) => void): void {
     this.#cancelReport ??= this.parts.host.setTimer(delayMs, () => {
       this.#cancelReport = null;
       due(this.#storedHere);

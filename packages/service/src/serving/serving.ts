@@ -6,7 +6,7 @@ import type { LocalReplica } from "../journal/local-replica.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
 import { callerOf, isCallerOn, type Member } from "../protocol/caller.ts";
-import type { Entry } from "../protocol/entry.ts";
+import { type Entry, formatEntry } from "../protocol/entry.ts";
 import { TOO_LARGE_ARGUMENT } from "../protocol/invalid-argument.ts";
 import {
   type CommandMessage,
@@ -21,19 +21,21 @@ import type { RoundContext } from "../protocol/round-context.ts";
 import { drawSeed } from "../protocol/seed.ts";
 import type { Effects } from "../protocol/tasks.ts";
 import type { ServiceStatus } from "../status/service-status.ts";
+import { Agreement } from "./agreement.ts";
 import { type Call, type Calls, type Client, NOT_REPEATED, type SentCommand } from "./calls.ts";
 import { type Commit, type CommitParts, START_POSITION } from "./commit.ts";
 import { type ConfirmationParts, Confirmations } from "./confirmations.ts";
 import { CopyUpdater } from "./copy-updater.ts";
 import { type SizeParts, SizeWatch } from "./size-watch.ts";
 import { type SnapshotParts, SnapshotTurns } from "./snapshot-turns.ts";
-import { type ComparisonParts, StateComparison } from "./state-comparison.ts";
 import type { Subscribers } from "./subscribers.ts";
 import { Ticker, type TickerParts } from "./ticker.ts";
 import { type ValidationParts, ValidationQueue } from "./validation-queue.ts";
 
 /** How long after a write the record is brought up to date, so that the record reveals a journal that has lost its end. */
 const RECORD_DELAY_MS = 2000;
+/** With more uncommitted entries than this, a node sends no commands. An announcement lists the checksums of all. */
+const UNCOMMITTED_MAX = 65_536;
 
 /** Where a command comes from. `own` is set if a client of this node is waiting for the command's answer. */
 interface DeliveredCommand {
@@ -60,7 +62,6 @@ export interface ServingRules {
 
 /** What `Serving` passes on to its components, and what it uses itself. */
 export type ServingParts = CommitParts &
-  ComparisonParts &
   ConfirmationParts &
   SizeParts &
   SnapshotParts &
@@ -71,7 +72,7 @@ export type ServingParts = CommitParts &
     readonly tasks: Pick<TaskQueue, "run">;
     readonly replica: Pick<
       LocalReplica,
-      "copy" | "nowMs" | "observeTime" | "store" | "saveRecord" | "releaseWithheld" | "journal"
+      "copy" | "checksums" | "nowMs" | "observeTime" | "store" | "saveRecord" | "releaseWithheld" | "journal"
     >;
     readonly calls: Calls;
     readonly subscribers: Pick<Subscribers, "isEmpty" | "emit" | "lose">;
@@ -86,8 +87,6 @@ export interface ServingListener {
   recorded(): void;
   /** Called when the entry that starts the round is committed. */
   established(): void;
-  /** Called when the members' states have differed, so that another round must begin. */
-  differed(): void;
   /** Returns true while some member's backlog is full, so that no commands may be sent. */
   isCongested(): boolean;
 }
@@ -108,7 +107,7 @@ export class Serving {
   /** True once the entry that starts the round is committed. Only then does this node accept calls. */
   isEstablished = false;
   readonly commit: Commit;
-  readonly #comparison: StateComparison;
+  readonly #agreement: Agreement;
   readonly #snapshots: SnapshotTurns;
   readonly #size: SizeWatch;
   readonly #ticker: Ticker;
@@ -132,7 +131,9 @@ export class Serving {
     private readonly listener: ServingListener,
   ) {
     this.commit = parts.rules.createCommit(round, plan, parts);
-    this.#comparison = new StateComparison(round, parts, listener.differed);
+    this.#agreement = new Agreement(round, copy, parts.replica.checksums, (nodeId, position) =>
+      this.#noteStored(nodeId, position),
+    );
     this.#snapshots = new SnapshotTurns(round, parts, this.commit);
     this.#size = new SizeWatch(parts);
     this.#ticker = new Ticker(round, parts);
@@ -157,7 +158,6 @@ export class Serving {
   end(): void {
     this.#hasEnded = true;
     this.commit.end();
-    this.#comparison.end();
     this.#snapshots.end();
     this.#size.end();
     this.#cancelRecordTimer?.();
@@ -190,7 +190,8 @@ export class Serving {
       this.#startQuery(register(), request);
       return true;
     }
-    if (this.listener.isCongested()) return false;
+    if (this.listener.isCongested() || this.#delivered - this.commit.committed > UNCOMMITTED_MAX)
+      return false;
     const payload = encodeText(0, formatRequest(request));
     if (payload === null) {
       calls.answer(register(), TOO_LARGE_ARGUMENT);
@@ -218,7 +219,6 @@ export class Serving {
     let missing = rules.confirmsQueries && !options.local ? 2 : 1;
     const arrived = () => --missing === 0 && this.#output(position, effects, call);
     const run = () => {
-      this.#comparison.stateUsed();
       tasks.run({ type: "query", text }, (result) => {
         effects = result;
         position = this.copy.applied;
@@ -244,7 +244,7 @@ export class Serving {
         this.#apply(message);
         break;
       case "stored":
-        this.#noteStored(sender.nodeId, message.position);
+        this.#agreement.receive(sender.nodeId, message);
         break;
       case "confirm":
         if (sender.nodeId === this.round.self.nodeId) this.confirmations.delivered(message.number);
@@ -252,30 +252,28 @@ export class Serving {
       case "snapshot":
         this.#snapshots.deliver(sender.nodeId, message.isDone);
         break;
-      case "compare":
-        this.#comparison.compare(message.number);
-        break;
-      case "digest":
-        this.#comparison.receiveDigest(sender.nodeId, message.digest);
-        break;
     }
   }
 
-  receiveDatagram(sender: Member, { type, incarnation, number }: Datagram): void {
-    if (type === "stored" && incarnation === sender.incarnation) this.#noteStored(sender.nodeId, number);
+  receiveDatagram(sender: Member, { type, incarnation, number, checksum = 0 }: Datagram): void {
+    if (type === "stored" && incarnation === sender.incarnation)
+      this.#agreement.receive(sender.nodeId, { position: number, checksum });
     if (type === "answer" && incarnation === this.round.self.incarnation)
       this.confirmations.answered(sender.nodeId, number);
   }
 
-  /** Called when a member has reported that it has the entries up to `position` on disk. */
+  /** Called when a member has reported that it has the entries up to `position` on disk, as they are here. */
   #noteStored(nodeId: number, position: number): void {
+    if (this.#hasEnded) return;
     this.commit.noteStored(nodeId, position);
+    this.#agreement.tidy(this.commit);
     this.#updater.trimHistory(this.commit.stored.size);
   }
 
-  #storedHere(position: number): void {
-    this.commit.storedHere(position);
+  #storedHere(position: number, checksum: number): void {
+    this.commit.storedHere(position, checksum);
     if (this.#hasEnded) return;
+    this.#agreement.tidy(this.commit);
     this.#updater.trimHistory(this.commit.stored.size);
     this.#snapshots.check();
     if (position === START_POSITION) return;
@@ -286,13 +284,13 @@ export class Serving {
   }
 
   /** Stores the entry that starts the round. The entry counts as stored only together with the record. */
-  #storeStart(entry: Entry): void {
+  #storeStart(entry: string, checksum: number): void {
     const { replica } = this.parts;
     replica.store(entry, this.copy, () => undefined);
     this.#saveRecord();
     replica.journal.afterWrites(() => {
       this.listener.recorded();
-      this.#storedHere(START_POSITION);
+      this.#storedHere(START_POSITION, checksum);
     });
   }
 
@@ -368,7 +366,6 @@ export class Serving {
       invariantViolated(`entry ${position} of a round has the type ${entry.type}`);
     const own = command?.own;
     this.commit.received(position);
-    this.#comparison.stateUsed();
     this.#size.stateChanged();
     replica.observeTime(entry.nowMs);
     const isUnwatched = command !== undefined && own === undefined && !this.#watchesAllCommands();
@@ -377,6 +374,8 @@ export class Serving {
       // events.
       if (isUnwatched) delete effects.events;
       this.#updater.noteApplied(entry, position, effects);
+      const checksum = this.#agreement.noteApplied(entry, effects);
+      const stored = formatEntry(entry, effects, checksum);
       if (command !== undefined) this.#updater.noteLastCommand(command.sender, command.number);
       if (entry.type === "tick") this.#ticker.tickApplied();
       if (effects.nextTimerMs !== undefined) this.#ticker.tickAt(effects.nextTimerMs);
@@ -385,9 +384,10 @@ export class Serving {
         this.parts.status.setMissingCommands(effects.missingCommands);
       if (effects.callers !== undefined) this.#reportClosedClients(effects.callers);
       // The other members may have committed the entry already, so queue its write before anything that follows it.
-      if (entry.type !== "start") replica.store(entry, this.copy, () => this.#storedHere(position));
+      if (entry.type !== "start")
+        replica.store(stored, this.copy, () => this.#storedHere(position, checksum));
       else {
-        this.#storeStart(entry);
+        this.#storeStart(stored, checksum);
         this.commit.after(position, () => this.#establish());
       }
       if (own !== undefined || effects.events || effects.lostEvent || effects.mistakes)
@@ -399,6 +399,7 @@ export class Serving {
           },
           effects.events?.reduce((sum, text) => sum + eventBytesOf(text), 0),
         );
+      this.#agreement.catchUp();
     };
     tasks.run(entry, applied, isUnwatched && rules.mayDelayForeignCommands);
   }

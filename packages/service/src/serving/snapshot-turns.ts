@@ -3,12 +3,12 @@ import type { TaskQueue } from "../process/task-queue.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
 import { type Commit, START_POSITION } from "./commit.ts";
 
-/** The urgency from which a member takes its snapshot even if the other members are no majority without it. */
+/** The growth of the journal from which a member takes its snapshot even if the other members are no majority without it. */
 const OVERDUE = 2;
 
 export interface SnapshotParts {
   readonly tasks: Pick<TaskQueue, "run">;
-  readonly replica: Pick<LocalReplica, "snapshotUrgency" | "saveSnapshot" | "journal">;
+  readonly replica: Pick<LocalReplica, "saveSnapshot" | "journal">;
 }
 
 /**
@@ -38,12 +38,12 @@ export class SnapshotTurns {
   check(): void {
     const { members, self, send } = this.round;
     const { replica } = this.parts;
-    if (this.#hasAsked || this.#holder !== null || replica.snapshotUrgency < 1) return;
+    if (this.#hasAsked || this.#holder !== null || replica.journal.growth < 1) return;
     if (this.commit.storedUpTo(START_POSITION).length < members.size) return;
     // Only the members that keep up can commit entries while this node pauses.
     this.#dueAt ??= this.commit.stored.get(self.nodeId)!;
     const others = this.commit.storedUpTo(this.#dueAt).filter((nodeId) => nodeId !== self.nodeId);
-    if (!this.commit.canContinueWith(others) && replica.snapshotUrgency < OVERDUE) return;
+    if (!this.commit.canContinueWith(others) && replica.journal.growth < OVERDUE) return;
     this.#hasAsked = true;
     send({ type: "snapshot", isDone: false });
   }

@@ -88,7 +88,8 @@ export class ValidationQueue {
     return this.parts.outline.validated.includes(operationOf(text));
   }
 
-  #receive(waiting: Waiting, { text, reply, mistakes, isPending, isKeyKnown }: Verdict): void {
+  #receive(waiting: Waiting, verdict: Verdict): void {
+    const { text, reply, mistakes, isPending, isKeyKnown, argumentDigest } = verdict;
     const { calls, status, host } = this.parts;
     const { call } = waiting;
     call.isValidating = isPending === true;
@@ -96,11 +97,10 @@ export class ValidationQueue {
     for (const mistake of mistakes ?? []) status.reportMistake(mistake);
     if (reply !== undefined) calls.answer(call, reply);
     if (text !== undefined) waiting.request = { ...waiting.request, text };
-    if (isKeyKnown)
-      waiting.request = {
-        ...waiting.request,
-        options: { ...waiting.request.options, firstSentMs: LONG_AGO_MS },
-      };
+    const added = isKeyKnown
+      ? { firstSentMs: LONG_AGO_MS }
+      : argumentDigest !== undefined && { argumentDigest };
+    if (added) waiting.request = { ...waiting.request, options: { ...waiting.request.options, ...added } };
     waiting.state = isPending ? "pending" : "ready";
     if (this.#lists.get(call.client)?.first === waiting) this.#advance(call.client);
   }

@@ -37,6 +37,7 @@ const INCIDENT_MS = {
   restart: HOUR_MS,
   lag: HOUR_MS,
   callback: HOUR_MS,
+  difference: HOUR_MS,
   damage: HOUR_MS,
   backup: HOUR_MS,
   files: HOUR_MS,

@@ -15,7 +15,8 @@
  */
 
 import { guard, sourceOf } from "./guards/guard.ts";
-import { isGuarded } from "./guards/marks.ts";
+import { Identity, NO_NUMBER, Numbering, type Stamp } from "./guards/identity.ts";
+import { bareOf, isGuarded } from "./guards/marks.ts";
 import { VALUES } from "./serializer.ts";
 import {
   assertOnlyValue,
@@ -34,7 +35,8 @@ import {
 
 /**
  * One serialized value. A JSON primitive stands for itself, `[kind]` creates a container, and `[number]` refers to an
- * earlier object. `{ value }` holds any other value, such as a date, as text.
+ * earlier object. `{ value }` holds any other value, such as a date, as text. In a snapshot, each object of the author's
+ * state also has its `id`, which is the number by which the journal names the object; see identity.ts.
  */
 type Item =
   | string
@@ -42,7 +44,13 @@ type Item =
   | boolean
   | null
   | [kindOrNumber: ContainerKind | number, integrity?: Integrity]
-  | { readonly value: string; readonly integrity?: Integrity | undefined };
+  | [kind: ContainerKind, id: number, integrity?: Integrity]
+  | {
+      readonly value: string;
+      readonly integrity?: Integrity | undefined;
+      readonly id?: number | undefined;
+      readonly lastIndex?: number | undefined;
+    };
 
 /** The approximate length of a slice. A single string is never split. */
 const SLICE_CHARACTERS = 256 * 1024;
@@ -77,9 +85,10 @@ export function deserialize(text: string): unknown {
 /**
  * Serializes a value, and yields one slice at a time. The value must not change until the last slice has been taken.
  *
+ * @param stamp if given, the guarded objects get this stamp, and are written with their ids
  * @throws TypeError for a value that could not be restored exactly
  */
-export function* writeSlices(root: unknown): Generator<string, undefined, undefined> {
+export function* writeSlices(root: unknown, stamp?: Stamp): Generator<string, undefined, undefined> {
   /**
    * The number of each object met so far, starting from 1. The map is created lazily, because many arguments and
    * results contain no objects.
@@ -103,12 +112,14 @@ export function* writeSlices(root: unknown): Generator<string, undefined, undefi
     numbers.set(value, number);
     const kind = containerKindOf(value);
     const integrity = integrityOf(value);
+    const id = stamp && stamped(bareOf(value), stamp);
     if (kind === undefined) {
       const text = asText(value);
       assertOnlyValue(value);
-      return { value: text, integrity };
+      return { value: text, integrity, id, lastIndex: (value as Partial<RegExp>).lastIndex || undefined };
     }
     containers.push({ container: value, kind, number });
+    if (id !== undefined) return integrity === undefined ? [kind, id] : [kind, id, integrity];
     return integrity === undefined ? [kind] : [kind, integrity];
   };
 
@@ -133,16 +144,23 @@ export function* writeSlices(root: unknown): Generator<string, undefined, undefi
   yield JSON.stringify(runs);
 }
 
+/** Stamps an object and returns its id, unless the object is not guarded. */
+function stamped(target: object, stamp: Stamp): number | undefined {
+  const id = Identity.numberOf(target);
+  if (id === NO_NUMBER) return undefined;
+  Identity.setStamp(target, stamp);
+  return id;
+}
+
 /** Builds a value from its slices. */
 export class SliceReader {
   readonly #root: unknown[] = [];
   readonly #objects: object[] = [this.#root];
   /** The kind of each of `#objects`, or undefined for an object that is not a container. */
   readonly #kinds: (ContainerKind | undefined)[] = ["array"];
-  /**
-   * Functions that freeze or seal the restored objects. They run at the end, because an object must be filled first.
-   */
-  readonly #restrictions: (() => void)[] = [];
+  /** The objects that `finish` freezes or seals. An object must be filled first. */
+  readonly restrictions = new Map<object, Integrity>();
+  #numbering: Numbering | null = null;
 
   /**
    * @param guardedKey the property of the value whose contents are guarded; see transaction.ts. Guarding a finished
@@ -160,10 +178,20 @@ export class SliceReader {
     for (const run of JSON.parse(slice) as Item[][]) this.#fill(run);
   }
 
+  /** The value so far. Its objects are not frozen or sealed yet. */
+  get value(): unknown {
+    return this.#root[0];
+  }
+
+  guardedObjects(): Iterable<object> {
+    return this.#objects.values().filter(isGuarded);
+  }
+
   /** Returns the restored value. Call it after the last slice has been read. */
   finish(): unknown {
-    for (const apply of this.#restrictions) apply();
-    return this.#root[0];
+    for (const [target, integrity] of this.restrictions) restrict(target, integrity);
+    this.restrictions.clear();
+    return this.value;
   }
 
   #fill(run: readonly Item[]): void {
@@ -185,23 +213,31 @@ export class SliceReader {
     if (typeof item !== "object" || item === null) return item;
     if (!Array.isArray(item)) {
       const value = VALUES.parse(item.value);
-      return typeof value === "object"
-        ? this.#add(value as object, undefined, item.integrity, guards)
-        : value;
+      if (typeof value !== "object") return value;
+      if (value instanceof RegExp) value.lastIndex = item.lastIndex ?? 0;
+      return this.#add(value as object, undefined, item.integrity, guards ? (item.id ?? NO_NUMBER) : null);
     }
-    const kindOrNumber = item[0];
+    const [kindOrNumber, second, third] = item;
     if (!isContainerKind(kindOrNumber)) return this.#known(kindOrNumber);
-    return this.#add(createContainer(kindOrNumber), kindOrNumber, item[1], guards);
+    const hasId = typeof second === "number";
+    const id = hasId ? second : NO_NUMBER;
+    return this.#add(createContainer(kindOrNumber), kindOrNumber, hasId ? third : second, guards ? id : null);
   }
 
+  /** @param id null if the object is not guarded */
   #add(
     target: object,
     kind: ContainerKind | undefined,
     integrity: Integrity | undefined,
-    guards: boolean,
+    id: number | null,
   ): object {
-    if (integrity !== undefined) this.#restrictions.push(() => restrict(target, integrity));
-    const value = guards ? guard(target) : target;
+    if (integrity !== undefined) this.restrictions.set(target, integrity);
+    let value = target;
+    if (id !== null) {
+      this.#numbering ??= new Numbering();
+      value = guard(target, this.#numbering.stamp);
+      Identity.setNumber(kind === undefined ? value : target, id);
+    }
     this.#objects.push(value);
     this.#kinds.push(kind);
     return value;

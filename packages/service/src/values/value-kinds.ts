@@ -101,6 +101,11 @@ export function hasKeys(kind: ContainerKind): boolean {
   return kind !== "array" && kind !== "set";
 }
 
+/** Returns true if the keys of this kind of container are the names of properties. */
+export function hasProperties(kind: ContainerKind): boolean {
+  return hasKeys(kind) && kind !== "map";
+}
+
 /**
  * Returns the current contents of a container as a flat list: its elements, or alternating keys and values.
  *
@@ -145,10 +150,11 @@ export function assertOnlyValue(value: object): void {
       throw refusal(`an instance of ${value.constructor.name} has named properties, or is not extensible`);
     return;
   }
-  const isAtStart = value instanceof RegExp && value.lastIndex === 0;
+  // A regular expression in a state keeps its `lastIndex`, because a command that uses the flag g changes it.
+  const keepsLastIndex = value instanceof RegExp && (value.lastIndex === 0 || Mark.isOn(value));
   // A URL keeps its parts under symbols in some versions of Node.
   const keys = value instanceof URL ? Object.getOwnPropertyNames(value) : Mark.propertyKeysOf(value);
-  refuseProperties(value, isAtStart ? keys.slice(1) : keys);
+  refuseProperties(value, keepsLastIndex ? keys.slice(1) : keys);
 }
 
 function refuseProperties(value: object, [key]: readonly PropertyKey[]): void {

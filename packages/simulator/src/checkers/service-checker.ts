@@ -79,7 +79,7 @@ export class ServiceChecker {
       return;
     }
     // The texts also differ if one node has the same object twice where another has two equal ones.
-    if (digestOf(deserialize(known) as object) === digestOf(compared)) return;
+    if (digestOf(deserialize(known)).hash === digestOf(compared).hash) return;
     const difference = excerpts(known, text);
     const advice = "All functions but initial and the queries must depend on their arguments alone.";
     throw new Violation("service", `the nodes differ after ${describeTask(task)}: ${difference}. ${advice}`);

@@ -1,8 +1,9 @@
+import { BuiltInDate } from "../../values/guards/built-ins.ts";
 import { guard, sourceOf } from "../../values/guards/guard.ts";
 import { guardArray } from "../../values/guards/guarded-array.ts";
-import { BuiltInDate } from "../../values/guards/guarded-date.ts";
 import { guardObject } from "../../values/guards/guarded-object.ts";
-import { isGuarded } from "../../values/guards/marks.ts";
+import { Numbering, type Stamp } from "../../values/guards/identity.ts";
+import { numberingOf } from "../../values/guards/marks.ts";
 import { isOrdinaryObject, refusal } from "../../values/guards/replicable.ts";
 import { VALUES } from "../../values/serializer.ts";
 import {
@@ -16,12 +17,11 @@ import {
   integrityOf,
   restrict,
 } from "../../values/value-kinds.ts";
+import { ChangeWriter } from "../changes/change-writer.ts";
 
 export interface CopyOptions {
-  /** If true, the copies are guarded. */
-  readonly guards: boolean;
-  /** If true, an object that is already guarded is not copied. */
-  readonly keepsGuarded: boolean;
+  /** The state to which the copies belong, or null if they are not guarded. An object of that state is not copied. */
+  readonly numbering: Numbering | null;
   /** If true, a value that cannot be replicated causes a TypeError. Otherwise such a value is not copied. */
   readonly isStrict: boolean;
   /** Returns the object whose contents the copy of `value` gets. Defaults to `value` itself. */
@@ -47,10 +47,10 @@ export class Copier {
 
   /** Returns the copy of a value. A copied container is incomplete until `finish` is called. */
   readonly copyOf = (value: unknown): unknown => {
-    const { keepsGuarded, isStrict, resolve } = this.options;
+    const { numbering, isStrict, resolve } = this.options;
     if (isStrict && (typeof value === "function" || typeof value === "symbol"))
       throw refusal(`the state cannot hold a ${typeof value}`);
-    if (typeof value !== "object" || value === null || (keepsGuarded && isGuarded(value))) return value;
+    if (typeof value !== "object" || value === null || numberingOf(value) === numbering) return value;
     const source = resolve?.(value) ?? value;
     let copy = this.copies.get(source);
     if (copy !== undefined) return copy;
@@ -92,14 +92,18 @@ export class Copier {
     const target = kind === undefined ? copyLeaf(source) : createContainer(kind);
     if (kind !== undefined)
       this.#unfilled.push({ target, kind, contents: contentsOf(source, kind), integrity });
-    const copy = this.options.guards ? guard(target) : target;
+    const { numbering } = this.options;
+    // A plain copy starts at 0, as a clone does.
+    if (numbering !== null && target instanceof RegExp) target.lastIndex = (source as RegExp).lastIndex;
+    const copy = numbering === null ? target : guard(target, numbering.stamp);
     if (kind === undefined) restrict(target, integrity);
     return copy;
   }
 
-  #beginShallow<T extends object>(target: T, guardOf: (target: T) => object): object {
+  #beginShallow<T extends object>(target: T, guardOf: (target: T, stamp: Stamp) => object): object {
+    const { numbering } = this.options;
     this.#shallow.push(target);
-    return this.options.guards ? guardOf(target) : target;
+    return numbering === null ? target : guardOf(target, numbering.stamp);
   }
 }
 
@@ -121,7 +125,7 @@ function copyLeaf(leaf: object): object {
   return copy as object;
 }
 
-export function copy<T>(value: T, options: CopyOptions): T {
+function copy<T>(value: T, options: CopyOptions): T {
   const copier = new Copier(options);
   const result = copier.copyOf(value);
   copier.finish();
@@ -130,14 +134,17 @@ export function copy<T>(value: T, options: CopyOptions): T {
 
 /** Returns a deep copy of a value, without guards. Anything that cannot be replicated is shared instead of copied. */
 export function plainCopyOf<T>(value: T): T {
-  return copy(value, { guards: false, keepsGuarded: false, isStrict: false });
+  return copy(value, { numbering: null, isStrict: false });
 }
 
 /**
- * Returns a deep, guarded copy of a state.
+ * Returns a deep, guarded copy of a state. Equal states get equal numbers.
  *
  * @throws TypeError if the state has a value that cannot be replicated
  */
 export function guardedCopyOf(state: object): object {
-  return copy(state, { guards: true, keepsGuarded: false, isStrict: true });
+  const numbering = new Numbering();
+  const guarded = copy(state, { numbering, isStrict: true });
+  new ChangeWriter(numbering, null).numberAll(guarded);
+  return guarded;
 }

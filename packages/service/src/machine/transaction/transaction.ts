@@ -12,23 +12,36 @@
  * one step, which shortens `orders` again. If the command returns, the last element of `orders` becomes a guarded copy
  * of `order`.
  *
+ * The commit also describes the net changes, for the journal and the checksum; see change-writer.ts.
+ *
  * JavaScript cannot undo `Object.freeze` and similar changes. In that rare case, the whole state is copied.
  */
 
-import { restoreLeaves, watch } from "../../values/guards/guarded-leaf.ts";
-import { targetOf } from "../../values/guards/marks.ts";
+import { invariantViolated } from "@corosync/support";
+import { noteChangedLeaves, restoreLeaves, watch } from "../../values/guards/guarded-leaf.ts";
+import { Identity, Numbering } from "../../values/guards/identity.ts";
+import { bareOf, isGuarded, numberingOf } from "../../values/guards/marks.ts";
 import { QUERY_WRITES, WriteLog } from "../../values/guards/write-log.ts";
-import { Copier, copy } from "./copy.ts";
+import { ChangeWriter, type Step } from "../changes/change-writer.ts";
+import { Copier } from "./copy.ts";
 
 export class Transaction {
-  readonly #log = new WriteLog(false);
+  readonly #log: WriteLog;
+  readonly #numbering: Numbering;
+  #copies: ReadonlyMap<object, object> | null = null;
 
   /**
    * Begins a transaction. Call either `commit` or `rollBack` before another transaction begins.
    *
    * @param holder has the guarded state. The end of the transaction may replace the state with a copy.
+   * @param hasOldGuards see `WriteLog`. Such a transaction has no record.
    */
-  constructor(readonly holder: { state: object }) {
+  constructor(
+    readonly holder: { state: object },
+    hasOldGuards = false,
+  ) {
+    this.#numbering = numberingOf(holder.state) ?? invariantViolated("a transaction's state is not guarded");
+    this.#log = new WriteLog(this.#numbering, false, hasOldGuards);
     WriteLog.current = this.#log;
     watch(holder.state);
   }
@@ -42,20 +55,35 @@ export class Transaction {
   }
 
   /**
+   * Replaces the new values with guarded copies. Call `commit` next.
+   *
    * @param isStrict if false, values that cannot be replicated stay in the state, without a guard
    * @throws TypeError if a new value cannot be replicated. The transaction must then be rolled back.
    */
-  commit(isStrict = true): void {
+  prepare(isStrict = true): void {
     const log = this.#log;
-    if (log.pending.size === 0) {
-      WriteLog.current = null;
-      return;
-    }
-    const copier = new Copier({ guards: true, keepsGuarded: true, isStrict });
+    noteChangedLeaves(log);
+    if (log.pending.size === 0) return;
+    const copier = new Copier({ numbering: this.#numbering, isStrict });
     for (const change of log.pending.values()) change.adopt(copier.copyOf);
     copier.finish();
+    if (log.hasFrozenNewValue) this.#copies = copier.copies;
+  }
+
+  /** Adds the net changes to `steps`, and returns their hash, which is 0 if nothing has changed. */
+  commit(steps: Step[]): number {
+    const { pending, hasOldGuards } = this.#log;
+    const copies = this.#copies;
     this.#end(true);
-    if (log.hasFrozenNewValue) this.#copyState((value) => copier.copies.get(value) ?? value);
+    if (pending.size === 0) return 0;
+    const writer = new ChangeWriter(this.#numbering, steps, copies);
+    if (!hasOldGuards) {
+      const targets = [...pending.keys()].sort((a, b) => Identity.numberOf(a) - Identity.numberOf(b));
+      for (const target of targets) pending.get(target)!.write(writer);
+      writer.finish();
+    }
+    if (copies !== null) this.#copyState((value) => copies.get(value) ?? value);
+    return writer.hash;
   }
 
   rollBack(): void {
@@ -63,8 +91,7 @@ export class Transaction {
     log.undo();
     restoreLeaves(log);
     this.#end(false);
-    if (log.preserved.size > 0)
-      this.#copyState((value) => log.preserved.get(targetOf(value) ?? value) ?? value);
+    if (log.preserved.size > 0) this.#copyState((value) => log.preserved.get(bareOf(value)) ?? value);
   }
 
   #end(isCommitted: boolean): void {
@@ -72,13 +99,22 @@ export class Transaction {
     WriteLog.current = null;
   }
 
+  /** Replaces the state with a copy whose objects have the same numbers. */
   #copyState(resolve: (value: object) => object): void {
-    this.holder.state = copy(this.holder.state, {
-      guards: true,
-      keepsGuarded: false,
+    const numbers = new Map<object, number>();
+    const copier = new Copier({
+      numbering: new Numbering(this.#numbering.last),
       isStrict: false,
-      resolve,
+      resolve(value) {
+        const source = resolve(value);
+        numbers.set(source, Identity.numberOf(bareOf(isGuarded(source) ? source : value)));
+        return source;
+      },
     });
+    this.holder.state = copier.copyOf(this.holder.state) as object;
+    copier.finish();
+    for (const [source, copy] of copier.copies)
+      if (isGuarded(copy)) Identity.setNumber(bareOf(copy), numbers.get(source)!);
   }
 }
 
@@ -88,7 +124,7 @@ export class Transaction {
  * @throws TypeError if the function writes to the state, which then stays unchanged
  */
 export function readOnly<T>(state: object, read: () => T): T {
-  WriteLog.current = new WriteLog(true);
+  WriteLog.current = new WriteLog(undefined, true);
   watch(state);
   let result: T;
   let hasWritten: boolean;

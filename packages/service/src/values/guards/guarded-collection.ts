@@ -8,42 +8,58 @@
  * Example: a map has the keys a, b and c. A command deletes b, and sets d and b. The draft then hides b, and has the
  * added keys d and b. An iteration yields a and c from the map, and then d and b from the draft.
  */
+import { ORIGINALS, wrapCollections, wrapping } from "./built-ins.ts";
 import { GuardedIterator, leaves, watch } from "./guarded-leaf.ts";
-import { isNew, Mark, type Overrides } from "./marks.ts";
-import { type PendingChange, WriteLog } from "./write-log.ts";
+import type { Stamp } from "./identity.ts";
+import { Mark, numberingOf, type Overrides } from "./marks.ts";
+import { type ChangeSink, type PendingChange, WriteLog } from "./write-log.ts";
 
 type AnyMap = Map<unknown, unknown>;
-type Collection = AnyMap | Set<unknown>;
+export type Collection = AnyMap | Set<unknown>;
 type Entry = readonly [key: unknown, value: unknown];
 type Callback = (value: unknown, key: unknown, collection: Collection) => void;
 
 /** With more deleted keys than this, each new iterator skips those at the start without visiting them again. */
 const DELETED_KEYS_MANY = 64;
 
-/** Returns the built-in methods, which ignore the draft. A `Set` has those that this file calls on it. */
+/** Returns the built-in methods for reading, which ignore the draft. A `Set` has those that this file calls on it. */
 function builtInOf(collection: Collection): AnyMap {
   return (collection instanceof Map ? Map.prototype : Set.prototype) as AnyMap;
 }
 
 /** Adds an entry to a collection, even to a guarded one. A `Set` ignores the value. */
 export function store(collection: Collection, key: unknown, value: unknown): void {
-  if (collection instanceof Map) Map.prototype.set.call(collection, key, value);
-  else Set.prototype.add.call(collection, key);
+  if (collection instanceof Map) ORIGINALS.map.set.call(collection, key, value);
+  else ORIGINALS.set.add.call(collection, key);
+}
+
+/** Deletes an entry of a collection, even of a guarded one. */
+export function remove(collection: Collection, key: unknown): void {
+  (collection instanceof Map ? ORIGINALS.map : ORIGINALS.set).delete.call(collection, key);
+}
+
+export function removeAll(collection: Collection): void {
+  (collection instanceof Map ? ORIGINALS.map : ORIGINALS.set).clear.call(collection);
 }
 
 class Draft implements PendingChange {
+  /** False while only values have been replaced. The collection can then be read as it is. */
+  hasKeyChanges = false;
   isCleared = false;
   /** The collection's keys that have been deleted. */
   readonly deleted = new Set<unknown>();
   /** The entries that follow those of the collection. */
   readonly added: AnyMap = new Map();
-  /** The collection's keys that have been given new values. */
-  readonly newKeys: unknown[] = [];
+  /** The original values of the collection's keys whose values may have been replaced. */
+  readonly originals: AnyMap = new Map();
+  readonly #wasEmpty: boolean;
   readonly #adopted: Entry[] = [];
   /** The collection's first keys, of which those before `first` are deleted, and the iterator for the other keys. */
   #head: { readonly keys: unknown[]; first: number; readonly rest: Iterator<unknown> } | null = null;
 
-  constructor(readonly collection: Collection) {}
+  constructor(readonly collection: Collection) {
+    this.#wasEmpty = ownSizeOf(collection) === 0;
+  }
 
   hides(key: unknown): boolean {
     return this.isCleared || this.deleted.has(key);
@@ -68,30 +84,80 @@ class Draft implements PendingChange {
 
   adopt(copyOf: (value: unknown) => unknown): void {
     const { collection } = this;
-    for (const key of this.newKeys)
+    for (const key of this.originals.keys())
       if (!this.hides(key)) store(collection, key, copyOf(Map.prototype.get.call(collection, key)));
     for (const [key, value] of this.added) this.#adopted.push([copyOf(key), copyOf(value)]);
   }
 
   end(isCommitted: boolean): void {
-    if (!isCommitted) return;
     const { collection } = this;
-    const builtIn = builtInOf(collection);
-    if (this.isCleared) builtIn.clear.call(collection);
-    for (const key of this.deleted) builtIn.delete.call(collection, key);
+    if (!isCommitted) {
+      for (const [key, value] of this.originals) store(collection, key, value);
+      return;
+    }
+    if (this.isCleared) removeAll(collection);
+    for (const key of this.deleted) remove(collection, key);
     for (const [key, value] of this.#adopted) store(collection, key, value);
+  }
+
+  write(sink: ChangeSink): void {
+    const { collection, deleted } = this;
+    if (this.isCleared && !this.#wasEmpty) {
+      sink.whole(collection);
+      return;
+    }
+    const [replaced, added]: [unknown[], unknown[]] = [[], []];
+    for (const [key, original] of this.originals) {
+      const value = Map.prototype.get.call(collection, key);
+      if (!deleted.has(key) && !Object.is(value, original)) replaced.push(key, value);
+    }
+    for (const [key, value] of this.#adopted) {
+      added.push(key);
+      if (collection instanceof Map) added.push(value);
+    }
+    if (deleted.size > 0) sink.inAnyOrder(collection, "delete", [...deleted], 1);
+    if (replaced.length > 0) sink.inAnyOrder(collection, "store", replaced, 2);
+    if (added.length > 0) sink.inOrder(collection, "store", added);
   }
 }
 
+/** Returns the draft of a collection whose keys have changed. */
 function draftOf(collection: Collection): Draft | undefined {
   const pending = WriteLog.current?.pending;
-  return pending === undefined || pending.size === 0 ? undefined : (pending.get(collection) as Draft);
+  if (pending === undefined || pending.size === 0) return undefined;
+  const draft = pending.get(collection) as Draft | undefined;
+  return draft?.hasKeyChanges ? draft : undefined;
+}
+
+function ensureDraft(collection: Collection): Draft {
+  const { pending } = WriteLog.forWrite(collection);
+  if (!pending.has(collection)) pending.set(collection, new Draft(collection));
+  return pending.get(collection) as Draft;
 }
 
 function draftForWrite(collection: Collection): Draft {
-  const { pending } = WriteLog.forWrite();
-  if (!pending.has(collection)) pending.set(collection, new Draft(collection));
-  return pending.get(collection) as Draft;
+  const draft = ensureDraft(collection);
+  draft.hasKeyChanges = true;
+  return draft;
+}
+
+/** Keeps the value of one of a map's own keys, before that value is replaced. */
+function keepOriginal(map: AnyMap, key: unknown): void {
+  ensureDraft(map).originals.getOrInsert(key, Map.prototype.get.call(map, key));
+}
+
+/**
+ * Returns true if a library may have kept `Map.prototype.set` without its wrapper; see built-ins.ts. Such a library
+ * usually replaces a value that it has just read, so each value that is read is compared when the transaction ends.
+ */
+function comparesReads(map: AnyMap): boolean {
+  const log = WriteLog.current;
+  if (wrapping.isEarly || log === null || log.isReadOnly || log.hasOldGuards) return false;
+  return numberingOf(map) === log.numbering;
+}
+
+function ownSizeOf(collection: Collection): number {
+  return Reflect.get(builtInOf(collection), "size", collection);
 }
 
 /** Returns true if the key is among the collection's own keys, and has not been deleted. */
@@ -199,17 +265,15 @@ const MAP_METHODS = {
   [Symbol.iterator]: SHARED_METHODS.entries,
   get(this: AnyMap, key: unknown): unknown {
     const draft = draftOf(this);
+    if (comparesReads(this) && keeps(this, key)) keepOriginal(this, key);
     const isInDraft = draft !== undefined && (draft.hides(key) || draft.added.has(key));
     return watch(Map.prototype.get.call(isInDraft ? draft.added : this, key));
   },
   set(this: AnyMap, key: unknown, value: unknown): AnyMap {
-    const log = WriteLog.forWrite();
     if (!keeps(this, key)) draftForWrite(this).added.set(key, value);
     else {
-      const old = Map.prototype.get.call(this, key);
-      log.record(this, (map) => store(map, key, old));
+      keepOriginal(this, key);
       store(this, key, value);
-      if (isNew(value)) draftForWrite(this).newKeys.push(key);
     }
     return this;
   },
@@ -240,7 +304,7 @@ for (const name of [
   };
 
 function size(this: Collection): number {
-  const own: number = Reflect.get(builtInOf(this), "size", this);
+  const own = ownSizeOf(this);
   const draft = draftOf(this);
   return draft === undefined ? own : (draft.isCleared ? 0 : own - draft.deleted.size) + draft.added.size;
 }
@@ -263,6 +327,7 @@ function overridesFor(methods: object): Overrides {
 const MAP_OVERRIDES = overridesFor(MAP_METHODS);
 const SET_OVERRIDES = overridesFor(SET_METHODS);
 
-export function guardCollection(collection: Collection): object {
-  return new Mark(collection, collection instanceof Map ? MAP_OVERRIDES : SET_OVERRIDES);
+export function guardCollection(collection: Collection, stamp: Stamp): object {
+  wrapCollections();
+  return new Mark(collection, stamp, collection instanceof Map ? MAP_OVERRIDES : SET_OVERRIDES);
 }

@@ -5,16 +5,22 @@
  * property until the transaction commits. A property that is added after a `delete` is listed last, as it would be.
  */
 import { watch } from "./guarded-leaf.ts";
-import { isNew, revealTarget, targetOf } from "./marks.ts";
+import { Identity, type Stamp } from "./identity.ts";
+import { revealTarget, targetOf } from "./marks.ts";
 import { assertReplicable } from "./replicable.ts";
-import { type PendingChange, WriteLog } from "./write-log.ts";
+import { type ChangeSink, type PendingChange, WriteLog } from "./write-log.ts";
 
 export type Target = Record<PropertyKey, unknown>;
 type Key = string | symbol;
 
+/** The original value of a property or an element that did not exist. */
+export const ABSENT: unique symbol = Symbol("absent");
+
 class ObjectChange implements PendingChange {
-  /** The keys to which new values have been assigned. */
-  readonly newKeys: Key[] = [];
+  /** The original value of each key that has been assigned or deleted. Added keys are in the order of their addition. */
+  readonly #originals = new Map<string, unknown>();
+  /** The keys that have been deleted and added again, and so have moved to the end. */
+  #moved: Set<string> | null = null;
   /** The keys that have been deleted, and the keys that have been added since the first `delete`, in order. */
   order: { readonly hidden: Set<Key>; readonly added: Set<Key> } | null = null;
 
@@ -23,8 +29,42 @@ class ObjectChange implements PendingChange {
     readonly target: Target,
   ) {}
 
+  /** Called before a property is assigned or deleted. @param exists false if the object lacks that property now */
+  changing(key: string, exists: boolean): void {
+    const originals = this.#originals;
+    const original = originals.getOrInsert(key, exists ? this.target[key] : ABSENT);
+    if (exists || this.order === null) return;
+    originals.delete(key);
+    originals.set(key, original);
+    if (original === ABSENT) return;
+    this.#moved ??= new Set();
+    this.#moved.add(key);
+  }
+
   adopt(copyOf: (value: unknown) => unknown): void {
-    for (const key of this.newKeys) adoptProperty(this.log, this.target, key, copyOf);
+    const { log, target } = this;
+    for (const key of log.preserved.has(target) ? Object.keys(target) : this.#originals.keys())
+      adoptProperty(log, target, key, copyOf);
+  }
+
+  write(sink: ChangeSink): void {
+    const { target } = this;
+    if (this.log.preserved.has(target)) {
+      sink.whole(target);
+      return;
+    }
+    const [assigned, deleted, atEnd]: [unknown[], string[], string[]] = [[], [], []];
+    for (const [key, original] of this.#originals) {
+      const value = Object.hasOwn(target, key) ? target[key] : ABSENT;
+      if (value !== ABSENT && this.#moved !== null && (original === ABSENT || this.#moved.has(key)))
+        atEnd.push(key);
+      if (Object.is(value, original)) continue;
+      if (value === ABSENT) deleted.push(key);
+      else assigned.push(key, value);
+    }
+    if (deleted.length > 0) sink.inAnyOrder(target, "unset", deleted, 1);
+    if (assigned.length > 0) sink.inAnyOrder(target, "put", assigned, 2);
+    if (atEnd.length > 0) sink.uncounted(target, "last", atEnd);
   }
 
   end(isCommitted: boolean): void {
@@ -37,12 +77,15 @@ class ObjectChange implements PendingChange {
     if (order === null) return;
     this.order = null;
     for (const key of order.hidden) delete target[key];
-    for (const key of order.added) {
-      const value = target[key];
-      delete target[key];
-      put(target, key, value);
-    }
+    for (const key of order.added) moveToEnd(target, key);
   }
+}
+
+/** Makes a property the last one of its object. */
+export function moveToEnd(target: object, key: Key): void {
+  const value = (target as Target)[key];
+  delete (target as Target)[key];
+  put(target, key, value);
 }
 
 /** Replaces the value of a property with its guarded copy, if the value is new. */
@@ -52,9 +95,10 @@ export function adoptProperty(
   key: PropertyKey,
   copyOf: (value: unknown) => unknown,
 ): void {
-  const value = Object.getOwnPropertyDescriptor(target, key)?.value;
-  if (!isNew(value) || orderOf(target)?.hidden.has(key as Key)) return;
-  if (!Reflect.set(target, key, copyOf(value))) log.hasFrozenNewValue = true;
+  if (!Object.hasOwn(target, key) || orderOf(target)?.hidden.has(key as Key)) return;
+  const value = target[key];
+  const copy = copyOf(value);
+  if (!Object.is(copy, value) && !Reflect.set(target, key, copy)) log.hasFrozenNewValue = true;
 }
 
 /** Creates or changes an own property, even one that is named `__proto__`. */
@@ -87,11 +131,11 @@ export function preserve(log: WriteLog, target: object): void {
  * Returns the traps that objects and arrays share.
  *
  * @param write assigns a value to an own property
- * @param noteNew notes that a property has been given a new value in another way
+ * @param changeOf returns the pending change of an object, and creates it if necessary
  */
 export function writeTraps(
   write: (log: WriteLog, target: Target, key: Key, value: unknown) => void,
-  noteNew: (log: WriteLog, target: Target, key: Key) => void,
+  changeOf: (log: WriteLog, target: Target) => PendingChange,
 ): ProxyHandler<Target> {
   const refusePrototype = (): never => {
     throw new TypeError(
@@ -106,11 +150,11 @@ export function writeTraps(
       if (targetOf(receiver) !== target) return Reflect.set(target, key, value, receiver);
       if (key === "__proto__" && key in target && !Object.hasOwn(receiver, key)) refusePrototype();
       if (typeof key === "symbol") assertReplicable(target, key, {});
-      write(WriteLog.forWrite(), target, key, value);
+      write(WriteLog.forWrite(target), target, key, value);
       return true;
     },
     defineProperty(target, key, descriptor) {
-      const log = WriteLog.forWrite();
+      const log = WriteLog.forWrite(target);
       const old = isHidden(target, key) ? undefined : Object.getOwnPropertyDescriptor(target, key);
       const property = { ...old, ...descriptor };
       const { value } = property;
@@ -119,12 +163,15 @@ export function writeTraps(
         write(log, target, key, value);
         return true;
       }
+      changeOf(log, target);
       preserve(log, target);
-      if (isNew(value)) noteNew(log, target, key);
       return Reflect.defineProperty(target, key, descriptor);
     },
     preventExtensions(target) {
-      if (Object.isExtensible(target)) preserve(WriteLog.forWrite(), target);
+      if (!Object.isExtensible(target)) return true;
+      const log = WriteLog.forWrite(target);
+      changeOf(log, target);
+      preserve(log, target);
       return Reflect.preventExtensions(target);
     },
   };
@@ -145,23 +192,21 @@ function orderOf(target: object): ObjectChange["order"] {
   return change instanceof ObjectChange ? change.order : null;
 }
 
-function noteNew(log: WriteLog, target: Target, key: Key): void {
-  changeOf(log, target).newKeys.push(key);
-}
-
 function write(log: WriteLog, target: Target, key: Key, value: unknown): void {
-  const order = orderOf(target);
-  if (order !== null && (order.hidden.delete(key) || !Object.hasOwn(target, key))) order.added.add(key);
+  const change = changeOf(log, target);
+  const exists = Object.hasOwn(target, key) && !change.order?.hidden.delete(key);
+  if (!exists) change.order?.added.add(key);
+  change.changing(key as string, exists);
   assign(log, target, key, value);
-  if (isNew(value)) noteNew(log, target, key);
 }
 
 function deleteProperty(target: Target, key: Key): boolean {
-  const log = WriteLog.forWrite();
+  const log = WriteLog.forWrite(target);
   if (!Object.hasOwn(target, key)) return true;
+  const change = changeOf(log, target);
   if (!Object.isExtensible(target)) preserve(log, target);
   if (log.preserved.has(target)) return Reflect.deleteProperty(target, key);
-  const change = changeOf(log, target);
+  change.changing(key as string, true);
   change.order ??= { hidden: new Set(), added: new Set() };
   change.order.hidden.add(key);
   change.order.added.delete(key);
@@ -196,7 +241,7 @@ function prototypeOf(target: Target): object {
 }
 
 /** The handler of all objects. It has traps for reads only while they are needed, because each trap slows them down. */
-const HANDLER: ProxyHandler<Target> = { ...writeTraps(write, noteNew), deleteProperty };
+const HANDLER: ProxyHandler<Target> = { ...writeTraps(write, changeOf), deleteProperty };
 
 function hideKeys(isHiding: boolean): void {
   if (isHiding !== isHidingKeys()) Object.assign(HANDLER, isHiding ? HIDING_TRAPS : NO_HIDING_TRAPS);
@@ -212,6 +257,6 @@ export function watchObjects(): void {
   HANDLER.get ??= (target, key) => watch(target[key]);
 }
 
-export function guardObject(target: object): object {
-  return new Proxy(target as Target, HANDLER);
+export function guardObject(target: object, stamp: Stamp): object {
+  return new Proxy(new Identity(target, stamp) as unknown as Target, HANDLER);
 }

@@ -3,6 +3,8 @@
  * need more memory than the guards themselves, and would slow down every garbage collection.
  */
 
+import { Identity, type Numbering, type Stamp } from "./identity.ts";
+
 let probed: object | null = null;
 
 /** The `isExtensible` trap of all guards, through which `targetOf` learns the target. */
@@ -20,9 +22,9 @@ export function targetOf(value: object): object | null {
   return target;
 }
 
-/** Makes its argument the `this` of a subclass, which then adds its private fields to an existing object. */
-function existing(value: object): object {
-  return value;
+/** Returns the target of a guard's proxy, and any other object as it is. */
+export function bareOf(value: object): object {
+  return targetOf(value) ?? value;
 }
 
 /** The non-enumerable properties that override the methods of a collection. */
@@ -33,12 +35,12 @@ export const NO_OVERRIDES: Overrides = new Map();
  * An invisible mark on a guarded object that has no proxy: a collection, a date, or a leaf such as a buffer. Such an
  * object is not extensible, because nothing could undo or replicate a mistake such as `map[key] = value`.
  */
-export class Mark extends (existing as unknown as new (value: object) => object) {
+export class Mark extends Identity {
   readonly #overrides: Overrides | null;
 
   /** @param overrides the properties that the object gets, or null for a leaf */
-  constructor(value: object, overrides: Overrides | null) {
-    super(value);
+  constructor(value: object, stamp: Stamp, overrides: Overrides | null) {
+    super(value, stamp);
     this.#overrides = overrides;
     overrides?.forEach((override, name) => void Object.defineProperty(value, name, override));
     Object.preventExtensions(value);
@@ -62,8 +64,7 @@ export function isGuarded(value: object): boolean {
   return targetOf(value) !== null || Mark.isOn(value);
 }
 
-/** Returns true if a value that is being stored in the state must be checked and copied when the transaction commits. */
-export function isNew(value: unknown): boolean {
-  if (typeof value === "object") return value !== null && !isGuarded(value);
-  return typeof value === "function" || typeof value === "symbol";
+/** Returns the numbering of the state to which an object belongs, or undefined if the object is not guarded. */
+export function numberingOf(value: object): Numbering | undefined {
+  return Identity.stampOf(bareOf(value))?.numbering;
 }

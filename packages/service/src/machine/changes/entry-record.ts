@@ -1,0 +1,98 @@
+/**
+ * The record of one entry: what the entry has changed, and a hash of everything that the service's code has decided.
+ *
+ * Besides the author's state, an entry changes the state machine's own bookkeeping. Those steps have the number 0. A
+ * running node and a node that loads its journal apply them with the same function.
+ */
+import type { Caller } from "../../definition/definition.ts";
+import { STRING_CHARACTERS_MAX } from "../../node-library.ts";
+import type { Member } from "../../protocol/caller.ts";
+import { compress, decompress } from "../../protocol/compression.ts";
+import type { Entry, StoredEntry } from "../../protocol/entry.ts";
+import { mix } from "../../values/hash.ts";
+import { aged, remember } from "../idempotency.ts";
+import type { Snapshot } from "../snapshot.ts";
+import { cancelTimer, setTimer } from "../timer-queue.ts";
+import type { ChangeReader } from "./change-reader.ts";
+import type { Step } from "./change-writer.ts";
+
+const BOOKKEEPING = 0;
+/** Longer records are compressed, because the ring's thread has to read them and to write them. */
+const PLAIN_CHARACTERS_MAX = 256 * 1024;
+
+type Bookkeeping =
+  | [verb: "timer", key: string, atMs: number, text: string, caller: Caller]
+  | [verb: "cancel", key: string]
+  | [verb: "left", caller: Caller]
+  | [verb: "members", members: readonly Member[]]
+  | [verb: "reply", key: string, stored: string];
+
+export class EntryRecord {
+  readonly steps: Step[] = [];
+  hash = 0;
+
+  constructor(private readonly snapshot: Snapshot) {}
+
+  /** Changes the bookkeeping, and records the change. */
+  keep(...change: Bookkeeping): void {
+    applyBookkeeping(this.snapshot, change);
+    this.steps.push([BOOKKEEPING, ...change] as Step);
+  }
+
+  /** Adds the hash of something that must be equal on all members. A function that has done nothing adds nothing. */
+  count(hash: number): void {
+    if (hash !== 0) this.hash = mix(this.hash, hash);
+  }
+
+  /** Returns the steps as JSON, in the form that `StoredEntry.changes` has. */
+  toText(): string {
+    const json = JSON.stringify(this.steps);
+    return json.length > PLAIN_CHARACTERS_MAX ? `"${compress(json)}"` : json;
+  }
+}
+
+/** Makes the changes that follow from the entry itself, and that its record therefore omits. */
+export function beginEntry(snapshot: Snapshot, { type, nowMs }: Pick<Entry, "type" | "nowMs">): void {
+  const elapsedMs = Math.max(0, nowMs - snapshot.nowMs);
+  snapshot.nowMs += elapsedMs;
+  if (type !== "start" && snapshot.replies !== undefined)
+    snapshot.replies = aged(snapshot.replies, elapsedMs);
+}
+
+/** Applies an entry of a journal to a snapshot that is being loaded. */
+export function loadEntry(snapshot: Snapshot, entry: StoredEntry, reader: () => ChangeReader): void {
+  const { changes = [] } = entry;
+  const steps = (
+    typeof changes === "string" ? JSON.parse(decompress(changes, STRING_CHARACTERS_MAX)) : changes
+  ) as Step[];
+  beginEntry(snapshot, entry);
+  if (entry.type === "command") snapshot.callers.add(entry.caller!);
+  for (const step of steps)
+    if (step[0] === BOOKKEEPING) applyBookkeeping(snapshot, step.slice(1) as Bookkeeping);
+  const ofState = steps.filter((step) => step[0] !== BOOKKEEPING);
+  if (ofState.length > 0) reader().read(ofState);
+}
+
+function applyBookkeeping(snapshot: Snapshot, change: Bookkeeping): void {
+  switch (change[0]) {
+    case "timer": {
+      const [, key, atMs, text, caller] = change;
+      setTimer(snapshot.timers, { key, atMs, text, caller });
+      break;
+    }
+    case "cancel":
+      cancelTimer(snapshot.timers, change[1]);
+      break;
+    case "left":
+      snapshot.callers.delete(change[1]);
+      break;
+    case "members":
+      snapshot.knownMembers = { toSomePart: change[1], toAllParts: change[1] };
+      break;
+    case "reply":
+      snapshot.replies = remember(snapshot.replies, change[1], change[2]);
+      break;
+    default:
+      throw new RangeError(`a record has the unknown verb "${change[0]}"`);
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * Gives each object of a guarded state a number, by which the journal names the object. All members give an object the
+ * same number, and the object keeps that number for life.
+ *
+ * A variable of the service's module can hold an object that has left the state, and a command can store that object
+ * again. If a snapshot has been taken meanwhile, the journal no longer has the object. So each object also has a
+ * *stamp*, which names the last snapshot that has reached it. A record repeats the contents of an object whose stamp
+ * is outdated. The stamp also shows whether the object belongs to this copy of the state at all.
+ */
+
+export interface Stamp {
+  readonly numbering: Numbering;
+  /** How many snapshots of this copy had been begun when the object was last written out. */
+  readonly snapshot: number;
+}
+
+/** The numbers of one copy of a state in memory. */
+export class Numbering {
+  /** The stamp of the last complete snapshot, which new objects get too. */
+  stamp: Stamp = { numbering: this, snapshot: 0 };
+  #snapshots = 0;
+
+  /** @param last the highest number that has been given out. It is a part of the replicated state. */
+  constructor(public last = 0) {}
+
+  /** Returns the stamp for the objects of a new snapshot. Assign it to `stamp` when the snapshot is complete. */
+  beginSnapshot(): Stamp {
+    return { numbering: this, snapshot: ++this.#snapshots };
+  }
+}
+
+/** The number of an object that has not been numbered yet. */
+export const NO_NUMBER = 0;
+
+/** Makes its argument the `this` of a subclass, which then adds its private fields to an existing object. */
+function existing(value: object): object {
+  return value;
+}
+
+/** The invisible fields of a guarded object. An object with a proxy has them on the proxy's target. */
+export class Identity extends (existing as unknown as new (value: object) => object) {
+  #number = NO_NUMBER;
+  #stamp: Stamp;
+
+  constructor(target: object, stamp: Stamp) {
+    super(target);
+    this.#stamp = stamp;
+  }
+
+  static numberOf(target: object): number {
+    return #number in target ? target.#number : NO_NUMBER;
+  }
+
+  /** Returns null for an object that is not guarded. */
+  static stampOf(target: object): Stamp | null {
+    return #stamp in target ? target.#stamp : null;
+  }
+
+  static setNumber(target: object, number: number): void {
+    (target as Identity).#number = number;
+  }
+
+  static setStamp(target: object, stamp: Stamp): void {
+    (target as Identity).#stamp = stamp;
+  }
+}
