@@ -2,6 +2,7 @@
 import { assert, expect } from "vitest";
 import { decide, type Plan } from "../src/plan/plan.ts";
 import type { Announced, RoundFacts } from "../src/plan/round-facts.ts";
+import { encodeChecksums, FIRST_CHECKSUM } from "../src/protocol/checksums.ts";
 import type { Copy, EpochRecord } from "../src/protocol/messages.ts";
 import { rulesOf } from "../src/rules/rules-of.ts";
 import { OUTLINE as outline } from "./idle-host.ts";
@@ -54,6 +55,7 @@ export function member(
     nodeId,
     release: releaseOf(1),
     copy: copy && full,
+    checksums: copy === null ? "" : encodeChecksums([full.checksum ?? FIRST_CHECKSUM]),
     record: recordOf({ epoch, applied: Math.min(1, full.applied), clusterId: full.clusterId }),
     unusedFileNodeIds: [],
     culprits: [],

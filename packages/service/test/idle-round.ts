@@ -97,7 +97,7 @@ export function idleRound({ nodeIds = [1, 2, 3], disk = new TestDisk(), ...field
 export function samplePlan(fields: Partial<Plan> = {}): Plan {
   return {
     type: "serve",
-    parts: [{ copy: sampleCopy(), holders: [1, 2, 3], sender: 1, needsSnapshot: false }],
+    parts: [{ copy: sampleCopy(), holders: [1, 2, 3], sender: 1 }],
     copy: sampleCopy({ members: [1, 2, 3] }),
     nowMs: 0,
     seed: "",
@@ -106,6 +106,8 @@ export function samplePlan(fields: Partial<Plan> = {}): Plan {
     isIdRecorded: true,
     culprits: [],
     passedOver: [],
+    difference: null,
+    isKeptByMajority: false,
     ...fields,
   };
 }
