@@ -1,10 +1,13 @@
 import { expect } from "vitest";
 import { type CommandContext, outlineOf, type ServiceDefinition } from "../src/definition/definition.ts";
 import { StateMachine } from "../src/machine/state-machine.ts";
+import { nextChecksum } from "../src/protocol/checksums.ts";
+import { type Entry, formatEntry, type RoundView } from "../src/protocol/entry.ts";
 import type { Culprit, Piece } from "../src/protocol/messages.ts";
 import type { Effects, Prepare, Task, TaskResult } from "../src/protocol/tasks.ts";
-import { piecesOf } from "../src/protocol/transfer-lines.ts";
+import { packBatches, piecesOf } from "../src/protocol/transfer-lines.ts";
 import { serialize } from "../src/values/state-slices.ts";
+import { sampleCopy } from "./sample-copy.ts";
 
 export type Lines = unknown[];
 export type Context = CommandContext<{ type: string; text?: unknown }>;
@@ -13,7 +16,7 @@ export type Work = (lines: Lines, context: Context) => unknown;
 /** The callers of the nodes 1, 2 and 3. Node 3 is no member. */
 export const [ONE, TWO, ABSENT] = ["1.7.1", "2.7.1", "3.7.1"];
 
-/** The seed of all entries. An entry without a seed would run as an entry of format 4, without a rollback. */
+/** The seed of all entries. */
 export const SEED = "0123456789abcdef0123456789abcdef";
 
 /** A state machine in a round, whose state is a list. */
@@ -73,13 +76,6 @@ export class Machine {
     return this.call(`work ${serialize(undefined)}`, caller);
   }
 
-  /** Runs a function as a command of format 4, which may store values that cannot be replicated. */
-  doInFormat4(work: Work): Effects {
-    this.#work = work;
-    const text = `work ${serialize(undefined)}`;
-    return this.run({ type: "command", text, caller: ONE, nowMs: 0, needsReply: true });
-  }
-
   tick(nowMs: number): Effects {
     return this.run({ type: "tick", nowMs, seed: SEED });
   }
@@ -109,11 +105,47 @@ export class Machine {
   }
 
   accept(parts: Piece[][], version?: number, startMs?: number): void {
-    expect(this.prepare(parts, version, startMs)).toEqual({
-      upgradeFailure: null,
-      isChanged: expect.any(Boolean),
-    });
+    expect(this.prepare(parts, version, startMs)).toMatchObject({ upgradeFailure: null });
     this.run({ type: "accept" });
+  }
+}
+
+/** A machine, and a journal with a snapshot of that machine and the entries that were applied later. */
+export class JournaledMachine extends Machine {
+  /** If true, the journal has format 5, which holds the entries themselves and no checksums. */
+  isOld = false;
+  #snapshot = this.pieces();
+  #batches: string[] = [];
+  #view: RoundView = this.view;
+  #checksum = 0;
+
+  get journal(): Piece[] {
+    return [...this.#snapshot, ...this.#batches.flatMap((batch) => piecesOf(packBatches([batch])))];
+  }
+
+  takeSnapshot(): void {
+    this.#snapshot = this.pieces();
+    this.#batches = [];
+  }
+
+  override run<T extends Task>(task: T): TaskResult<T> {
+    const result = super.run(task);
+    // The constructor of the base class applies an entry before this class has its fields.
+    if ("nowMs" in task && #batches in this) this.#store(task, result as Effects);
+    return result;
+  }
+
+  #store(entry: Entry, effects: Effects): void {
+    if (entry.type === "start") this.#view = entry.view;
+    const { members, operations } = this.#view;
+    this.#checksum = nextChecksum(this.#checksum, effects.hash!);
+    const copy = sampleCopy({
+      release: { version: this.inner.snapshot.version, operations: [...operations] },
+      members: members.map(({ nodeId }) => nodeId),
+      checksum: this.isOld ? undefined : this.#checksum,
+    });
+    const stored = this.isOld ? JSON.stringify(entry) : formatEntry(entry, effects, this.#checksum);
+    this.#batches.push(`{"copy":${JSON.stringify(copy)},"nowMs":0,"entries":[${stored}]}`);
   }
 }
 

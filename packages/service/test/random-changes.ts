@@ -179,14 +179,16 @@ export const steps = fc.array(fc.array(fc.noBias(fc.nat(9999)), { minLength: 24,
  *
  * @param isExotic if true, the changes include freezing and the values that `structuredClone` does not keep
  * @param observe gets the name and the result of each change
+ * @param reached the objects that have been reached so far. The steps add to this list.
  */
 export function applySteps(
   state: object,
   list: readonly number[][],
   isExotic: boolean,
   observe: (name: string, result: unknown) => void = () => undefined,
+  reached: object[] = [],
 ): void {
-  const reached = [state];
+  reached.push(state);
   const makers = isExotic ? [...NEW_VALUES, ...EXOTIC_VALUES] : NEW_VALUES;
   for (const numbers of list) {
     let at = 0;

@@ -2,7 +2,9 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { guardedCopyOf } from "../src/machine/transaction/copy.ts";
 import { readOnly, Transaction } from "../src/machine/transaction/transaction.ts";
+import { Mark, numberingOf } from "../src/values/guards/marks.ts";
 import { deserialize, serialize } from "../src/values/state-slices.ts";
+import { JournaledMachine, refuse } from "./list-machine.ts";
 import { applySteps, sampleState, steps } from "./random-changes.ts";
 
 // The serialized form shows the order of keys, holes, frozen objects, and shared and cyclic references.
@@ -35,12 +37,76 @@ describe.each([
           try {
             actual = observed(holder.state, list, isExotic);
           } finally {
-            if (commits) transaction.commit();
-            else transaction.rollBack();
+            if (commits) {
+              transaction.prepare();
+              transaction.commit([]);
+            } else transaction.rollBack();
           }
           if (!commits) plain = before;
           expect(actual).toEqual(expected);
           expect(serialize(holder.state)).toBe(serialize(plain));
+        }
+      }),
+    );
+  });
+});
+
+describe("after random commands", () => {
+  const commands = fc.array(fc.record({ list: steps, fails: fc.nat(3), takesSnapshot: fc.nat(3) }), {
+    maxLength: 6,
+  });
+  const start = () => new JournaledMachine({ initial: () => [sampleState()] });
+  /** @param kept the objects that a variable of the module keeps from one command to the next */
+  function run(machine: JournaledMachine, list: number[][], fails: boolean, kept: object[] = []) {
+    const effects = machine.do((lines) => {
+      applySteps(lines, list, true, undefined, kept);
+      if (fails) refuse();
+    });
+    // A write to binary data is noticed only if the command has read that data from the state.
+    const isKept = (object: object) => numberingOf(object) !== undefined && !Mark.isOnLeaf(object);
+    kept.splice(0, kept.length, ...kept.filter(isKept));
+    return effects;
+  }
+
+  it("the loaded journal equals the state in memory, even if a variable brings old objects back", async () => {
+    await fc.assert(
+      fc.property(commands, (all) => {
+        const [live, kept] = [start(), []];
+        for (const { list, fails, takesSnapshot } of all) {
+          if (takesSnapshot === 0) live.takeSnapshot();
+          run(live, list, fails === 0, kept);
+        }
+        const loaded = new JournaledMachine({ commands: {} });
+        loaded.accept([live.journal]);
+        expect(serialize(loaded.lines)).toBe(serialize(live.lines));
+        // Only a snapshot shows the objects' numbers.
+        expect(loaded.pieces()).toEqual(live.pieces());
+      }),
+    );
+  });
+
+  it("the hashes do not depend on when a node takes snapshots", async () => {
+    await fc.assert(
+      fc.property(commands, (all) => {
+        const [one, other, keptByOne, keptByOther] = [start(), start(), [], []];
+        for (const { list, fails, takesSnapshot } of all) {
+          if (takesSnapshot < 2) one.takeSnapshot();
+          expect(run(one, list, fails === 0, keptByOne).hash).toBe(
+            run(other, list, fails === 0, keptByOther).hash,
+          );
+        }
+      }),
+    );
+  });
+
+  it("a node that has loaded the journal gets the same hashes, and can continue that journal", async () => {
+    await fc.assert(
+      fc.property(commands, (all) => {
+        const [one, other] = [start(), start()];
+        for (const { list, fails, takesSnapshot } of all) {
+          if (takesSnapshot < 2) other.accept([one.journal]);
+          const [first, second] = [one, other].map((machine) => run(machine, list, fails === 0));
+          expect([second!.hash, second!.changes]).toEqual([first!.hash, first!.changes]);
         }
       }),
     );

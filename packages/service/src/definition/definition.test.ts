@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { defineService } from "../define-service.ts";
 import { outlineOf, type ServiceDefinition } from "./definition.ts";
 
 const nothing = () => undefined;
@@ -42,4 +43,9 @@ it("an outline has the options of a definition, and the names of all its operati
 
 it('a service with onLoss: "continue" does not wait after a loss', () => {
   expect(outlineOf({ ...least, requireQuorum: true, onLoss: "continue" }).waitsAfterLoss).toBe(false);
+});
+
+it.each(["Europe/Nowhere", "+01:00", "", 1])("the time zone %j is refused", (timeZone) => {
+  const define = () => defineService({ ...least, requireQuorum: true, timeZone } as never);
+  expect(define).toThrow('timeZone must be the name of a time zone, such as "Europe/Berlin"');
 });

@@ -41,5 +41,5 @@ it("a query that changes a buffer and then hangs leaves the state and the global
       needsReply: true,
       ...entry,
     }),
-  ).toEqual({ reply: { kind: "result", text: serialize(1) } });
+  ).toMatchObject({ reply: { kind: "result", text: serialize(1) } });
 });

@@ -6,10 +6,22 @@ import { KEY_LIFETIME_MS, REQUEST, type Reply } from "../protocol/requests.ts";
 import { encodeReply } from "../serving/calls.ts";
 import { serialize } from "../values/state-slices.ts";
 import { EntryRunner } from "./entry-runner.ts";
-import { aged, isFull, mergeTables, type ReplyTable, recall, remember, TABLE_FULL } from "./idempotency.ts";
+import {
+  aged,
+  isFull,
+  mergeTables,
+  type ReplyTable,
+  recall as recallFor,
+  remember as rememberStored,
+  storedReplyOf,
+  TABLE_FULL,
+} from "./idempotency.ts";
 import { initialSnapshot } from "./state-builder.ts";
 
 const result = (text: string): Reply => ({ kind: "result", text });
+const remember = (table: ReplyTable | undefined, key: string, reply: Reply) =>
+  rememberStored(table, key, storedReplyOf(reply, 7));
+const recall = (table: ReplyTable | undefined, key: string) => recallFor(table, key, 7);
 const MEBIBYTE = result("x".repeat(2 ** 20));
 
 function tableOf(keys: readonly string[], reply: Reply): ReplyTable {
@@ -19,9 +31,24 @@ function tableOf(keys: readonly string[], reply: Reply): ReplyTable {
 const numbers = (count: number) => Array.from({ length: count }, (_, index) => `${index}`);
 
 it("recalls the kind and the text of a reply", () => {
-  const reply: Reply = { kind: "thrown", text: " a b " };
+  const reply: Reply = { kind: "unsendable", text: " a b " };
   const table = tableOf(["a"], reply);
   expect([recall(table, "a"), recall(table, "b"), recall(undefined, "a")]).toEqual([reply, null, null]);
+});
+
+it("refuses a key with another argument, unless the key was stored without its argument", () => {
+  const table = rememberStored(tableOf(["new"], result("1")), "old", "result 1");
+  expect(recallFor(table, "old", 8)).toEqual(result("1"));
+  expect(recallFor(table, "new", 8)).toEqual({
+    kind: "invalid",
+    text: expect.stringContaining("first command has run"),
+  });
+});
+
+it("counts an error by its data, and not by its message", () => {
+  const bytesOf = (message: string, data: string) =>
+    tableOf(["a"], { kind: "thrown", text: serialize({ message, data }) }).bytes;
+  expect(bytesOf("a much longer message", "12")).toBe(bytesOf("short", "1") + 1);
 });
 
 it("keeps a generation for one lifetime after its end", () => {

@@ -80,7 +80,7 @@ export class PieceReader {
     this.#lastBatch = batch;
     if (entries.length === 0) return;
     if (copy.checksum === undefined) {
-      this.hasOldEntries = true;
+      this.hasOldEntries = this.#isOld = true;
       this.#slices.finish();
       this.runOldEntries(this.#endSlices(), batch);
       return;

@@ -2,13 +2,15 @@ import { createHash } from "node:crypto";
 import { expect, it } from "vitest";
 import { compress } from "../protocol/compression.ts";
 import type { Piece } from "../protocol/messages.ts";
-import { type Batch, linesOf, packBatches, piecesOf } from "../protocol/transfer-lines.ts";
+import { linesOf, packBatches, piecesOf } from "../protocol/transfer-lines.ts";
 import { serialize } from "../values/state-slices.ts";
-import { PieceReader, type Snapshot, writeLines } from "./snapshot.ts";
+import { PieceReader } from "./piece-reader.ts";
+import { type Snapshot, writeSnapshot } from "./snapshot.ts";
 import { emptyTimerQueue } from "./timer-queue.ts";
+import { guardedCopyOf } from "./transaction/copy.ts";
 
 const snapshotOf = (state: object): Snapshot => ({
-  state,
+  state: guardedCopyOf(state),
   version: 1,
   nowMs: 0,
   callers: new Set(),
@@ -19,15 +21,16 @@ const snapshotOf = (state: object): Snapshot => ({
 const noise = (bytes: number) => createHash("shake128", { outputLength: bytes }).digest("base64");
 const pieceOf = (text: string): Piece => ({ type: "piece", text: `${text}\n` });
 
-const writePieces = (snapshot: Snapshot) => [...writeLines(snapshot)].flatMap(piecesOf);
-const batchesAt = (...times: number[]) =>
-  piecesOf(packBatches(times.map((nowMs) => JSON.stringify({ nowMs }))));
+const writePieces = (snapshot: Snapshot) => [...writeSnapshot(snapshot)].flatMap(piecesOf);
+/** Each batch puts its number at the start of the state, which is a list. */
+const batchesAt = (...numbers: number[]) => {
+  const copy = { epoch: { id: "" }, release: { version: 1 }, checksum: 0 };
+  const entryOf = (number: number) => ({ type: "tick", nowMs: 0, changes: [[1, "splice", 0, 0, number]] });
+  return piecesOf(packBatches(numbers.map((number) => JSON.stringify({ copy, entries: [entryOf(number)] }))));
+};
 
-/** Reads a state whose replay adds the time of each batch to a list. */
 function read(pieces: readonly Piece[]): Snapshot {
-  const reader = new PieceReader((snapshot, { nowMs }: Batch) => {
-    snapshot.state = [...(snapshot.state as number[]), nowMs];
-  });
+  const reader = new PieceReader(() => expect.unreachable());
   for (const piece of pieces) reader.read(piece);
   return reader.finish();
 }
@@ -37,7 +40,7 @@ it("a state is sent in pieces that are short, but not empty", () => {
   const pieces = writePieces(snapshot);
   for (const { text } of pieces) expect(text).toMatch(/^.{1,81920}$/s);
   expect(read(pieces)).toEqual(snapshot);
-  expect(linesOf(pieces.map(({ text }) => text))).toEqual([...writeLines(snapshot)]);
+  expect(linesOf(pieces.map(({ text }) => text))).toEqual([...writeSnapshot(snapshot)]);
 });
 
 it("a line that exactly fills a piece is not followed by the empty piece that ends a state", () => {
@@ -74,5 +77,5 @@ it.each<[string, Piece[], string]>([
 
 it("the batches that follow a snapshot are applied to it in order", () => {
   const pieces = [...writePieces(snapshotOf([0])), ...batchesAt(1, 2), ...batchesAt(3)];
-  expect(read(pieces).state).toEqual([0, 1, 2, 3]);
+  expect(read(pieces).state).toEqual([3, 2, 1, 0]);
 });

@@ -19,7 +19,8 @@ function setUp() {
   );
   const transaction = new Transaction(machine.inner.snapshot);
   (machine.lines as Lines).length = 0;
-  transaction.commit();
+  transaction.prepare();
+  transaction.commit([]);
   activities.length = 0;
   return { machine, activities };
 }

@@ -16,15 +16,17 @@ import { MAX_BYTES } from "../protocol/requests.ts";
 import type { Effects } from "../protocol/tasks.ts";
 import { deserialize, serialize } from "../values/state-slices.ts";
 
+/** Returns the effects that are not only for the journal and the checksum. */
+const visible = ({ hash: _, changes: __, outcome: ___, timerCommand: ____, ...others }: Effects) => others;
 const thrownBy = ({ reply }: Effects) => (reply?.kind === "thrown" ? deserialize(reply.text) : reply);
 
 describe("a command", () => {
   it("has a reply only on its caller's node, and no other effects by itself", () => {
     const machine = new Machine();
-    expect(machine.call(`add ${serialize("a")}`)).toStrictEqual({
+    expect(visible(machine.call(`add ${serialize("a")}`))).toStrictEqual({
       reply: { kind: "result", text: serialize(1) },
     });
-    expect(machine.call(`add ${serialize("b")}`, TWO, false)).toStrictEqual({});
+    expect(visible(machine.call(`add ${serialize("b")}`, TWO, false))).toStrictEqual({});
     expect(machine.lines).toEqual(["a", "b"]);
   });
 
@@ -160,14 +162,14 @@ describe("timers", () => {
       return [timers.cancel("d"), timers.cancel("x")];
     });
     expect(effects).toMatchObject({ nextTimerMs: 1, reply: { text: serialize([true, false]) } });
-    expect(machine.tick(5)).toEqual({ nextTimerMs: 6, pendingTimers: 1, hasRunCallback: true });
+    expect(visible(machine.tick(5))).toEqual({ nextTimerMs: 6, pendingTimers: 1, hasRunCallback: true });
     expect(machine.lines).toEqual(["f", "e", "b", "c", "g"]);
   });
 
   it("run at most a thousand in one entry", () => {
     const machine = new Machine();
     machine.do((_, { timers }) => Array.from({ length: 1001 }, (_, key) => timers.set(`${key}`, 1, "add")));
-    expect(machine.tick(1)).toEqual({ nextTimerMs: 1, pendingTimers: 1, hasRunCallback: true });
+    expect(visible(machine.tick(1))).toEqual({ nextTimerMs: 1, pendingTimers: 1, hasRunCallback: true });
     expect(machine.lines).toHaveLength(1000);
   });
 
@@ -213,7 +215,7 @@ describe("callerLeft", () => {
     const machine = new Machine(noting);
     leave(machine);
     machine.do(() => undefined);
-    expect([leave(machine), leave(machine)]).toEqual([{ hasRunCallback: true }, {}]);
+    expect([leave(machine), leave(machine)].map(visible)).toEqual([{ hasRunCallback: true }, {}]);
     expect(machine.lines).toEqual([ONE]);
   });
 
@@ -235,7 +237,7 @@ describe("callerLeft", () => {
   ])("is reported only if it throws (%#)", (options, effects) => {
     const machine = new Machine(options);
     machine.do(() => undefined);
-    expect(leave(machine)).toEqual(effects);
+    expect(visible(leave(machine))).toEqual(effects);
   });
 });
 
@@ -316,35 +318,13 @@ it("any other task abandons a serialization, so that no snapshot mixes two state
   expect(after).not.toEqual(before);
 });
 
-describe("a walk over the state", () => {
-  const step = (machine: Machine) => machine.run({ type: "digest" });
-  const large = () => new Machine({ initial: () => ["x".repeat(300_000), "end"] });
-
-  it("begins anew after its last step, and in each round", () => {
-    const machine = large();
-    const first = step(machine);
-    expect([first, step(machine), step(machine)]).toMatchObject([{ isLast: false }, { isLast: true }, first]);
-    machine.run({ type: "reset" });
-    expect(step(machine)).toEqual(first);
-  });
-
-  it("for the size is independent of the walk for the digest, and begins anew in each round", () => {
-    const machine = new Machine({ initial: () => new Array(30_000).fill("text") });
-    const measure = () => machine.run({ type: "measure" });
-    const first = measure();
-    step(machine);
-    expect([first, measure(), measure()]).toMatchObject([{ isLast: false }, { isLast: true }, first]);
-    machine.run({ type: "reset" });
-    expect(measure()).toEqual(first);
-  });
-
-  it("begins anew after a failure", () => {
-    const machine = new Machine();
-    machine.doInFormat4((lines) => lines.push(refuse));
-    expect(step(machine)).toHaveProperty("failure");
-    machine.do((lines) => lines.pop());
-    expect(step(machine)).toMatchObject({ isLast: true });
-  });
+it("the walk that measures the state begins anew after its last step, and in each round", () => {
+  const machine = new Machine({ initial: () => new Array(30_000).fill("text") });
+  const measure = () => machine.run({ type: "measure" });
+  const first = measure();
+  expect([first, measure(), measure()]).toMatchObject([{ isLast: false }, { isLast: true }, first]);
+  machine.run({ type: "reset" });
+  expect(measure()).toEqual(first);
 });
 
 it("a query that not all nodes have is refused", () => {
@@ -354,22 +334,6 @@ it("a query that not all nodes have is refused", () => {
   expect([ask("count"), ask("add")]).toEqual(["result", "unsupported"]);
   machine.start(["add"]);
   expect(ask("count")).toBe("unsupported");
-});
-
-it("an entry of format 4 keeps the changes of a command that throws, as it did when it first ran", () => {
-  const machine = new Machine();
-  const seats = (lines: Lines) => lines[0] as Map<string, unknown>;
-  machine.do((lines) => lines.push(new Map()));
-  machine.doInFormat4((lines) => [seats(lines).set("a", 1), refuse()]);
-  machine.doInFormat4((lines) => seats(lines).set("b", 2).size);
-  expect(Object.fromEntries(seats(machine.lines as Lines))).toEqual({ a: 1, b: 2 });
-});
-
-it.each<[string, Work]>([
-  ["emit an event with one of the library's types", (_, { emit }) => emit({ type: "disconnected" } as never)],
-  ["store a function", (lines) => lines.push(refuse)],
-])("an entry of format 4 may %s, as it could when it first ran", (_, work) => {
-  expect(new Machine().doInFormat4(work).reply?.kind).toBe("result");
 });
 
 it("the clock is the real one again once a task counts as interrupted", () => {

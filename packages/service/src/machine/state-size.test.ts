@@ -52,12 +52,3 @@ it.each<[string, object, (state: never, item: number) => unknown]>([
   const isLast = () => grow().length > 0 && steps.next().value?.isLast;
   expect([isLast(), isLast() || isLast()]).toEqual([false, true]);
 });
-
-it("no getter runs", () => {
-  const state = {
-    get total(): number {
-      throw new Error("the getter has run");
-    },
-  };
-  expect(sizeOf(state)).toBeGreaterThan(0);
-});

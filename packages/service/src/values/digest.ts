@@ -1,3 +1,5 @@
+import { BuiltInDate } from "./guards/built-ins.ts";
+import { sourceOf } from "./guards/guard.ts";
 import { hashOfPrimitive, hashOfReference, hashOfText, mix } from "./hash.ts";
 import { VALUES } from "./serializer.ts";
 import { containerKindOf, contentsOf, hasProperties, integrityOf } from "./value-kinds.ts";
@@ -31,24 +33,29 @@ export function digestOf(root: unknown, itemsMax = Number.POSITIVE_INFINITY): Di
   // The loop also reaches the objects that `add` finds.
   for (const object of numbers.keys()) {
     if (items > itemsMax) break;
-    const kind = containerKindOf(object);
-    const contents = kind === undefined ? [] : contentsOf(object, kind);
-    hash = mix(hash, hashOfText(kind ?? VALUES.stringify(object)));
-    hash = mix(mix(hash, contents.length), hashOfText(integrityOf(object) ?? ""));
-    items += contents.length;
-    if (kind === undefined || !hasProperties(kind)) contents.forEach(add);
+    const source = sourceOf(object);
+    const kind = containerKindOf(source);
+    hash = mix(hash, kind === undefined ? hashOfLeaf(source) : hashOfText(kind));
+    hash = mix(hash, hashOfText(integrityOf(source) ?? ""));
+    if (kind === undefined) continue;
+    // A guard has already checked each property. `contentsOf` refuses a getter without running it.
+    const isChecked = kind === "object" && source !== object;
+    const contents = isChecked ? [] : contentsOf(source, kind);
+    const keys = hasProperties(kind) ? Object.getOwnPropertyNames(source).sort() : null;
+    const count = keys === null ? contents.length : 2 * keys.length;
+    hash = mix(hash, count);
+    items += count;
+    if (keys === null) contents.forEach(add);
     else
-      for (const at of sortedKeyIndexes(contents as string[])) {
-        add(contents[at]);
-        add(contents[at + 1]);
+      for (const key of keys) {
+        add(key);
+        add((source as Record<string, unknown>)[key]);
       }
   }
   return { hash: hash >>> 0, items };
 }
 
-/** Returns the indexes of the keys in a list of alternating keys and values, in the order of those keys. */
-function sortedKeyIndexes(contents: readonly string[]): number[] {
-  const indexes: number[] = [];
-  for (let at = 0; at < contents.length; at += 2) indexes.push(at);
-  return indexes.sort((a, b) => (contents[a]! < contents[b]! ? -1 : 1));
+function hashOfLeaf(leaf: object): number {
+  const isDate = Object.getPrototypeOf(leaf) === BuiltInDate.prototype;
+  return isDate ? hashOfPrimitive(Number(leaf)) : hashOfText(VALUES.stringify(leaf));
 }

@@ -74,9 +74,10 @@ it("a command that stores a new value keeps the objects of the state, instead of
 
 it("the rollback of Object.freeze keeps a value of format 4 that cannot be replicated", () => {
   const holder = guarded(sample());
-  const transaction = new Transaction(holder);
+  const transaction = new Transaction(holder, true);
   holder.state.list.push(Math.max);
-  transaction.commit(false);
+  transaction.prepare(false);
+  transaction.commit([]);
   failAfter(holder, ({ object }) => Object.freeze(object));
   expect(holder.state.list.at(-1)).toBe(Math.max);
 });

@@ -61,7 +61,7 @@ function refuseGuarded(type: MapConstructor | SetConstructor, name: string): voi
   const original: Method | undefined = Reflect.get(type.prototype, name);
   if (original === undefined) return;
   const wrapper: Method = function (first, second) {
-    if (Mark.isOn(this) && !WriteLog.current?.hasOldGuards)
+    if (Mark.isOnCollection(this) && !WriteLog.current?.hasOldGuards)
       throw new TypeError(
         `${type.name}.prototype.${name} cannot change a ${type.name} in the state. Call ${name}() on the ${type.name} itself.`,
       );

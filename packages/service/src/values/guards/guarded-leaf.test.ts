@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { failAfter, guarded, run } from "../../../test/guarded-state.ts";
-import { serialize } from "../state-slices.ts";
+import { deserialize, serialize } from "../state-slices.ts";
 
 /** Each container has its own buffer, so that only the way under test can report that buffer. */
 function sample() {
@@ -65,8 +65,8 @@ it("an object with a property that is named lastIndex is not mistaken for a RegE
   expect(() => run(holder, () => undefined)).not.toThrow();
 });
 
-it("a guarded RegExp amid a search is not serialized without its position", () => {
+it("a guarded RegExp amid a search is serialized with its position", () => {
   const holder = guarded({ pattern: /a/g });
   run(holder, ({ pattern }) => pattern.exec("aa"));
-  expect(() => serialize(holder.state)).toThrow('"lastIndex"');
+  expect(deserialize(serialize(holder.state))).toHaveProperty("pattern.lastIndex", 1);
 });

@@ -50,6 +50,11 @@ export class Mark extends Identity {
     return #overrides in value;
   }
 
+  /** The same as `isOn`. V8 makes this check faster, because it sees only maps and sets. */
+  static isOnCollection(value: object): boolean {
+    return #overrides in value;
+  }
+
   static isOnLeaf(value: object): boolean {
     return targetOf(value) === null && #overrides in value && value.#overrides === null;
   }
