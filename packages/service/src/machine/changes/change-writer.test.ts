@@ -207,6 +207,18 @@ describe("a record stays short", () => {
   });
 });
 
+it("a property that is deleted and added again is loaded at its new position", () => {
+  const source = new JournaledMachine({ initial: () => [{ a: 1, b: 2, c: 3 }] });
+  source.do(([object]) => {
+    put(object as object, "d", 4);
+    for (const key of ["b", "a"]) Reflect.deleteProperty(object as object, key);
+    Object.assign(object as object, { a: 1, e: 5, b: 9 });
+  });
+  const loaded = new Machine();
+  loaded.accept([source.journal]);
+  expect(JSON.stringify(loaded.lines)).toBe('[{"c":3,"d":4,"a":1,"e":5,"b":9}]');
+});
+
 it("an array with many scattered removals is loaded exactly", () => {
   const source = new JournaledMachine({ initial: () => Array.from({ length: 2000 }, (_, at) => at) });
   source.do((lines) => {
