@@ -7,7 +7,7 @@ import type { ServiceEngine } from "@corosync/engine";
 import { TestNode } from "@corosync/engine/testing";
 import { describe, expect, it, vi } from "vitest";
 import { outlineOf } from "../src/internal.ts";
-import { type Snapshot, writeLines } from "../src/machine/snapshot.ts";
+import { writePart } from "../src/machine/snapshot.ts";
 import { piecesOf } from "../src/protocol/transfer-lines.ts";
 import { epochOf, votersOf } from "./announcements.ts";
 import { JournalRing, journal } from "./journal-ring.ts";
@@ -84,7 +84,7 @@ async function oldDisk(files: OldFiles): Promise<TestDisk> {
   // Format 3 kept the timers in a sorted list.
   const timers = { byKey: new Map(), inOrder: [] };
   const snapshot = { state: { lines }, version: 1, nowMs: 0, callers: new Set<never>(), timers };
-  const pieces = [...writeLines(snapshot as object as Snapshot)].flatMap(piecesOf);
+  const pieces = [...writePart(snapshot)].flatMap(piecesOf);
   async function* texts() {
     yield JSON.stringify({ copy, nowMs: 0 });
     for (const { text } of pieces) yield text;
@@ -282,7 +282,7 @@ describe.each(KINDS)("$kind, the files of format 3", ({ service }) => {
       ["journal.unused-1"],
       [],
     ]);
-    expect([formatOf(ring.disk(1)), hasSnapshot(ring.disk(1))]).toEqual([5, false]);
+    expect([formatOf(ring.disk(1)), hasSnapshot(ring.disk(1))]).toEqual([6, false]);
     await ring.on(1).add("third");
     await startAgain(ring, NODES);
     await expectLines(ring, [...LINES, "third"]);

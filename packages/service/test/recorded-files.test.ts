@@ -5,8 +5,22 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { JournalEnd } from "../src/journal/journal-format.ts";
+import { readBackup } from "../src/internal.ts";
+import { FORMAT_LINE, JournalEnd } from "../src/journal/journal-format.ts";
 import { type Files, FormatRing } from "./format-ring.ts";
+import { JournalRing } from "./journal-ring.ts";
+import {
+  clientOf,
+  expectRecordedState,
+  expectToContinue,
+  FORMAT_6,
+  NODES,
+  RECORDED_SERVICE,
+  recordedDisk,
+  recordedFile,
+  startedFrom,
+  withoutCode,
+} from "./recorded-cluster.ts";
 
 function recorded(folder: string): Files {
   const path = join(import.meta.dirname, "recorded", folder, "service_notes_3");
@@ -75,20 +89,20 @@ describe("the files of format 4", () => {
       expect(complaintsOf(ring)).toEqual([]);
     });
 
-    it("are rewritten in format 5 before the first round, and then open with the same data", async () => {
+    it("are converted before the first round, and then open with the same data", async () => {
       const old = recorded("format-4-thrown");
       const ring = new FormatRing();
       ring.start(3, old);
       const rewritten = ring.filesOf(3);
-      expect([textsOf(old)[0], textsOf(rewritten)[0]]).toEqual(["#format 4", "#format 5"]);
+      expect([textsOf(old)[0], textsOf(rewritten)[0]]).toEqual(["#format 4", FORMAT_LINE]);
       expect(await linesAfter(7000, open(rewritten))).toEqual([...STORED, ...FIRED]);
     });
 
-    it("take new commands, of which a replay and a joining node roll back only the new one that threw", async () => {
+    it("take new commands, and a restart and a transfer keep the changes of only the old one that threw", async () => {
       const first = open(recorded("format-4-thrown"));
       await expect(first.connect(3).client.addAndThrow("rolled back")).rejects.toThrow("refused");
       await first.connect(3).client.add("new");
-      expect(JSON.parse(first.filesOf(3).record).format).toBe(5);
+      expect(JSON.parse(first.filesOf(3).record).format).toBe(6);
       const ring = new FormatRing();
       for (const nodeId of [1, 2]) ring.start(nodeId, first.filesOf(3));
       ring.start(3);
@@ -99,7 +113,7 @@ describe("the files of format 4", () => {
 });
 
 describe("the files of format 5", () => {
-  it("open with all their data, and a replay draws the same random values", async () => {
+  it("open with all their data, and the conversion draws the same random values", async () => {
     const ring = open(recorded("format-5"));
     ring.pass(60_000);
     expect(await ring.connect(3).client.all()).toEqual([
@@ -113,7 +127,7 @@ describe("the files of format 5", () => {
       "joined 3, left ",
       ["in a batch", "é\n😀", 1n],
       "after 10 ms",
-      // These values are in no file. The replay derives them from the entry's time and seed.
+      // These values are in no file. The conversion derives them from the entry's time and seed.
       [15, 0.4862425131114635, "c436bdad-5e41-4bdf-86ce-1845e1a1e417"],
       "repeated",
       "a caller of node 3 left",
@@ -144,11 +158,45 @@ describe("the files of format 5", () => {
   });
 });
 
+describe("the files of format 6", () => {
+  it("open with all their data, without the service's code and without a state transfer", async () => {
+    const ring = new JournalRing(RECORDED_SERVICE);
+    const calls: string[] = [];
+    for (const nodeId of NODES)
+      ring.start(nodeId, { disk: recordedDisk(FORMAT_6, nodeId), service: withoutCode(calls) });
+    expect(calls).toEqual([]);
+    ring.form(...NODES);
+    await expectRecordedState(ring, FORMAT_6);
+    expect(ring.messages(1, "piece")).toEqual([]);
+  });
+
+  it("have their timers, and their idempotency keys match only the first argument", async () => {
+    const ring = startedFrom([FORMAT_6, FORMAT_6, FORMAT_6]);
+    ring.form(...NODES);
+    const client = clientOf(ring, 2);
+    const options = { idempotencyKey: "in an entry" };
+    expect(await client.order("c", options)).toBe(3);
+    await expect(client.order("other", options)).rejects.toThrow("has been used with another argument");
+    await expectToContinue(ring, FORMAT_6);
+    ring.pass(60_000);
+    expect((await clientOf(ring, 2).all()).lines.slice(4)).toEqual(["after 30000 ms", "after 60000 ms"]);
+  });
+
+  it.each(["journal.backup", "service_journal_3.journal"])(
+    "%s can be restored and continued",
+    async (name) => {
+      const ring = JournalRing.formed(RECORDED_SERVICE);
+      await ring.admin(2).restore(await readBackup([recordedFile(FORMAT_6, name)]));
+      await expectToContinue(ring, FORMAT_6);
+    },
+  );
+});
+
 describe("an unknown format", () => {
   it("of the record stops the node from starting", () => {
     const files = recorded("format-5");
-    const record = JSON.stringify({ ...JSON.parse(files.record), format: 6 });
-    expect(() => new FormatRing().start(3, { ...files, record })).toThrow("has format 6");
+    const record = JSON.stringify({ ...JSON.parse(files.record), format: 99 });
+    expect(() => new FormatRing().start(3, { ...files, record })).toThrow("has format 99");
   });
 
   it("of the journal is reported, and the file is neither used nor changed", () => {
@@ -156,11 +204,11 @@ describe("an unknown format", () => {
     const end = new JournalEnd();
     const journal = Buffer.concat(
       textsOf(files)
-        .with(0, "#format 6")
+        .with(0, "#format 99")
         .map((text) => end.encode(text)),
     );
     const ring = open({ ...files, journal });
-    expect(complaintsOf(ring)).toContainEqual(expect.stringContaining("the file has format 6"));
+    expect(complaintsOf(ring)).toContainEqual(expect.stringContaining("the file has format 99"));
     expect(ring.node(3).map.string("runtime.defined_services.notes.state")).toBe("waiting");
     expect(ring.filesOf(3)).toEqual({ ...files, journal: Uint8Array.from(journal) });
   });

@@ -1,12 +1,13 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { TestClient } from "@corosync/engine/testing";
 import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { defineService } from "../src/index.ts";
 import { type Backup, readBackup } from "../src/internal.ts";
 import { piecesOf } from "../src/protocol/transfer-lines.ts";
 import { backUp, backupWith, lastAnswer, send } from "./backup-steps.ts";
-import { concatenate, JournalRing, type JournalService, journal } from "./journal-ring.ts";
+import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 import {
   crash,
   expectLines,
@@ -194,13 +195,13 @@ describe("a restore", () => {
   });
 
   it("is refused before any node stops serving, if the code cannot load the file", async () => {
-    const source = JournalRing.formed();
-    await source.on(1).removeLast();
-    const { removeLast: _, ...commands } = journal().definition.commands;
-    const ring = JournalRing.formed(defineService({ ...journal().definition, commands }) as JournalService);
+    const ring = JournalRing.formed();
+    const oldJournal = readFileSync(
+      join(import.meta.dirname, "recorded/0.3.0-crashed/service_journal_1.journal"),
+    );
     const rounds = ring.messages(1, "announcement").length;
-    await expect(ring.admin(1).restore(await readBackup([source.disk(1).journal.bytes!]))).rejects.toThrow(
-      /cannot load the backup.*a call of removeLast/,
+    await expect(ring.admin(1).restore(await readBackup([oldJournal]))).rejects.toThrow(
+      /cannot load the backup.*a call of pay/,
     );
     expect(ring.messages(1, "announcement")).toHaveLength(rounds);
     await ring.admin(1).restore(await backupWith(["a"]));

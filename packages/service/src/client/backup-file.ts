@@ -3,7 +3,7 @@
  * whose only batch has one more field: `service`, the service's name. So a node's journal can be restored too.
  */
 import * as v from "valibot";
-import { FORMAT_LINE, JournalEnd, JournalParser } from "../journal/journal-format.ts";
+import { FORMAT_LINE, formatLineOf, JournalEnd, JournalParser } from "../journal/journal-format.ts";
 import { concatenate } from "../node-library.ts";
 import { RESTORE_CHARACTERS_MAX, RESTORE_LIMIT } from "../protocol/admin-requests.ts";
 import type { Head } from "../protocol/messages.ts";
@@ -28,7 +28,8 @@ export async function* writeBackup(
   lines: AsyncIterable<string>,
 ): AsyncGenerator<Uint8Array, undefined> {
   const end = new JournalEnd();
-  yield end.encode(FORMAT_LINE);
+  // A node of format 5 reports no checksum, and must be able to restore its own backup.
+  yield end.encode(head.copy.checksum === undefined ? formatLineOf(5) : FORMAT_LINE);
   for await (const line of lines) yield end.encode(line);
   yield end.encode(JSON.stringify({ ...head, entries: [], service }));
 }

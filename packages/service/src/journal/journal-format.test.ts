@@ -151,6 +151,6 @@ it("a last batch that describes no copy is damage", () => {
   expect(parse(...linesOf([SLICE, batchOf(0), '{"entries":[]}']))).toEqual(DAMAGED);
 });
 
-it.each([3, 6, 99])("a journal of format %i is refused", (format) => {
+it.each([3, 7, 99])("a journal of format %i is refused", (format) => {
   expect(parse(...linesOf(TEXTS, `#format ${format}`))).toContain(`the file has format ${format}`);
 });

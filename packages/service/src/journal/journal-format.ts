@@ -21,13 +21,17 @@ import { decodeText, JOURNAL_FORMATS } from "../protocol/requests.ts";
 import { isPackedBatches, packBatches } from "../protocol/transfer-lines.ts";
 
 const FORMAT_PREFIX = "#format ";
-export const FORMAT_LINE = FORMAT_PREFIX + JOURNAL_FORMATS.newest;
+export const FORMAT_LINE = formatLineOf(JOURNAL_FORMATS.newest);
 const HEADER = /^([0-9a-f]{8}) ([0-9a-f]{8}) $/;
 const HEADER_BYTES = 18;
 const BATCH_START = '{"copy":';
 const NEWLINE = 0x0a;
 /** The typical factor by which compression shrinks batches. */
 const BATCH_COMPRESSION = 8;
+
+export function formatLineOf(format: number): string {
+  return FORMAT_PREFIX + format;
+}
 
 /** Describes the valid part of a journal, and encodes the lines that continue it. */
 export class JournalEnd {

@@ -94,27 +94,15 @@ describe("a journal that the service's code cannot load", () => {
   });
 });
 
+it("a node stays out if it cannot load the journal of a newer version, although it requires quorum", () => {
+  const disk = diskWith({ release: { version: 2, operations: [] } });
+  const { files, answer, failures, done } = setUp({ disk, version: 1, requireQuorum: true });
+  files.restore(done, never);
+  answer({ prepare: { failure: "calls of version 2" } });
+  expect([failures, done.mock.calls]).toEqual([[expect.stringContaining("calls of version 2")], []]);
+});
+
 describe("a clean stop", () => {
-  const tasksOfStop = ({ files, answer }: ReturnType<typeof setUp>) => {
-    files.saveAtStop(ignore);
-    return answer({ write: { line: null } });
-  };
-
-  it("takes a snapshot of a restored journal, which may have entries", () => {
-    expect(tasksOfStop(restored({ disk: diskWith() }))).toContain("write");
-  });
-
-  it("takes no snapshot if the journal has no entries", () => {
-    const setting = restored({ disk: diskWith() });
-    setting.replica.hasEntries = false;
-    expect(tasksOfStop(setting)).not.toContain("write");
-  });
-
-  it("takes no snapshot of a newer version, whose entries this code has not replayed", () => {
-    const disk = diskWith({ release: { version: 2, operations: [] } });
-    expect(tasksOfStop(restored({ disk, version: 1 }))).not.toContain("write");
-  });
-
   it("does not fail if the state machine is lost while the disk is busy", () => {
     const { files, replica, disk, answer } = restored({ disk: diskWith() });
     disk.stall();

@@ -4,12 +4,12 @@ import { shellOperand } from "@corosync/support";
 import type { ServiceOutline } from "../definition/definition.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
 import { type Announcement, coversRecord, type Head } from "../protocol/messages.ts";
-import { describeThrown, JOURNAL_FORMATS } from "../protocol/requests.ts";
+import { describeThrown } from "../protocol/requests.ts";
 import { piecesOf } from "../protocol/transfer-lines.ts";
 import type { ServiceStatus } from "../status/service-status.ts";
+import { Conversion, type ConversionParts } from "./conversion.ts";
 import { hasFormat3, readSnapshot } from "./format-3.ts";
 import { ReadError } from "./journal.ts";
-import type { LocalReplica } from "./local-replica.ts";
 
 const KEEPS_FILE = "The node keeps the file, and takes the state from the other nodes if they have it.";
 
@@ -20,13 +20,21 @@ export interface FileRules {
   restoredTimeMs(storedMs: number, timeOfDayMs: number): number;
 }
 
-interface FileParts {
+type FileParts = ConversionParts & {
   readonly outline: Pick<ServiceOutline, "name" | "version" | "waitsAfterLoss">;
   readonly rules: FileRules;
-  readonly host: Pick<ServiceHost, "storage" | "map" | "nowMs" | "timeOfDayMs" | "setTimer">;
-  readonly tasks: Pick<TaskQueue, "run" | "failMachine" | "hasOldEnvironment" | "replaceMachine">;
-  readonly replica: LocalReplica;
-  readonly status: Pick<ServiceStatus, "log" | "reportIncident" | "reportKeptFile">;
+  readonly host: Pick<ServiceHost, "map" | "timeOfDayMs">;
+  readonly tasks: Pick<TaskQueue, "run">;
+  readonly status: Pick<ServiceStatus, "reportIncident" | "reportKeptFile">;
+};
+
+/** One attempt to load the journal into a state machine. */
+interface Loading {
+  /** Called when the state machine has prepared the journal's state. */
+  loaded(head: Head, checksums: string | undefined): void;
+  /** Called if the journal has been reported as unusable, and the node must continue without a copy. */
+  unusable(): void;
+  isCancelled(): boolean;
 }
 
 /** Examines a service's files when the node starts, and loads them into each new state machine. */
@@ -39,12 +47,12 @@ export class LocalFiles {
   #journalsInDoubt: OtherFile[] = [];
   /** Whether the node has a snapshot of format 3, and whether that snapshot still has to be converted. */
   #oldSnapshot: "none" | "unconverted" | "obsolete" = "none";
-  /** True if a journal of an older format has proved unusable, so that the next state machine must not try again. */
-  #hasConversionFailed = false;
+  readonly #conversion: Conversion;
 
   /** @throws Error if the files exist but cannot be read */
   constructor(private readonly parts: FileParts) {
     const { replica, host } = parts;
+    this.#conversion = new Conversion(parts);
     const { isCopied, snapshotHeader, hasJournal, otherFiles = [] } = host.storage.inspect();
     this.unusedNodeIds = [...new Set(otherFiles.map(({ nodeId }) => nodeId))];
     this.#reportOtherFiles(otherFiles);
@@ -79,22 +87,30 @@ export class LocalFiles {
 
   /**
    * Loads the node's copy into a new state machine, and calls `done`. Files that cannot be used are reported and kept,
-   * and the node then has no copy.
+   * and the node then has no copy. A journal of an older format makes the node start further state machines instead, and
+   * only the last one calls its `done`; see conversion.ts.
    *
    * @param isCancelled returns true once the state machine has been lost, or the node has stopped
    */
   restore(done: () => void, isCancelled: () => boolean): void {
-    const { replica, tasks } = this.parts;
-    const loadsJournal = replica.journal.exists && !this.#hasConversionFailed;
-    this.#hasConversionFailed = false;
-    // A state machine with the old environment only converts the journal, and must never serve.
-    const giveUp = () => {
-      this.#hasConversionFailed = true;
-      this.#replaceMachine(false, isCancelled);
-    };
-    if (this.#oldSnapshot === "unconverted") void this.#convert(done, isCancelled);
-    else if (loadsJournal) this.#load(tasks.hasOldEnvironment ? giveUp : done, isCancelled);
-    else done();
+    const conversion = this.#conversion;
+    if (conversion.isRunning)
+      this.#load({
+        loaded: (head, checksums) => conversion.finish(head, checksums, isCancelled),
+        unusable: () => conversion.giveUp(isCancelled),
+        isCancelled,
+      });
+    else if (this.#oldSnapshot === "unconverted") void this.#convertFormat3(done, isCancelled);
+    else if (conversion.takeFailure() || !this.parts.replica.journal.exists) done();
+    else
+      this.#load({
+        loaded: (head, checksums) => {
+          this.#adopt(head, checksums);
+          done();
+        },
+        unusable: done,
+        isCancelled,
+      });
   }
 
   /** Called when the record has been written in a round. Renames a snapshot of format 3, which is then outdated. */
@@ -135,7 +151,7 @@ export class LocalFiles {
     this.#reportUnusable(host.storage.journal.name, cause);
   }
 
-  async #convert(done: () => void, isCancelled: () => boolean): Promise<void> {
+  async #convertFormat3(done: () => void, isCancelled: () => boolean): Promise<void> {
     const { replica, host, status } = this.parts;
     try {
       const { lines, head } = await readSnapshot(host.storage);
@@ -151,20 +167,20 @@ export class LocalFiles {
     this.restore(done, isCancelled);
   }
 
-  #load(done: () => void, isCancelled: () => boolean): void {
+  #load(loading: Loading): void {
     const { replica, tasks } = this.parts;
     const read = replica.journal.readForRestore();
     const next = () =>
       read((portion) => {
-        if (isCancelled()) return;
+        if (loading.isCancelled()) return;
         // The service might continue without the file's commands, although the next attempt may read them.
         if (portion instanceof ReadError && !this.parts.outline.waitsAfterLoss)
           tasks.failMachine(this.#describeUnloadable(portion.message));
         else if (portion instanceof Error) {
           this.reportDamage(portion.message);
-          done();
-        } else if (portion.isOld && !tasks.hasOldEnvironment) this.#replaceMachine(true, isCancelled);
-        else if (portion.head !== null) this.#adopt(portion.head, done, isCancelled);
+          loading.unusable();
+        } else if (portion.isOld && !this.#conversion.isRunning) this.#conversion.begin(loading.isCancelled);
+        else if (portion.head !== null) this.#prepare(portion.head, loading);
         else {
           for (const piece of portion.lines.flatMap(piecesOf)) tasks.run({ type: "read", source: 0, piece });
           tasks.run({ type: "ping" }, next);
@@ -173,67 +189,36 @@ export class LocalFiles {
     next();
   }
 
-  /** Starts another state machine, for which `restore` is called again. */
-  #replaceMachine(hasOldEnvironment: boolean, isCancelled: () => boolean): void {
-    const { replica, tasks, host } = this.parts;
-    // The current machine may still be reporting its results.
-    host.setTimer(0, () => {
-      if (isCancelled()) return;
-      replica.loseMachine();
-      tasks.replaceMachine(hasOldEnvironment);
-    });
-  }
-
-  /** Replaces a journal of an older format, which the state machine has just loaded, with a snapshot. */
-  #saveConverted(isCancelled: () => boolean): void {
-    const { replica, tasks, status } = this.parts;
-    replica.saveSnapshot("required", (failure) => {
-      if (failure !== null) {
-        tasks.failMachine(this.#describeUnloadable(failure));
-        return;
-      }
-      replica.journal.afterWrites(() => {
-        status.log("notice", `The journal has been converted to format ${JOURNAL_FORMATS.newest}.`);
-        this.#replaceMachine(false, isCancelled);
-      });
-    });
-  }
-
-  #adopt({ copy, nowMs }: Head, done: () => void, isCancelled: () => boolean): void {
-    const { replica, tasks, host, rules, outline } = this.parts;
+  #prepare(head: Head, loading: Loading): void {
+    const { tasks, outline } = this.parts;
+    const { copy, nowMs } = head;
     const { version, operations } = copy.release;
     const view = { epochId: copy.epoch.id, members: [], operations };
     const parts = [{ source: 0, members: copy.members }];
-    tasks.run(
-      { type: "prepare", parts, version, view, startMs: nowMs, seed: "", isFromDisk: true },
-      (result) => {
-        if (isCancelled()) return;
-        if ("failure" in result) {
-          // The node must not announce that it has no copy, because it may have the only copy of a newer version.
-          if (version > outline.version) tasks.failMachine(this.#describeUnloadable(result.failure));
-          else this.#refuse(result.failure, done);
-          return;
-        }
-        if (tasks.hasOldEnvironment) {
-          replica.accept(copy, nowMs - host.nowMs(), result.checksums);
-          this.#saveConverted(isCancelled);
-          return;
-        }
-        const startMs = rules.restoredTimeMs(nowMs, host.timeOfDayMs());
-        const { record } = replica;
-        if (record !== null && !record.isCopied && !hasFormat3(record) && !coversRecord(copy, record))
-          this.parts.status.reportIncident("damage", [
-            `The file ${host.storage.journal.name} lacks entries that this node has stored, so it has been truncated or replaced.`,
-            "The node takes the state from the other nodes if they have it. Check the node's disk.",
-          ]);
-        // The first record is written after the journal, and before any command.
-        const isUnused = replica.record === null && copy.history.length === 0;
-        const isOutdated = copy.isOutdated || !(isUnused || coversRecord(copy, replica.record));
-        replica.accept({ ...copy, isRestored: true, isOutdated }, startMs - host.nowMs(), result.checksums);
-        replica.isFromDisk = true;
-        done();
-      },
-    );
+    const task = { parts, version, view, startMs: nowMs, seed: "", isFromDisk: true };
+    tasks.run({ type: "prepare", ...task }, (result) => {
+      if (loading.isCancelled()) return;
+      if (!("failure" in result)) loading.loaded(head, result.checksums);
+      // The node must not announce that it has no copy, because it may have the only copy of a newer version.
+      else if (version > outline.version) tasks.failMachine(this.#describeUnloadable(result.failure));
+      else this.#refuse(result.failure, loading.unusable);
+    });
+  }
+
+  #adopt({ copy, nowMs }: Head, checksums: string | undefined): void {
+    const { replica, host, rules, status } = this.parts;
+    const startMs = rules.restoredTimeMs(nowMs, host.timeOfDayMs());
+    const { record } = replica;
+    if (record !== null && !record.isCopied && !hasFormat3(record) && !coversRecord(copy, record))
+      status.reportIncident("damage", [
+        `The file ${host.storage.journal.name} lacks entries that this node has stored, so it has been truncated or replaced.`,
+        "The node takes the state from the other nodes if they have it. Check the node's disk.",
+      ]);
+    // The first record is written after the journal, and before any command.
+    const isUnused = record === null && copy.history.length === 0;
+    const isOutdated = copy.isOutdated || !(isUnused || coversRecord(copy, record));
+    replica.accept({ ...copy, isRestored: true, isOutdated }, startMs - host.nowMs(), checksums);
+    replica.isFromDisk = true;
   }
 
   #describeUnloadable(cause: string): string {
