@@ -1,20 +1,16 @@
 import { describe, expect, it } from "vitest";
 import { idleHost } from "../../test/idle-host.ts";
-import { sampleHead } from "../../test/sample-copy.ts";
+import { sampleCopy } from "../../test/sample-copy.ts";
 import { TestDisk } from "../../test/test-disk.ts";
 import { decompress } from "../protocol/compression.ts";
-import type { Entry } from "../protocol/entry.ts";
 import { type Batch, isPackedBatches } from "../protocol/transfer-lines.ts";
 import { Journal, type JournalReader } from "./journal.ts";
 
 const MIB = 2 ** 20;
 const FULL = new Error("the disk is full");
-const START: Entry = {
-  type: "start",
-  view: { epochId: "", members: [], operations: [] },
-  culprits: [],
-  nowMs: 0,
-};
+const NEW_ROUND = "^";
+
+const sampleHead = (applied = 0) => ({ copy: sampleCopy({ applied }), nowMs: 0 });
 
 /** Opens the journal of a disk. A new disk gets a journal with the snapshot "old". */
 function setUp(disk = new TestDisk()) {
@@ -26,15 +22,17 @@ function setUp(disk = new TestDisk()) {
   const journal = new Journal({ ...host, storage: disk.storage() }, exists, (cause) => causes.push(cause));
   if (!exists) journal.replace(["old"], sampleHead());
   let applied = 0;
-  const add = (...items: (string | Entry)[]) => {
+  let head = sampleHead();
+  /** Each round has a copy of its own, whose position advances. */
+  const add = (...items: string[]) => {
     for (const text of items) {
       const number = ++applied;
-      const entry: Entry =
-        typeof text === "string" ? { type: "command", text, caller: "", needsReply: false, nowMs: 0 } : text;
-      journal.append(entry, sampleHead(number), () => stored.push(number));
+      if (text === NEW_ROUND) head = sampleHead();
+      head.copy.applied = number;
+      journal.append(JSON.stringify({ text }), head, () => stored.push(number));
     }
   };
-  const write = (...items: (string | Entry)[]) => {
+  const write = (...items: string[]) => {
     add(...items);
     journal.flush();
   };
@@ -45,7 +43,7 @@ function setUp(disk = new TestDisk()) {
 function readAll(read: JournalReader): { lines: string[]; applied: number } {
   const lines: string[] = [];
   const summaryOf = (json: string) =>
-    (JSON.parse(json) as Batch).entries.map((entry) => ("text" in entry ? entry.text[0] : "^")).join("");
+    (JSON.parse(json) as Batch).entries.map((entry) => entry.text![0]).join("");
   for (;;) {
     let portion = new Error("the read has not finished") as Parameters<Parameters<JournalReader>[0]>[0];
     read((result) => {
@@ -81,7 +79,7 @@ describe("entries", () => {
 
   it("begin a new batch with each round, and after 1 MiB", () => {
     const { disk, stored, write } = setUp();
-    write("a", START, "b".repeat(MIB / 2), "c".repeat(MIB / 2), "d");
+    write("a", NEW_ROUND, "b".repeat(MIB / 2), "c".repeat(MIB / 2), "d");
     expect([restored(disk).lines, stored]).toEqual([
       ["old", "a", "^bc", "d"],
       [1, 4, 5],
@@ -101,16 +99,28 @@ describe("entries", () => {
   });
 
   it("block the journal when more than 64 MiB are waiting, not counting those that are written", () => {
-    const { disk, causes, add, write } = setUp();
+    const { disk, journal, causes, write } = setUp();
     write("x".repeat(2 * MIB));
     disk.stall();
     // These entries report a length, but have no text that would take time to serialize.
-    const entry = { type: "tick", text: { length: MIB / 2 - 128 }, nowMs: 0 } as Entry;
-    add(...Array.from({ length: 127 }, () => entry));
-    write(entry);
+    const entry = { length: MIB / 2, toString: () => "{}" } as string;
+    for (let count = 0; count < 128; count++) journal.append(entry, sampleHead(), () => undefined);
+    journal.flush();
     expect(causes).toEqual([]);
     write("");
     expect(causes).toEqual([expect.stringContaining("64 MiB")]);
+  });
+
+  it("block the journal only from the third one on, however large they are", () => {
+    const { disk, journal, causes } = setUp();
+    disk.stall();
+    const entry = { length: 200 * MIB, toString: () => "{}" } as string;
+    const blocked = [1, 2, 3].map(() => {
+      journal.append(entry, sampleHead(), () => undefined);
+      journal.flush();
+      return causes.length;
+    });
+    expect(blocked).toEqual([0, 0, 1]);
   });
 
   it("are not reported as stored after close", () => {

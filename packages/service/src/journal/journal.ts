@@ -19,6 +19,11 @@ const BATCHES_BYTES_MIN = 8 * 1024 * 1024;
 const GROWTH = 4;
 /** The size at which a batch takes no further entries. */
 const BATCH_BYTES = 1024 * 1024;
+/**
+ * The most that one entry counts towards the limit of `DiskQueue`. A single command can change more data than that limit,
+ * which must not make all nodes withdraw as if their disks were too slow.
+ */
+const COUNTED_ENTRY_BYTES_MAX = 32 * 1024 * 1024;
 const READ_BYTES = 256 * 1024;
 
 /** A batch that is waiting for the disk. */
@@ -99,7 +104,7 @@ export class Journal {
     // The head of a batch describes one round.
     if (this.#open?.head.copy !== head.copy) this.#closeBatch();
     const batch = this.#open ?? this.#openBatch(head, stored);
-    const bytes = entry.length;
+    const bytes = Math.min(entry.length, COUNTED_ENTRY_BYTES_MAX);
     batch.entries.push(entry);
     batch.head = head;
     batch.stored = stored;
