@@ -1,7 +1,7 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { OutcomeUnknownError } from "../src/index.ts";
 import { command, query, resumeDisk, UNANSWERED } from "./direct-calls.ts";
-import { concatenate, ignoringCallers, JournalRing, journal } from "./journal-ring.ts";
+import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 import { startAgain } from "./recovery-steps.ts";
 
 const OPEN_CALLS_TIMEOUT_MS = 5000;
@@ -52,10 +52,12 @@ describe("a clean stop", () => {
     expect([await hasEnded(), added()]).toEqual([true, expect.any(OutcomeUnknownError)]);
   });
 
-  it("leaves a snapshot, so that the next start runs no command", async () => {
+  it("takes no snapshot, and the next start runs no command", async () => {
     const ring = JournalRing.formed(journal(), [1]);
     command(ring, 1, "add", "line");
+    const replace = vi.spyOn(ring.disk(1).journal, "replace");
     await ring.stop(1);
+    expect(replace).not.toHaveBeenCalled();
     const { definition } = ring.service;
     const commands = { ...definition.commands, add: () => 0 };
     ring.start(1, { service: { definition: { ...definition, commands } } });
@@ -84,7 +86,7 @@ describe("a clean stop", () => {
         ["its disk stalls", STOP_TIMEOUT_MS, (ring) => ring.disk(1).stall()],
         ["its disk is full", 0, fill],
         ["its disk has failed before", 0, (ring) => [fill(ring), command(ring, 1, "context")]],
-        ["its state machine does not answer", STOP_TIMEOUT_MS, (ring) => ring.stall(1, "write")],
+        ["its state machine does not answer", STOP_TIMEOUT_MS, (ring) => ring.stall(1, "ping")],
         ["its process has been killed", 0, (ring) => ring.killProcess(1)],
         ["its ring has no room", 0, (ring) => Object.assign(ring.node(1), { room: 0 })],
         ["its ring has ended", 0, (ring) => ring.install([1])],
@@ -105,9 +107,9 @@ describe("a clean stop", () => {
     },
   );
 
-  it("ends at once if the process is killed during the snapshot", async () => {
+  it("ends at once if the process is killed while the node waits for it", async () => {
     const ring = JournalRing.formed();
-    ring.stall(1, "write");
+    ring.stall(1, "ping");
     const hasEnded = beginStop(ring, 1);
     expect(await hasEnded()).toBe(false);
     ring.killProcess(1);
@@ -122,13 +124,5 @@ describe("a clean stop", () => {
     expect(await hasEnded()).toBe(true);
     await startAgain(ring, [1]);
     expect(query(ring, 1, "all")()).toEqual(["line"]);
-  });
-
-  it("loses nothing if the state cannot be serialized", async () => {
-    const ring = JournalRing.formed(ignoringCallers(journal()), [1]);
-    await ring.addInstanceInFormat4();
-    await ring.stop(1);
-    await startAgain(ring, [1]);
-    expect([await ring.on(1).count(), ring.errors(1)]).toEqual([1, []]);
   });
 });

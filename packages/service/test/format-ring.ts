@@ -6,7 +6,7 @@ import { randomUUID } from "node:crypto";
 import { type MemoryJournalFile, memoryStorage } from "@corosync/engine/internal";
 import { TestClient, TestConnector, TestNode, TestRing } from "@corosync/engine/testing";
 import { nodeKey } from "@corosync/icmap";
-import { expect, onTestFinished } from "vitest";
+import { expect, onTestFinished, vi } from "vitest";
 import { encodeCall } from "../src/client/call-codec.ts";
 import { defineService, type ServiceDefinition } from "../src/index.ts";
 import {
@@ -126,11 +126,11 @@ export async function writeFiles(): Promise<Files> {
   ring.start(3, undefined, WITHOUT_RETIRED);
   ring.form(1, 2, 3);
   ring.pass(5);
-  let hasStopped = false;
-  void ring.node(2).engines[0]!.prepareStop!().then(() => {
-    hasStopped = true;
-  });
-  for (ring.settle(); !hasStopped; ring.settle()) await new Promise(setImmediate);
+  // A stop takes no snapshot, but a node that cannot read its journal for a transfer does.
+  const { journal } = ring.node(1).storage("notes");
+  vi.spyOn(journal, "read").mockImplementationOnce((_offset, _length, done) => done(new Error("EIO")));
+  ring.start(2, undefined, WITHOUT_RETIRED);
+  ring.form(1, 2, 3);
 
   const stopped = ring.filesOf(2);
   for (const nodeId of [1, 2]) ring.start(nodeId, stopped, WITHOUT_RETIRED);

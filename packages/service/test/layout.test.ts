@@ -4,11 +4,14 @@ import { TestClient } from "@corosync/engine/testing";
 import { describeSchemas, LAYOUT_ADVICE, pinnedLayout } from "@corosync/lab-process";
 import { expect, it, vi } from "vitest";
 import { FORMAT_LINE, JournalEnd, JournalParser } from "../src/journal/journal-format.ts";
+import type { Step } from "../src/machine/changes/change-writer.ts";
 import { failureOf } from "../src/machine/outcomes.ts";
-import { PieceReader, type Snapshot, writeLines } from "../src/machine/snapshot.ts";
+import { PieceReader } from "../src/machine/piece-reader.ts";
+import { type Snapshot, writeSnapshot } from "../src/machine/snapshot.ts";
 import * as admin from "../src/protocol/admin-requests.ts";
+import { encodeChecksums, nextChecksum } from "../src/protocol/checksums.ts";
 import { decompress } from "../src/protocol/compression.ts";
-import type { Entry } from "../src/protocol/entry.ts";
+import { type Entry, formatEntry } from "../src/protocol/entry.ts";
 import { invalid } from "../src/protocol/invalid-argument.ts";
 import {
   controlSchema,
@@ -21,6 +24,7 @@ import {
 } from "../src/protocol/messages.ts";
 import {
   callOptionsSchema,
+  commandOptionsSchema,
   formatRequest,
   RECORD_FORMATS,
   REPLY_CODES,
@@ -29,9 +33,18 @@ import {
   type Reply,
   SERVICE_FORMATS,
 } from "../src/protocol/requests.ts";
-import { type Batch, LAST_PIECE, packBatches, piecesOf } from "../src/protocol/transfer-lines.ts";
+import {
+  BATCHES,
+  type Batch,
+  isPackedBatches,
+  LAST_PIECE,
+  packBatches,
+  piecesOf,
+} from "../src/protocol/transfer-lines.ts";
 import { encodeReply } from "../src/serving/calls.ts";
+import type { Verb } from "../src/values/guards/write-log.ts";
 import { FormatRing, writeFiles } from "./format-ring.ts";
+import { guarded, run } from "./guarded-state.ts";
 
 const TAG = { ring: 0x0102_0304, round: 5 };
 const SEED = "0123456789abcdef0123456789abcdef";
@@ -40,14 +53,14 @@ const TIMER = { key: "key", atMs: 7, text: "add [1]", caller: "1.2.3" };
 
 /** These two values have every field, so the type check fails when an optional field or a type of entry is added. */
 const SNAPSHOT: Required<Snapshot> = {
-  state: { lines: ["é", new Map([[1n, new Date(5)]]), Uint8Array.of(6)] },
+  state: guarded({ lines: ["é", new Map([[1n, new Date(5)]]), Uint8Array.of(6)] }).state,
   version: 1,
   nowMs: 4,
   callers: new Set([TIMER.caller]),
   timers: { byKey: new Map([[TIMER.key, TIMER]]), heap: [TIMER], parked: [TIMER] },
   knownMembers: { toSomePart: MEMBERS, toAllParts: [] },
   replies: {
-    current: new Map([["add new", "result 1"]]),
+    current: new Map([["add new", "result:3 1"]]),
     previous: new Map([["add old", "thrown 2"]]),
     bytes: 8,
     ageMs: 9,
@@ -70,10 +83,49 @@ const ENTRIES: { [Type in Entry["type"]]: Required<Extract<Entry, { type: Type }
     seed: SEED,
     key: "key",
     firstSentMs: 0,
+    argumentDigest: 3,
   },
   callerLeft: { type: "callerLeft", caller: "1.2.3", nowMs: 1, seed: SEED },
   tick: { type: "tick", nowMs: 1, seed: SEED },
 };
+
+/** The type check fails when a verb is added. */
+const VERBS: Record<Verb, true> = {
+  ...{ array: true, sparse: true, object: true, bare: true, map: true, set: true, date: true, leaf: true },
+  ...{ restrict: true, put: true, unset: true, last: true, splice: true, holes: true, store: true },
+  ...{ delete: true, time: true, text: true, bytes: true },
+};
+
+function recordOfEveryVerb() {
+  const holder = guarded({
+    object: { gone: 1, moved: 2, kept: 3 } as Record<string, unknown>,
+    list: [1, 2, 3],
+    holey: [1],
+    map: new Map([
+      ["gone", 1],
+      ["kept", 2],
+    ]),
+    date: new Date(1),
+    url: new URL("https://example.org/"),
+    bytes: new Uint8Array(300),
+  });
+  return run(holder, ({ object, list, holey, map, date, url, bytes }) => {
+    for (const key of ["gone", "moved"]) delete object[key];
+    object.moved = 2;
+    object.added = [
+      Object.freeze({ list }),
+      Object.create(null),
+      Object.assign([], { 5000: 1 }),
+      ...[new Map([[1n, undefined]]), new Set([Number.NaN]), new Date(2), /a/g],
+    ];
+    list.push(4);
+    holey.length = 5000;
+    map.set("added", 3).delete("gone");
+    date.setTime(3);
+    url.hash = "a";
+    bytes[7] = 1;
+  });
+}
 
 function expectPinned(name: string, { newest }: { readonly newest: number }, lines: readonly string[]): void {
   expect(lines, LAYOUT_ADVICE).toEqual(pinnedLayout(import.meta.dirname, name, newest));
@@ -98,8 +150,6 @@ function shapeOf(path: string, value: unknown): string[] {
 }
 
 const sortedOnce = (lines: readonly string[]) => [...new Set(lines)].sort();
-const shapesOf = (entries: readonly Entry[]) =>
-  sortedOnce(entries.flatMap((entry) => shapeOf(entry.type, entry)));
 /** The compressed bytes depend on the version of zlib, so only the contents are pinned. */
 const unpacked = (base64: string) => printable(decompress(base64, 2 ** 20));
 
@@ -108,22 +158,26 @@ it("keeps the layout of the messages and the datagrams", () => {
   // All commands share this buffer, in whose first 16 bytes the executive may have written its header.
   const header = encodeCommandHeader(TAG, { number: 6, nowMs: 7, connection: 8, seed: SEED }).subarray();
   expectPinned("messages", SERVICE_FORMATS, [
-    ...describeSchemas({ control: controlSchema, options: callOptionsSchema }),
+    ...describeSchemas({ control: controlSchema, options: commandOptionsSchema }),
     `handlers: ${JSON.stringify(MESSAGE)}`,
     `command header: ${printable(Buffer.from(header).fill(0, 0, 16))}`,
-    ...[{}, { key: "é", firstSentMs: 9 }].map(
+    ...[{}, { key: "é", firstSentMs: 9, argumentDigest: 10 }].map(
       (options) => `command text: ${printable(formatRequest({ options, text: "add [1]" }))}`,
     ),
     ...messages
       .map((message) => encodeMessage(TAG, message))
       .map(({ fn, bytes }) => `message for handler ${fn}: ${printable(bytes.subarray())}`),
     ...(["stored", "question", "answer"] as const).map(
-      (type) => `datagram ${type}: ${printable(encodeDatagram({ type, ...TAG, incarnation: 6, number: 7 }))}`,
+      (type) =>
+        `datagram ${type}: ${printable(encodeDatagram({ type, ...TAG, incarnation: 6, number: 7, checksum: 8 }))}`,
     ),
+    `checksums: ${encodeChecksums([1, nextChecksum(2, 3)])}`,
   ]);
 });
 
 it("keeps the layout of the administrative requests", () => {
+  // These optional fields belong to the journal's format 6, whose layout has them. An earlier tool ignores them.
+  const isOfJournal = (line: string) => /^exported\.head\.copy\.(checksum|committed|voterLists)\b/.test(line);
   expectPinned("admin", admin.ADMIN_FORMATS, [
     `handler: ${admin.ADMIN_REQUEST}`,
     `codes: ${JSON.stringify(admin.ADMIN_CODES)}`,
@@ -132,7 +186,7 @@ it("keeps the layout of the administrative requests", () => {
       exported: admin.exportedSchema,
       restored: admin.restoredSchema,
       forecast: admin.forecastSchema,
-    }),
+    }).filter((line) => !isOfJournal(line)),
   ]);
 });
 
@@ -141,23 +195,38 @@ it("keeps the layout of the record", () => {
 });
 
 it("keeps the layout of the journal, which is also that of a state transfer", async () => {
-  const parser = new JournalParser();
-  const batches: Batch[] = [];
-  const reader = new PieceReader((_, batch) => batches.push(batch));
-  for (const piece of parser.push((await writeFiles()).journal).flatMap(piecesOf)) reader.read(piece);
+  const lines = new JournalParser().push((await writeFiles()).journal);
+  const reader = new PieceReader(() => expect.unreachable());
+  for (const piece of lines.flatMap(piecesOf)) reader.read(piece);
+  const batches = lines
+    .filter(isPackedBatches)
+    .flatMap((line) => decompress(line.slice(BATCHES.length), 2 ** 20).split("\n"))
+    .map((json): Batch => JSON.parse(json));
   const entries = batches.flatMap((batch) => batch.entries);
-  expect(shapesOf(entries)).toEqual(shapesOf(Object.values(ENTRIES)));
+  expect(sortedOnce(entries.map(({ type }) => type))).toEqual(Object.keys(ENTRIES).sort());
+  const { steps, hash } = recordOfEveryVerb();
+  expect(sortedOnce(steps.map(([, verb]) => verb))).toEqual(Object.keys(VERBS).sort());
 
   const end = new JournalEnd();
   const packed = packBatches(["{}", "{}"]);
   expectPinned("journal", SERVICE_FORMATS, [
     ...[FORMAT_LINE, "é", "{}"].map((text) => `line: ${printable(end.encode(text))}`),
-    ...Array.from(writeLines(SNAPSHOT), (line) => `slice: ${unpacked(line)}`),
+    ...Array.from(writeSnapshot(SNAPSHOT), (line) => `slice: ${unpacked(line)}`),
     ...sortedOnce(shapeOf("snapshot", { ...reader.finish(), state: {} })),
     `packed batches: ${packed[0]} ${unpacked(packed.slice(1))}`,
     `fields of a batch: ${sortedOnce(batches.flatMap(Object.keys)).join(" ")}`,
     ...describeSchemas({ batch: headSchema }),
-    ...shapesOf(entries),
+    ...Object.values(ENTRIES).map(
+      (entry) => `entry: ${formatEntry(entry, { outcome: "result", changes: "[]" }, 2)}`,
+    ),
+    ...steps.map((step) => `step: ${JSON.stringify(step)}`),
+    `hash of those steps: ${hash}`,
+    ...sortedOnce(
+      entries
+        .flatMap(({ changes = [] }) => changes as Step[])
+        .filter(([number]) => number === 0)
+        .map(([, verb, ...items]) => `bookkeeping: ${verb} ${items.map((item) => typeof item).join(" ")}`),
+    ),
   ]);
 });
 

@@ -1,9 +1,9 @@
 import type { OtherFile, ServiceStorage } from "@corosync/engine";
 import { memoryStorage } from "@corosync/engine/internal";
 import { TestClient } from "@corosync/engine/testing";
-import { expect } from "vitest";
+import { expect, onTestFinished, vi } from "vitest";
 import { encodeCall } from "../src/client/call-codec.ts";
-import { serialize } from "../src/internal.ts";
+import { StateMachine, serialize } from "../src/internal.ts";
 import { LOSS_NOTICE } from "../src/plan/round-facts.ts";
 import { REQUEST } from "../src/protocol/requests.ts";
 import { concatenate, type JournalRing, journal } from "./journal-ring.ts";
@@ -94,4 +94,15 @@ export function movedDisk(nodeId: number): () => ServiceStorage {
 /** Stands for `readSnapshot` on a failing disk. */
 export async function* unreadable(): AsyncGenerator<string> {
   yield await Promise.reject<string>(new Error("EIO"));
+}
+
+/** Makes the state machines of all nodes fail to serialize their states. Returns a function that ends the fault. */
+export function failSnapshots(): () => void {
+  const { run } = StateMachine.prototype;
+  const spy = vi.spyOn(StateMachine.prototype, "run").mockImplementation(function (this: StateMachine, task) {
+    return task.type === "write" ? { failure: "Invalid string length" } : run.call(this, task);
+  });
+  const end = () => spy.mockRestore();
+  onTestFinished(end);
+  return end;
 }

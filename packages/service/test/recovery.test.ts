@@ -1,7 +1,7 @@
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, vi } from "vitest";
 import { concatenate, eventsOf, JournalRing, journal } from "./journal-ring.ts";
-import { changeStorage, startAgain } from "./recovery-steps.ts";
+import { changeStorage, failSnapshots, startAgain } from "./recovery-steps.ts";
 
 const LOSS = "The newest state may be lost";
 const FIRST_DELAY_MS = 250;
@@ -137,7 +137,7 @@ describe("a node that has withdrawn", () => {
 
   it("rejoins when the state can be sent again", async () => {
     const ring = JournalRing.formed();
-    await ring.addInstanceInFormat4();
+    const repair = failSnapshots();
     // Node 1 can neither read its journal nor write a snapshot instead.
     const read = vi.spyOn(ring.disk(1).journal, "read");
     read.mockImplementationOnce((_offset, _length, done) => done(new Error("EIO")));
@@ -146,7 +146,7 @@ describe("a node that has withdrawn", () => {
     await expect(ring.on(3).count()).rejects.toThrow(
       "has stopped on this node. Node 1 cannot send its state.",
     );
-    await ring.on(1).removeLast();
+    repair();
     ring.pass(FIRST_DELAY_MS);
     expect(await ring.on(3).add("line")).toBe(1);
   });

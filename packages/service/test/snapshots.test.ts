@@ -1,20 +1,28 @@
 import { describe, expect, it, vi } from "vitest";
+import { Journal } from "../src/journal/journal.ts";
 import { command, MEGABYTE, query } from "./direct-calls.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
+import { failSnapshots } from "./recovery-steps.ts";
 
-/** A snapshot is due after the state machine has worked for this long. */
-const WORK_MS = 60_000;
+/** A snapshot is due when a small journal has grown by this much. JSON allows the spaces before an entry. */
+const PADDING = " ".repeat(8 * 2 ** 20);
 
 /**
- * Adds the line "slow" with a command that takes so long that a snapshot is due on these nodes.
+ * Adds the line "large" with an entry that is so large on these nodes that their snapshots are due.
  *
  * @param pausing the nodes that then pause at the beginning of their snapshots
  */
-function addSlowLine(ring: JournalRing, nodeIds = ring.nodeIds, pausing: number[] = []): void {
+function addLargeEntry(ring: JournalRing, nodeIds = ring.nodeIds, pausing: number[] = []): void {
+  const { append } = Journal.prototype;
   for (const nodeId of nodeIds) ring.stall(nodeId, "command");
-  command(ring, nodeIds[0]!, "add", "slow");
-  for (const nodeId of nodeIds) ring.node(nodeId).pass(WORK_MS);
-  for (const nodeId of nodeIds) ring.resume(nodeId, pausing.includes(nodeId) ? "write" : undefined);
+  command(ring, nodeIds[0]!, "add", "large");
+  for (const nodeId of nodeIds) {
+    using spy = vi.spyOn(Journal.prototype, "append");
+    spy.mockImplementationOnce(function (this: Journal, entry, ...rest) {
+      append.call(this, PADDING + entry, ...rest);
+    });
+    ring.resume(nodeId, pausing.includes(nodeId) ? "write" : undefined);
+  }
   keepBusy(ring, nodeIds.at(-1)!);
 }
 
@@ -25,7 +33,7 @@ function keepBusy(ring: JournalRing, nodeId: number): void {
 
 /** Leaves node 1 at the beginning of its snapshot. */
 function pauseInSnapshot(ring: JournalRing): void {
-  addSlowLine(ring, [1], [1]);
+  addLargeEntry(ring, [1], [1]);
   expect(ring.isStalled(1)).toBe(true);
 }
 
@@ -63,7 +71,7 @@ describe("a snapshot", () => {
     (service) => {
       const ring = JournalRing.formed(service);
       const snapshots = countSnapshots(ring);
-      addSlowLine(ring, ring.nodeIds, ring.nodeIds);
+      addLargeEntry(ring, ring.nodeIds, ring.nodeIds);
       const turns: number[] = [];
       for (const count of [1, 2, 3]) {
         const pausing = ring.nodeIds.filter((nodeId) => ring.isStalled(nodeId));
@@ -75,16 +83,9 @@ describe("a snapshot", () => {
         keepBusy(ring, nodeId);
       }
       expect([turns.sort(), snapshots()]).toEqual([ring.nodeIds, [1, 1, 1]]);
-      for (const nodeId of ring.nodeIds) expect(linesAfterCrash(ring, nodeId)).toEqual(["slow", 1, 2, 3]);
+      for (const nodeId of ring.nodeIds) expect(linesAfterCrash(ring, nodeId)).toEqual(["large", 1, 2, 3]);
     },
   );
-
-  it("is taken after slow commands, although the journal is small", () => {
-    const ring = JournalRing.formed();
-    const snapshots = countSnapshots(ring);
-    addSlowLine(ring);
-    expect(snapshots()).toEqual([1, 1, 1]);
-  });
 
   it("waits while a node is receiving the state", () => {
     const ring = JournalRing.formed(journal(), [1, 2, 3, 4, 5]);
@@ -92,7 +93,7 @@ describe("a snapshot", () => {
     ring.stall(5, "prepare");
     ring.form(...ring.nodeIds);
     const snapshots = countSnapshots(ring);
-    addSlowLine(ring, [1]);
+    addLargeEntry(ring, [1]);
     expect(snapshots()[0]).toBe(0);
     ring.resume(5);
     keepBusy(ring, 1);
@@ -103,16 +104,16 @@ describe("a snapshot", () => {
     const ring = JournalRing.formed();
     ring.form(1, 2);
     const snapshots = countSnapshots(ring);
-    addSlowLine(ring, [1]);
+    addLargeEntry(ring, [1]);
     expect(snapshots()).toEqual([0, 0, 0]);
-    addSlowLine(ring, [1]);
+    addLargeEntry(ring, [1]);
     expect(snapshots()).toEqual([1, 0, 0]);
   });
 
   it("does not pause the majority that is left beside a stalled disk", () => {
     const ring = JournalRing.formed();
     ring.disk(3).stall();
-    addSlowLine(ring, [1], [1]);
+    addLargeEntry(ring, [1], [1]);
     expect(command(ring, 2, "add", "line")()).toBe(2);
   });
 
@@ -120,14 +121,14 @@ describe("a snapshot", () => {
     const ring = JournalRing.formed();
     const snapshots = countSnapshots(ring);
     pauseInSnapshot(ring);
-    addSlowLine(ring, [2, 3]);
+    addLargeEntry(ring, [2, 3]);
     expect(snapshots()).toEqual([0, 0, 0]);
     ring.killProcess(1);
     ring.pass(250);
     keepBusy(ring, 2);
     expect([snapshots().slice(1), query(ring, 1, "all")()]).toEqual([
       [1, 1],
-      ["slow", "slow"],
+      ["large", "large"],
     ]);
   });
 });
@@ -137,20 +138,20 @@ describe("a snapshot that fails loses nothing", () => {
     const ring = JournalRing.formed();
     const replace = vi.spyOn(ring.disk(1).journal, "replace");
     replace.mockImplementation((_chunks, done) => done(new Error("ENOSPC")));
-    addSlowLine(ring);
+    addLargeEntry(ring);
     expect(command(ring, 1, "add", "after")()).toBe(2);
     expect(replace).toHaveBeenCalledTimes(1);
     expect(ring.node(1).log.at(-1)).toContain("A snapshot cannot be written");
-    expect(linesAfterCrash(ring, 1)).toEqual(["slow", "after"]);
+    expect(linesAfterCrash(ring, 1)).toEqual(["large", "after"]);
   });
 
-  it("if the state cannot be serialized", async () => {
+  it("if the state cannot be serialized", () => {
     const ring = JournalRing.formed();
     const snapshots = countSnapshots(ring);
-    await ring.addInstanceInFormat4();
-    addSlowLine(ring);
-    expect([command(ring, 1, "add", "after")(), snapshots()]).toEqual([3, [0, 0, 0]]);
-    expect(linesAfterCrash(ring, 1)).toEqual([{}, "slow", "after"]);
+    failSnapshots();
+    addLargeEntry(ring);
+    expect([command(ring, 1, "add", "after")(), snapshots()]).toEqual([2, [0, 0, 0]]);
+    expect(linesAfterCrash(ring, 1)).toEqual(["large", "after"]);
   });
 
   it("if a new ring cancels it", () => {
@@ -159,7 +160,7 @@ describe("a snapshot that fails loses nothing", () => {
     ring.form(1, 2, 3);
     ring.resume(1);
     expect(command(ring, 1, "add", "after")()).toBe(2);
-    expect(linesAfterCrash(ring, 1)).toEqual(["slow", "after"]);
+    expect(linesAfterCrash(ring, 1)).toEqual(["large", "after"]);
   });
 
   it("if its node crashes before the disk has it", () => {
@@ -167,6 +168,6 @@ describe("a snapshot that fails loses nothing", () => {
     pauseInSnapshot(ring);
     ring.disk(1).stall();
     ring.resume(1);
-    expect(linesAfterCrash(ring, 1)).toEqual(["slow"]);
+    expect(linesAfterCrash(ring, 1)).toEqual(["large"]);
   });
 });

@@ -11,7 +11,7 @@ const ignore = () => undefined;
 const FULL = new Error("the disk is full");
 const { epoch, release } = sampleCopy();
 const fields = { epoch, applied: 2, release, voterLists: [[{ nodeId: 1, votes: 1 }]] };
-const record = { ...fields, format: 5 };
+const record = { ...fields, format: 6 };
 const copyOf = (baseId: string) => sampleCopy({ baseId });
 
 function setUp(recordText?: string) {
@@ -22,7 +22,7 @@ function setUp(recordText?: string) {
   const causes: string[] = [];
   /** The type of each task that the state machine has received. */
   const sent: string[] = [];
-  const tasks = new TaskQueue(host, { run: ({ type }) => void sent.push(type) } as Runner, ignore);
+  const tasks = new TaskQueue({ run: ({ type }) => void sent.push(type) } as Runner, ignore);
   const status = new ServiceStatus(OUTLINE, host);
   const replica = new LocalReplica(host, tasks, status, (cause) => causes.push(cause));
   return { node, disk, replica, tasks, causes, sent, saved: () => JSON.parse(disk.files.load() ?? "null") };
@@ -73,10 +73,10 @@ describe("the record", () => {
   });
 });
 
-it("a new replica has no journal, and so nothing to keep, to shorten or to compare", () => {
+it("a new replica has no journal, and so nothing to keep or to compare", () => {
   const { replica } = setUp();
-  const { journal, mustKeepJournal, hasEntries, isFromDisk } = replica;
-  expect([journal.exists, mustKeepJournal, hasEntries, isFromDisk]).toEqual([false, false, false, false]);
+  const { journal, mustKeepJournal, isFromDisk } = replica;
+  expect([journal.exists, mustKeepJournal, isFromDisk]).toEqual([false, false, false]);
 });
 
 it("a copy that is accepted becomes the state of the state machine", () => {
@@ -164,7 +164,7 @@ describe("a snapshot", () => {
     replica.accept(copyOf("a"), 0);
     tasks.completed([null]);
     replica.replaceJournal(["old"], copyOf("a"));
-    replica.store({ type: "tick", nowMs: 0 }, replica.copy!, ignore);
+    replica.store("{}", replica.copy!, ignore);
     replica.journal.flush();
     return { ...setting, text: () => Buffer.from(disk.journal.bytes!).toString() };
   }
@@ -176,10 +176,9 @@ describe("a snapshot", () => {
       replica.copy = copyOf("later");
     });
     replica.saveSnapshot("required", done);
-    expect(replica.hasEntries).toBe(true);
     tasks.completed([null, ...WRITTEN]);
     expect(text()).toMatch(/^.*\n.* first\n.* second\n.*"later".*\n$/);
-    expect([done.mock.calls, replica.hasEntries]).toEqual([[[null]], false]);
+    expect(done.mock.calls).toEqual([[null]]);
   });
 
   it("asks the state machine for no further line once it is cancelled", () => {
@@ -204,7 +203,7 @@ describe("a snapshot", () => {
     const [before, done] = [text(), vi.fn()];
     replica.saveSnapshot("optional", done, () => isCancelled);
     tasks.completed([null, isCancelled ? { line: null } : { failure: "why" }]);
-    expect([text(), done.mock.calls, replica.hasEntries]).toEqual([before, calls, true]);
+    expect([text(), done.mock.calls]).toEqual([before, calls]);
   });
 
   it.each([
@@ -216,21 +215,5 @@ describe("a snapshot", () => {
     replica.saveSnapshot(use);
     tasks.completed(WRITTEN);
     expect([causes, node.log]).toEqual([blocked, log]);
-  });
-
-  it("is due after 60 s of work, or 50 times the duration of the last snapshot", () => {
-    const { node, replica, tasks } = withEntry();
-    const urgencyAfterWork = (ms: number) => {
-      tasks.run({ type: "ping" });
-      node.pass(ms);
-      tasks.completed([null]);
-      return replica.snapshotUrgency;
-    };
-    expect(urgencyAfterWork(60_000)).toBe(1);
-    replica.saveSnapshot("optional");
-    tasks.completed([null]);
-    node.pass(2000);
-    tasks.completed(WRITTEN.slice(1));
-    expect(urgencyAfterWork(50_000)).toBe(0.5);
   });
 });

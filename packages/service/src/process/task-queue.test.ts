@@ -1,7 +1,6 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { describe, expect, it } from "vitest";
-import { idleHost } from "../../test/idle-host.ts";
 import type { Task } from "../protocol/tasks.ts";
 import type { Runner } from "./runner.ts";
 import { backlogBytesOf, TaskQueue } from "./task-queue.ts";
@@ -9,18 +8,17 @@ import { backlogBytesOf, TaskQueue } from "./task-queue.ts";
 const MIB = 2 ** 20;
 
 function setUp() {
-  const { node, host } = idleHost();
   /** The text or the type of each task that the runner has received. */
   const sent: string[] = [];
   const results: string[] = [];
   const backlog: boolean[] = [];
   const run = (task: Task, canWait = false) =>
     void sent.push(("text" in task ? task.text : task.type) + (canWait ? " can wait" : ""));
-  const tasks: TaskQueue = new TaskQueue(host, { run } as Runner, () => backlog.push(tasks.isBacklogFull));
+  const tasks: TaskQueue = new TaskQueue({ run } as Runner, () => backlog.push(tasks.isBacklogFull));
   const ask = (text: string) =>
     tasks.run({ type: "query", text }, ({ lostEvent }) => results.push(text[0]! + lostEvent));
   const answer = (texts: string) => tasks.completed(Array.from(texts, (lostEvent) => ({ lostEvent })));
-  return { node, tasks, sent, results, backlog, ask, answer };
+  return { tasks, sent, results, backlog, ask, answer };
 }
 
 describe("tasks", () => {
@@ -139,20 +137,4 @@ describe("the backlog", () => {
     const read: Task = { type: "read", source: 0, piece: { type: "piece", text: "abc" } };
     expect(backlogBytesOf(read) - backlogBytesOf({ type: "ping" })).toBe(3);
   });
-});
-
-it("busyMs counts only the time during which a task is unfinished", () => {
-  const { node, tasks, ask, answer } = setUp();
-  for (const step of [100, "a", 1, "b", 2, null, 4, null, 100, "c", 8, null])
-    if (typeof step === "number") node.pass(step);
-    else if (step === null) answer("1");
-    else ask(step);
-  expect(tasks.busyMs).toBe(15);
-});
-
-it("busyMs does not count the time before a report that has no results", () => {
-  const { node, tasks } = setUp();
-  node.pass(100);
-  tasks.completed([]);
-  expect(tasks.busyMs).toBe(0);
 });
