@@ -53,7 +53,7 @@ export class ClientRequests {
         availability.state === "stopped" ? status.calls.counterOf(readCall(request).text) : null;
       calls.answer(calls.add(client, id, NO_BYTES_HELD, false, counter), refusalOf(availability));
     } else if (id === REQUEST.command && channel.view.congested.size > 0) return "later";
-    else if (!round.serving.accept(client, id, readCall(request), request.length)) return "later";
+    else if (!round.serving.intake.accept(client, id, readCall(request), request.length)) return "later";
     return "done";
   }
 

@@ -16,8 +16,8 @@ type Nodelists = Pick<Plan, "voters" | "formerVoters">;
 
 /**
  * The commit of a service with `requireQuorum`. An entry is committed when two things are true. A majority has the entry
- * on disk with this node's checksum, so the entry and its result survive any crash. And all members have received the entry, so a later query sees the entry on
- * every node.
+ * on disk with this node's checksum, so the entry and its result survive any crash. And all members have received the
+ * entry, so a later query sees the entry on every node.
  *
  * A member reports how far it has stored the round's entries in a datagram, which does not wait for the token. The
  * member repeats its latest report through the ring, which does not lose messages.

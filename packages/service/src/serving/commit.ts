@@ -23,9 +23,9 @@ interface HeldOutput {
 }
 
 /**
- * Tracks how far the members have stored the entries of a round with this node's checksum (agreement.ts), and holds back the round's answers and events until
- * their entries are committed. When an entry is committed depends on the kind of service: see rules/majority-commit.ts
- * and rules/local-commit.ts.
+ * Tracks how far the members have stored the entries of a round with this node's checksum (agreement.ts), and holds back
+ * the round's answers and events until their entries are committed. When an entry is committed depends on the kind of
+ * service: see rules/majority-commit.ts and rules/local-commit.ts.
  */
 export abstract class Commit {
   /** For each member that has the round's state on disk, the position of the last entry that the member has stored. */

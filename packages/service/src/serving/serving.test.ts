@@ -20,7 +20,7 @@ function setUp(options?: RoundOptions, fields?: Partial<Plan>) {
   const setting = idleRound(options);
   const { round, parts, node, replica, calls, answer, connect } = setting;
   const plan = samplePlan(fields);
-  const listener = { recorded: ignore, established: ignore, differed: ignore, isCongested: () => false };
+  const listener = { recorded: ignore, established: ignore, isCongested: () => false };
   replica.accept(plan.copy, 0);
   replica.replaceJournal(["state"], plan.copy);
   const serving = new Serving(round, plan.copy, plan, parts, listener);
@@ -31,7 +31,7 @@ function setUp(options?: RoundOptions, fields?: Partial<Plan>) {
   };
   /** Reports that node 2 has stored the entries up to `position`, and that all members have received them. */
   const commit = (position: number) => {
-    serving.deliver(OTHER, { type: "stored", position });
+    serving.deliver(OTHER, { type: "stored", position, checksum: replica.checksums.at(position)! });
     node.token();
   };
   return { ...setting, serving, listener, start, commit, client: calls.ensureClient(connect()) };
@@ -44,7 +44,7 @@ describe("a call with an idempotency key", () => {
     ["query", true, false],
   ] as const)("that is a %s (requireQuorum: %s) may be repeated: %s", (kind, requireQuorum, expected) => {
     const { serving, client } = setUp({ requireQuorum });
-    serving.accept(client, REQUEST[kind], { ...ADD, options: { key: "a" } }, 1);
+    serving.intake.accept(client, REQUEST[kind], { ...ADD, options: { key: "a" } }, 1);
     expect(client.first?.isRepeatable).toBe(expected);
   });
 });
@@ -53,19 +53,21 @@ describe("a command", () => {
   it("stays in its connection while a member's backlog is full", () => {
     const { serving, listener, client, node } = setUp();
     listener.isCongested = () => true;
-    expect([serving.accept(client, REQUEST.command, ADD, 1), node.sent]).toEqual([false, []]);
+    expect([serving.intake.accept(client, REQUEST.command, ADD, 1), node.sent]).toEqual([false, []]);
   });
 
   it("is not counted as sent while the send queue is full", () => {
     const { serving, client, node, calls } = setUp();
     node.room = 0;
-    serving.accept(client, REQUEST.command, ADD, 1);
+    serving.intake.accept(client, REQUEST.command, ADD, 1);
     expect(calls.commands.size).toBe(0);
   });
 
   it("that is too large to multicast is taken from its connection", () => {
     const { serving, client } = setUp();
-    expect(serving.accept(client, REQUEST.command, { ...ADD, text: "é".repeat(MAX_BYTES) }, 1)).toBe(true);
+    expect(serving.intake.accept(client, REQUEST.command, { ...ADD, text: "é".repeat(MAX_BYTES) }, 1)).toBe(
+      true,
+    );
   });
 
   it("of an earlier round is deferred although the state has a later command of another node", () => {
@@ -92,7 +94,7 @@ describe("a datagram", () => {
 
   it("that reports a stored entry does not confirm a query", () => {
     const { serving, client, answer } = setUp();
-    serving.accept(client, REQUEST.query, { options: {}, text: "all " }, 1);
+    serving.intake.accept(client, REQUEST.query, { options: {}, text: "all " }, 1);
     const query = client.first!;
     answer({ query: { reply: { kind: "result", text: "" } } });
     serving.receiveDatagram(OTHER, { ...datagram, type: "stored" });
@@ -202,7 +204,7 @@ describe("a serving round asserts that", () => {
     const { serving, client, start, answer } = setUp();
     start();
     releaseAtOnce(serving);
-    serving.accept(client, REQUEST.query, { options: { local: true }, text: "all " }, 1);
+    serving.intake.accept(client, REQUEST.query, { options: { local: true }, text: "all " }, 1);
     expect(() => answer({ query: { reply: { kind: "result", text: "" } } })).toThrow("entry 1 is revealed");
   });
 

@@ -7,22 +7,15 @@ import type { Plan } from "../plan/plan.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
 import { callerOf, isCallerOn, type Member } from "../protocol/caller.ts";
 import { type Entry, formatEntry } from "../protocol/entry.ts";
-import { TOO_LARGE_ARGUMENT } from "../protocol/invalid-argument.ts";
-import {
-  type CommandMessage,
-  type Copy,
-  type Datagram,
-  encodeCommandHeader,
-  MESSAGE,
-  type Message,
-} from "../protocol/messages.ts";
-import { encodeText, eventBytesOf, formatRequest, REQUEST, type Request } from "../protocol/requests.ts";
+import type { CommandMessage, Copy, Datagram, Message } from "../protocol/messages.ts";
+import { eventBytesOf } from "../protocol/requests.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
 import { drawSeed } from "../protocol/seed.ts";
 import type { Effects } from "../protocol/tasks.ts";
 import type { ServiceStatus } from "../status/service-status.ts";
 import { Agreement } from "./agreement.ts";
-import { type Call, type Calls, type Client, NOT_REPEATED, type SentCommand } from "./calls.ts";
+import { CallIntake, type IntakeParts, type IntakeRules } from "./call-intake.ts";
+import type { Call, Calls, Client, SentCommand } from "./calls.ts";
 import { type Commit, type CommitParts, START_POSITION } from "./commit.ts";
 import { type ConfirmationParts, Confirmations } from "./confirmations.ts";
 import { CopyUpdater } from "./copy-updater.ts";
@@ -30,12 +23,9 @@ import { type SizeParts, SizeWatch } from "./size-watch.ts";
 import { type SnapshotParts, SnapshotTurns } from "./snapshot-turns.ts";
 import type { Subscribers } from "./subscribers.ts";
 import { Ticker, type TickerParts } from "./ticker.ts";
-import { type ValidationParts, ValidationQueue } from "./validation-queue.ts";
 
 /** How long after a write the record is brought up to date, so that the record reveals a journal that has lost its end. */
 const RECORD_DELAY_MS = 2000;
-/** With more uncommitted entries than this, a node sends no commands. An announcement lists the checksums of all. */
-const UNCOMMITTED_MAX = 65_536;
 
 /** Where a command comes from. `own` is set if a client of this node is waiting for the command's answer. */
 interface DeliveredCommand {
@@ -44,12 +34,8 @@ interface DeliveredCommand {
   readonly own: SentCommand | undefined;
 }
 
-export interface ServingRules {
+export interface ServingRules extends IntakeRules {
   createCommit(round: RoundContext, plan: Plan, parts: CommitParts): Commit;
-  /** True if a client repeats a command that has an idempotency key when the command's outcome is unknown. */
-  readonly repeatsCommands: boolean;
-  /** True if the answer to a query waits for a confirmation, unless the caller has asked for a local answer. */
-  readonly confirmsQueries: boolean;
   /** True if this node may collect the commands of other nodes for a while before it runs them. */
   readonly mayDelayForeignCommands: boolean;
   /**
@@ -66,9 +52,9 @@ export type ServingParts = CommitParts &
   SizeParts &
   SnapshotParts &
   TickerParts &
-  ValidationParts & {
+  IntakeParts & {
     readonly rules: ServingRules;
-    readonly host: Pick<ServiceHost, "multicast" | "setTimer" | "random">;
+    readonly host: Pick<ServiceHost, "setTimer" | "random">;
     readonly tasks: Pick<TaskQueue, "run">;
     readonly replica: Pick<
       LocalReplica,
@@ -78,7 +64,7 @@ export type ServingParts = CommitParts &
     readonly subscribers: Pick<Subscribers, "isEmpty" | "emit" | "lose">;
     readonly status: Pick<
       ServiceStatus,
-      "calls" | "pendingTimers" | "setMissingCommands" | "reportMistake" | "reportFailedCallback"
+      "pendingTimers" | "setMissingCommands" | "reportMistake" | "reportFailedCallback"
     >;
   };
 
@@ -92,8 +78,8 @@ export interface ServingListener {
 }
 
 /**
- * The state of a round in which all members have the same state. This class multicasts the commands of local clients,
- * and applies all members' commands in the ring's total order.
+ * The state of a round in which all members have the same state. call-intake.ts multicasts the commands of local
+ * clients, and this class applies all members' commands in the ring's total order.
  *
  * A node applies each entry when the entry is delivered, and then stores it. The entry's answer and events wait until
  * the entry is committed (commit.ts). If the round ends first, the node must not reveal them, because the service may
@@ -112,7 +98,7 @@ export class Serving {
   readonly #size: SizeWatch;
   readonly #ticker: Ticker;
   readonly confirmations: Confirmations;
-  readonly #validations: ValidationQueue;
+  readonly intake: CallIntake;
   readonly #updater: CopyUpdater;
   /** The number of entries that have been delivered in this round. */
   #delivered = 0;
@@ -138,9 +124,11 @@ export class Serving {
     this.#size = new SizeWatch(parts);
     this.#ticker = new Ticker(round, parts);
     this.confirmations = new Confirmations(round, parts, this.commit);
-    this.#validations = new ValidationQueue(parts, (call, request) =>
-      this.#startCall(call.client, call.id, request, () => call),
-    );
+    this.intake = new CallIntake(round, parts, this, {
+      isCongested: () => listener.isCongested(),
+      uncommitted: () => this.#delivered - this.commit.committed,
+      answer: (position, effects, call) => this.#output(position, effects, call),
+    });
     this.#updater = new CopyUpdater(copy, round, plan);
   }
 
@@ -163,71 +151,7 @@ export class Serving {
     this.#cancelRecordTimer?.();
     this.#ticker.end();
     this.confirmations.end();
-    this.#validations.end();
-  }
-
-  /**
-   * Takes a client's command or query. Returns false if the request must stay in its connection for now.
-   *
-   * @param id `REQUEST.command` or `REQUEST.query`
-   * @param bytes the size of the request
-   */
-  accept(client: Client, id: number, request: Request, bytes: number): boolean {
-    const { calls, rules, status } = this.parts;
-    const isRepeatable = id === REQUEST.command && rules.repeatsCommands && request.options.key !== undefined;
-    const register = () => calls.add(client, id, bytes, isRepeatable, status.calls.counterOf(request.text));
-    if (calls.repeatsSuspect(request)) calls.answer(register(), NOT_REPEATED);
-    else if (this.#validations.mustWait(client, request)) this.#validations.add(register(), request);
-    else return this.#startCall(client, id, request, register);
-    return true;
-  }
-
-  /** Returns false, and does not call `register`, if a command cannot be multicast now. */
-  #startCall(client: Client, id: number, request: Request, register: () => Call): boolean {
-    const { tag } = this.round;
-    const { calls, replica, host } = this.parts;
-    if (id === REQUEST.query) {
-      this.#startQuery(register(), request);
-      return true;
-    }
-    if (this.listener.isCongested() || this.#delivered - this.commit.committed > UNCOMMITTED_MAX)
-      return false;
-    const payload = encodeText(0, formatRequest(request));
-    if (payload === null) {
-      calls.answer(register(), TOO_LARGE_ARGUMENT);
-      return true;
-    }
-    const header = encodeCommandHeader(tag, {
-      number: calls.nextCommandNumber,
-      nowMs: replica.nowMs,
-      connection: client.connection.id,
-      seed: drawSeed(host),
-    });
-    const isSent = host.multicast(MESSAGE.command, header, payload);
-    if (isSent) calls.addCommand(register(), request);
-    return isSent;
-  }
-
-  /**
-   * Runs a query after all commands that this node has received, and after the same client's earlier commands. The
-   * answer waits until those commands are committed, and for a confirmation if the rules require one.
-   */
-  #startQuery(call: Call, { options, text }: Request): void {
-    const { tasks, rules } = this.parts;
-    let effects: Effects;
-    let position: number;
-    let missing = rules.confirmsQueries && !options.local ? 2 : 1;
-    const arrived = () => --missing === 0 && this.#output(position, effects, call);
-    const run = () => {
-      tasks.run({ type: "query", text }, (result) => {
-        effects = result;
-        position = this.copy.applied;
-        this.commit.after(position, arrived);
-      });
-    };
-    if (missing === 2) this.confirmations.confirm(arrived);
-    if (call.client.awaited === null) run();
-    else call.client.awaited.queries.push(run);
+    this.intake.end();
   }
 
   clientLeft({ connection }: Client): void {
