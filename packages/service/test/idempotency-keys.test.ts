@@ -12,7 +12,17 @@ import {
   RETRY_WINDOW_MS,
 } from "../src/protocol/requests.ts";
 import { serialize } from "../src/values/state-slices.ts";
-import { BankRing, onAllNodes, outcomeOf, RESTART_MS, turns, unite, watch } from "./bank-ring.ts";
+import {
+  type BankOptions,
+  BankRing,
+  onAllNodes,
+  outcomeOf,
+  RESTART_MS,
+  schemaOf,
+  turns,
+  unite,
+  watch,
+} from "./bank-ring.ts";
 import { connect } from "./direct-calls.ts";
 
 const key = (idempotencyKey: string) => ({ idempotencyKey });
@@ -53,7 +63,7 @@ describe("a repeated key returns the first result or error", () => {
     await expectFirst(ring, 3);
   });
 
-  it("after a clean stop of all nodes, which takes a snapshot", async () => {
+  it("after a clean stop of all nodes", async () => {
     const ring = BankRing.of();
     await runFirst(ring, 1);
     await ring.stop(1, 2, 3);
@@ -90,12 +100,49 @@ describe("a repeated key returns the first result or error", () => {
     expect([await answers, await ring.allLines()]).toEqual([[1, 1, 1, 1], onAllNodes(["once"])]);
   });
 
-  it("although the argument differs, but not for another command or key", async () => {
+  it("but not for another command or key", async () => {
     const teller = BankRing.of().teller(1);
     await teller.add("first", key("a"));
-    expect(await teller.add("other", key("a"))).toBe(1);
     expect(await teller.note("another command", key("a"))).toBe(2);
     expect(await teller.add("another key", key("A"))).toBe(3);
+  });
+});
+
+describe.each([
+  ["without a schema", {}],
+  // The schema gives the same output for all arguments, so only the client's argument can tell the calls apart.
+  ["with a schema", { add: schemaOf(() => ({ value: "paid" })) }],
+  ["with an asynchronous schema", { add: schemaOf(() => Promise.resolve({ value: "paid" })) }],
+])("a key with another argument, %s,", (_, schemas) => {
+  const REFUSAL = { code: "CS_ERR_INVALID_PARAM", message: expect.stringContaining("first command has run") };
+
+  /** Lets time pass, because a node polls an asynchronous schema. */
+  async function pay(ring: BankRing, nodeId: number, argument: object): Promise<unknown> {
+    const call = watch(ring.teller(nodeId).add(argument, key("a")));
+    for (await turns(); !("outcome" in call); await turns()) ring.pass(1);
+    return call.outcome;
+  }
+
+  it("is refused, also after a crash, and the first argument still gets its result", async () => {
+    const ring = BankRing.of({ schemas } as BankOptions);
+    expect(await pay(ring, 1, { to: "ann", amount: 1 })).toBe(1);
+    expect(await pay(ring, 2, { to: "ann", amount: 2 })).toMatchObject(REFUSAL);
+    ring.crashAll();
+    expect(await pay(ring, 3, { to: "ann", amount: 2 })).toMatchObject(REFUSAL);
+    expect(await pay(ring, 3, { amount: 1, to: "ann" })).toBe(1);
+    expect(await ring.teller(1).all()).toHaveLength(1);
+  });
+
+  it("is refused if both calls are validated before either has run", async () => {
+    const ring = BankRing.of({ schemas } as BankOptions);
+    ring.flows = false;
+    const calls = [1, 2].map((nodeId) => outcomeOf(ring.teller(nodeId).add({ amount: nodeId }, key("a"))));
+    for (const nodeId of [1, 2])
+      while (ring.node(nodeId).sent.length === 0) {
+        await turns();
+        ring.node(nodeId).pass(1);
+      }
+    expect(await ring.during(Promise.all(calls))).toMatchObject([1, REFUSAL]);
   });
 });
 

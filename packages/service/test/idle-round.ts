@@ -48,7 +48,7 @@ export function idleRound({ nodeIds = [1, 2, 3], disk = new TestDisk(), ...field
     stop: ignore,
   };
   const status = new ServiceStatus(outline, host);
-  const tasks = new TaskQueue(host, runner, ignore);
+  const tasks = new TaskQueue(runner, ignore);
   const replica = new LocalReplica(host, tasks, status, ignore);
   const parts = {
     ...{ outline, host, tasks, replica, status },

@@ -22,7 +22,6 @@ import {
   StateMachine,
   type Task,
 } from "../src/internal.ts";
-import { Transaction } from "../src/machine/transaction/transaction.ts";
 import type { RunnerListener } from "../src/process/runner.ts";
 import {
   decodeMessage,
@@ -34,7 +33,14 @@ import type { Suspect } from "../src/protocol/tasks.ts";
 import { type Client, type Journal, type JournalService, journal } from "./journal-service.ts";
 import { TestDisk } from "./test-disk.ts";
 
-export { type Client, concatenate, ignoringCallers, type Journal, journal } from "./journal-service.ts";
+export {
+  type Client,
+  concatenate,
+  ignoringCallers,
+  type Journal,
+  journal,
+  marking,
+} from "./journal-service.ts";
 
 interface StartOptions {
   readonly service?: Pick<JournalService, "definition">;
@@ -50,7 +56,6 @@ class StallingRunner extends InlineRunner {
   stallsAt: Task["type"] | null = null;
   listener: RunnerListener | null = null;
   canLastTaskWait = false;
-  dropsSeeds = false;
   readonly #held: Task[] = [];
 
   override start(listener: RunnerListener, host: ServiceHost): void {
@@ -60,13 +65,16 @@ class StallingRunner extends InlineRunner {
 
   override run(task: Task, canWait = false): void {
     this.canLastTaskWait = canWait;
-    if (this.dropsSeeds) Reflect.deleteProperty(task, "seed");
     if (this.#held.length > 0 || task.type === this.stallsAt) this.#held.push(task);
     else super.run(task);
   }
 
   get isStalled(): boolean {
     return this.#held.length > 0;
+  }
+
+  runNext(): void {
+    super.run(this.#held.shift()!);
   }
 
   resume(): void {
@@ -183,6 +191,12 @@ export class JournalRing extends TestRing<TestNode> {
     this.settle();
   }
 
+  /** Lets a stalled state machine run only its next task. */
+  runNextTask(nodeId: number): void {
+    this.#runners.get(nodeId)!.runNext();
+    this.settle();
+  }
+
   /** Kills the process of the service on a node. */
   killProcess(nodeId: number): void {
     this.#runners.get(nodeId)?.fail("The service's process was killed.");
@@ -225,23 +239,6 @@ export class JournalRing extends TestRing<TestNode> {
   /** What the last state machine of a node holds, whether or not it serves. */
   linesOf(nodeId: number): unknown[] {
     return (this.#machines.get(nodeId)!.snapshot.state as Journal).lines;
-  }
-
-  /** Changes the state of one node, as a command does whose result depends on more than its arguments. */
-  async diverge(nodeId: number, change: (lines: unknown[]) => unknown): Promise<void> {
-    const transaction = new Transaction(this.#machines.get(nodeId)!.snapshot);
-    change(this.linesOf(nodeId));
-    transaction.prepare(false);
-    transaction.commit([]);
-    // Only a state that has been used is compared.
-    await this.on(nodeId).count();
-  }
-
-  /** Adds a class instance to the state on all nodes. Only a command of format 4, which has no seed, can do that. */
-  async addInstanceInFormat4(): Promise<void> {
-    for (const runner of this.#runners.values()) runner.dropsSeeds = true;
-    await this.on(1).addInstance();
-    for (const runner of this.#runners.values()) runner.dropsSeeds = false;
   }
 
   /** Settles until something is true that depends on promises, as the storage of snapshots does. */

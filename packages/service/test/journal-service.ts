@@ -86,6 +86,20 @@ export function ignoringCallers(service: JournalService): JournalService {
   return defineService(definition) as JournalService;
 }
 
+/**
+ * The same service, except that `add` appends `mark` to the line "odd", and returns the result. Nodes with different
+ * marks differ in that call, and in no other.
+ */
+export function marking(mark: string, { definition } = journal()): JournalService {
+  const add: ServiceDefinition<Journal>["commands"][string] = ({ lines }, line: unknown, { emit }) => {
+    const marked = line === "odd" ? `odd ${mark}` : line;
+    emit({ type: "added", line: marked });
+    const count = lines.push(marked);
+    return line === "odd" ? marked : count;
+  };
+  return defineService({ ...definition, commands: { ...definition.commands, add } }) as JournalService;
+}
+
 export const concatenate: NonNullable<JournalOptions["merge"]> = (parts) => ({
   lines: parts.flatMap(({ state }) => state.lines),
 });

@@ -9,7 +9,7 @@ import { REQUEST } from "../src/protocol/requests.ts";
 import { serialize } from "../src/values/state-slices.ts";
 import { concatenate, eventsOf, JournalRing, journal } from "./journal-ring.ts";
 
-const sendersOf = (ring: JournalRing, type: "tick" | "compare" | "callerLeft") =>
+const sendersOf = (ring: JournalRing, type: "tick" | "callerLeft") =>
   ring.messages(1, type).map(({ sender }) => sender);
 
 describe("ticks", () => {
@@ -36,7 +36,7 @@ describe("ticks", () => {
 
   it("are not awaited without a timer", () => {
     const ring = JournalRing.formed();
-    // The state is compared and measured once.
+    // The state is measured once.
     ring.pass(1000);
     expect([ring.node(1).timers, sendersOf(ring, "tick")]).toEqual([[], []]);
   });
@@ -247,69 +247,10 @@ it("a caller's node alone reports that it has left, and only if it has sent a co
   expect(sendersOf(ring, "callerLeft")).toEqual([2]);
 });
 
-describe("when the states differ", () => {
-  async function differing(nodeIds: number[], change: (ring: JournalRing) => Promise<unknown>) {
-    const ring = JournalRing.formed(undefined, nodeIds);
-    for (const line of ["b", "a"]) await ring.on(1).add(line);
-    await change(ring);
-    ring.pass(1000);
-    return ring;
-  }
-
-  it("that of the lowest node stays among equals", async () => {
-    const ring = await differing([1, 2], (each) => each.diverge(2, (lines) => lines.sort()));
-    expect(ring.status(1, "problem")).toContain("node 2 differed from that on node 1");
-    expect(await ring.on(2).all()).toEqual(["b", "a"]);
-  });
-
-  it("one that can be sent stays, even against a majority", async () => {
-    const spoil = (lines: unknown[]) => lines.push(Symbol("unsendable"));
-    const ring = await differing([1, 2, 3], (each) =>
-      Promise.all([1, 2].map((id) => each.diverge(id, spoil))),
-    );
-    expect(await ring.on(1).all()).toEqual(["b", "a"]);
-  });
-});
-
-describe("a comparison", () => {
-  it("is made once, although every member asks for it, and then no more", async () => {
-    const ring = JournalRing.formed();
-    for (const line of ["a", "b"]) await ring.on(1).add(line);
-    for (let second = 0; second < 3; second++) ring.pass(1000);
-    expect([sendersOf(ring, "compare"), ring.messages(1, "digest").length]).toEqual([[1, 2, 3], 3]);
-  });
-
-  it("is not asked for by a member that has seen it begin", () => {
-    const ring = JournalRing.formed();
-    ring.node(2).pass(1000);
-    ring.settle();
-    ring.pass(1000);
-    expect(sendersOf(ring, "compare")).toEqual([2]);
-  });
-
-  it("waits for the slowest member, and is followed by another if the state was used meanwhile", async () => {
-    const ring = JournalRing.formed();
-    ring.stall(3, "digest");
-    ring.pass(1000);
-    await ring.on(1).count();
-    ring.pass(1000);
-    expect(sendersOf(ring, "compare")).toEqual([1, 2, 3]);
-    ring.resume(3);
-    ring.pass(1000);
-    expect(sendersOf(ring, "compare")).toEqual([1, 2, 3, 1]);
-  });
-
-  it("takes no digest that was not asked for", () => {
-    const ring = JournalRing.formed();
-    for (const sender of ring.nodeIds) ring.forge(sender, { type: "digest", digest: sender });
-    expect(ring.errors(1)).toEqual([]);
-  });
-
-  it("leaves no timer behind when the round ends", () => {
-    const ring = JournalRing.formed();
-    ring.form(1);
-    expect(ring.node(1).timers).toEqual([]);
-  });
+it("a round leaves no timer behind when it ends", () => {
+  const ring = JournalRing.formed();
+  ring.form(1);
+  expect(ring.node(1).timers).toEqual([]);
 });
 
 describe("the collecting of commands", () => {

@@ -228,24 +228,6 @@ describe("a part without commands since the split is merged", () => {
 });
 
 describe("a class instance in the state", () => {
-  it("is a problem until it is removed, if a command of format 4 has stored it", async () => {
-    const ring = JournalRing.formed();
-    await ring.addInstanceInFormat4();
-    ring.pass(1000);
-    expect(ring.status(2, "problem")).toContain("an instance of Seat would lose its class");
-    await ring.on(1).removeLast();
-    ring.pass(1000);
-    expect(ring.status(2, "problem")).toBeUndefined();
-  });
-
-  it("reaches a node that joins, which replays the command", async () => {
-    const ring = JournalRing.formed();
-    await ring.addInstanceInFormat4();
-    ring.start(3, { hasLostDisk: true });
-    ring.form(1, 2, 3);
-    expect(await ring.on(3).add("line")).toBe(2);
-  });
-
   it("fails a merge that returns it, and the nodes keep their states", async () => {
     const ring = JournalRing.formed(journal({ merge: () => ({ lines: [new (class Seat {})()] }) }));
     ring.form(1);
@@ -265,25 +247,17 @@ it("a node that joins gets the state unchanged", async () => {
   expect(await ring.on(3).all()).toHaveProperty("0.total", 1);
 });
 
-describe("the comparison of states", () => {
-  it("reports a node whose state differs, and gives it the state of the others", async () => {
-    const ring = JournalRing.formed();
-    for (const line of ["b", "a"]) await ring.on(1).add(line);
-    ring.pass(1000);
-    await ring.diverge(1, (lines) => lines.sort());
-    ring.pass(1000);
-    expect(ring.status(3, "problem")).toContain("The state on node 1 differed from that on nodes 2, 3");
-    expect(await ring.on(1).all()).toEqual(["b", "a"]);
-  });
-
+describe("a serving ring", () => {
   it.each([1, 3])("repairs node %i so that the repair outlasts a crash of all nodes", async (nodeId) => {
     let runs = 0;
-    // The result of this command depends on more than its argument, so a replay gives yet another state.
+    // The result of this command depends on more than its argument, so a second run would give yet another state.
     const draw = ({ lines }: Journal) => lines.push(++runs === nodeId || runs > 3 ? `odd ${runs}` : "common");
     const ring = JournalRing.formed(journal({ timerCommands: { draw } }));
     await ring.on(1).later({ line: "draw", ms: 1, command: "draw" });
     for (const ms of [1, 1000]) ring.pass(ms);
-    expect(ring.status(2, "problem")).toContain(`The state on node ${nodeId} differed`);
+    expect(ring.status(2, "problem")).toContain(
+      `the command draw of a timer had another effect on node ${nodeId} than`,
+    );
     await ring.on(2).add("after");
     for (const each of ring.nodeIds) ring.start(each);
     for (const each of ring.nodeIds) expect(ring.linesOf(each)).toEqual(["common", "after"]);
@@ -303,47 +277,6 @@ describe("the comparison of states", () => {
     ring.form(1, 2, 3);
     await signUp();
     expect(await ring.on(3).count()).toBe(2);
-    expect(ring.errors(1)).toEqual([]);
-  });
-
-  /** Returns a ring whose state has 1 MB, at the first step of a walk. */
-  async function walking() {
-    const ring = JournalRing.formed();
-    for (let count = 0; count < 4; count++) await ring.on(1).add([`${9 - count}`.padEnd(270_000)]);
-    ring.pass(1000);
-    return ring;
-  }
-
-  /** The steps of one walk are 300 ms apart. */
-  const isWalking = (ring: JournalRing) => ring.node(2).timers.some(({ ms }) => ms === 300);
-
-  it("walks over a large state in steps, between which commands change it", async () => {
-    const ring = await walking();
-    let steps = 0;
-    for (; isWalking(ring) && steps < 100; steps++) {
-      await ring.on(1 + (steps % 3)).removeLast();
-      await ring.on(1).add([steps]);
-      ring.pass(300);
-    }
-    expect(steps).toBeGreaterThan(2);
-    expect(steps).toBeLessThan(100);
-    expect(ring.errors(1)).toEqual([]);
-  });
-
-  it("finds a difference that arises behind the walk in the next one", async () => {
-    const ring = await walking();
-    await ring.diverge(2, (lines) => lines.sort());
-    while (ring.status(3, "problem") === undefined && ring.node(1).nowMs < 10_000) ring.pass(300);
-    expect(ring.status(3, "problem")).toContain("The state on node 2 differed from that on nodes 1, 3");
-  });
-
-  it("begins anew for all when a node joins during a walk", async () => {
-    const ring = await walking();
-    ring.start(2, { hasLostDisk: true });
-    ring.form(1, 2, 3);
-    ring.pass(1000);
-    expect(isWalking(ring)).toBe(true);
-    while (isWalking(ring)) ring.pass(300);
     expect(ring.errors(1)).toEqual([]);
   });
 

@@ -1,4 +1,3 @@
-import { randomBytes } from "node:crypto";
 import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 import { describe, expect, it } from "vitest";
 import { REPLY_CODES } from "../src/protocol/requests.ts";
@@ -60,22 +59,6 @@ describe("a node that shuts down", () => {
     ring.disk(3).error = null;
     ring.pass(LONGEST_DELAY_MS);
     expect([ring.messages(1, "rejoin"), ring.status(3, "reason")]).toEqual([[], SHUTTING_DOWN]);
-  });
-
-  it("writes a whole snapshot although its withdrawal is ordered meanwhile", async () => {
-    const ring = JournalRing.formed(journal(), [1]);
-    const lineOfSeveralPieces = randomBytes(100_000).toString("base64");
-    await ring.on(1).add(lineOfSeveralPieces);
-    const synchronization = ring.change(1);
-    synchronization.next();
-    ring.stall(1, "write");
-    const ended = beginStop(ring, 1);
-    await ring.settleUntil(() => ring.isStalled(1));
-    Array.from(synchronization);
-    ring.resume(1);
-    await ended();
-    await startAgain(ring, [1]);
-    expect(await ring.on(1).all()).toEqual([lineOfSeveralPieces]);
   });
 
   it("gives up a command that the majority has dropped", async () => {

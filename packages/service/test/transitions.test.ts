@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { CurrentState, TRANSITIONS } from "../src/rounds/transitions.ts";
 import { command } from "./direct-calls.ts";
-import { JournalRing } from "./journal-ring.ts";
+import { JournalRing, marking } from "./journal-ring.ts";
 import { LONGEST_DELAY_MS } from "./recovery-steps.ts";
 
 const DISK_TIMEOUT_MS = 15_000;
@@ -38,6 +38,19 @@ const leave: Step = (ring) => {
   ring.settle();
 };
 
+/** Gives node 3 other code, and lets it differ for the first time. */
+const changeCode: Step = (ring) => {
+  ring.start(3, { service: marking("3") });
+  ring.form(1, 2, 3);
+  differ(ring);
+};
+const differ: Step = (ring) => command(ring, 1, "add", "odd");
+/** Node 3 finds the difference in the reports of the others, although it cannot store the command. */
+const differWithStalledDisk: Step = (ring) => {
+  ring.disk(3).stall();
+  differ(ring);
+};
+
 const BEGINNINGS: Record<string, Step[]> = {
   active: [],
   "behind, and still in its round": [holdMessages, fallBehind],
@@ -45,6 +58,8 @@ const BEGINNINGS: Record<string, Step[]> = {
   rejoining: [stallDisk, fallBehind, holdMessages, catchUp],
   withdrawn: [failTransfer],
   "withdrawn, and waiting for its disk": [stallDisk, (ring) => ring.pass(DISK_TIMEOUT_MS)],
+  suspended: [changeCode, differ],
+  "suspended, with a stalled disk": [changeCode, differWithStalledDisk],
   restarting: [killProcess],
   "restarting, and loading its files": [
     killProcess,
@@ -110,6 +125,17 @@ it("a node recovers from every event in every state, and takes exactly the liste
     ring.stall(3, task);
     for (let count = 0; count < 2; count++) ring.form(1, 2, 3);
   }
+  // A node may fall behind between its announcement and the decision that suspends it.
+  const ring = JournalRing.formed();
+  changeCode(ring);
+  ring.stall(1, "reset");
+  differ(ring);
+  holdMessages(ring);
+  ring.stall(3, "ping");
+  ring.reportStall(3);
+  ring.resume(1);
+  repair(ring, false);
+  expect(ring.states).toEqual(["serving", "serving", "serving"]);
 
   const listed = Object.entries(TRANSITIONS).flatMap(([subject, states]) =>
     Object.entries(states).flatMap(([from, successors]) =>

@@ -32,12 +32,12 @@ describe("with requireQuorum, the state that continues", () => {
   });
 
   it("is not sent to a node that has accepted it in a round that applied nothing", () => {
-    const accepted = member(2, { epoch: epochOf(8), applied: 0, baseId: "4.1/5" });
+    const accepted = member(2, { epoch: epochOf(8), applied: 0, baseId: "4.1/5/0" });
     expect(plan([member(1), accepted, member(3, { applied: 4 })]).parts).toMatchObject([{ holders: [1, 2] }]);
   });
 
   it("is sent to a node that has it in an earlier version", () => {
-    const upgraded = { epoch: epochOf(8), applied: 0, baseId: "4.1/5", release: releaseOf(2) };
+    const upgraded = { epoch: epochOf(8), applied: 0, baseId: "4.1/5/0", release: releaseOf(2) };
     const members = [{}, upgraded].map((copy, at) => member(at + 1, copy, { release: releaseOf(2) }));
     expect(plan(members).parts).toMatchObject([{ holders: [2] }]);
   });
@@ -50,7 +50,7 @@ describe("with requireQuorum, the state that continues", () => {
 
   it("is made by the lowest node at the first start", () => {
     const { parts, copy } = plan([blank(1), blank(2), blank(3)]);
-    expect(parts).toEqual([{ copy: null, holders: [], sender: 1, needsSnapshot: false }]);
+    expect(parts).toEqual([{ copy: null, holders: [], sender: 1 }]);
     expect(copy).toMatchObject({
       baseId: "100.1",
       lastCommands: [],
@@ -64,26 +64,12 @@ describe("with requireQuorum, the state that continues", () => {
     const loss = { epoch: epochOf(2), text: "earlier" };
     const { copy } = plan([member(1, { loss }), member(2, { applied: 4 })]);
     expect(copy).toMatchObject({
-      baseId: "4.1/5",
+      baseId: "4.1/5/0",
       applied: 0,
       members: [1, 2],
       lastCommands: [{ number: 1 }],
       loss,
     });
-  });
-
-  it("is sent as a new snapshot if a member lacks a command that the journal may contain", () => {
-    const declaring = (...names: string[]) => ({ release: releaseOf(1, ...names) });
-    const needsSnapshot = (...names: string[]) =>
-      plan([member(1, declaring("a"), declaring("a")), member(2, { applied: 4 }, declaring(...names))])
-        .parts[0].needsSnapshot;
-    expect([needsSnapshot("a", "b"), needsSnapshot("b")]).toEqual([false, true]);
-  });
-
-  it("is sent as a new snapshot if a member lacks only one of several commands", () => {
-    const both = { release: releaseOf(1, "a", "b") };
-    const members = [member(1, both, both), member(2, { applied: 4 }, { release: releaseOf(1, "a") })];
-    expect(plan(members).parts[0].needsSnapshot).toBe(true);
   });
 
   it("drops the culprits that any member names if it is the initial state", () => {
@@ -165,7 +151,7 @@ describe("the parts of a merge", () => {
     ["an earlier copy of the same round", { applied: 4 }],
     [
       "the same state of a later round",
-      inRing(8, { applied: 0, baseId: "4.1/5", history: historyOf([4, 1]) }),
+      inRing(8, { applied: 0, baseId: "4.1/5/0", history: historyOf([4, 1]) }),
     ],
   ])("have neither %s, whatever its callers", (_, copy) => {
     const members = [

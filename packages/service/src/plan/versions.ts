@@ -9,6 +9,7 @@
  * rules choose `b`, the round continues from the copy of node 1. Node 2 is merely behind, and node 3 has differed.
  */
 import { decodeChecksums } from "../protocol/checksums.ts";
+import { compareEpochs } from "../protocol/messages.ts";
 import { compareProgress, type Difference, type Holder, idsOf } from "./round-facts.ts";
 
 /** The holders of one version of an entry, in ascending order of node id. */
@@ -29,7 +30,8 @@ export function compareCopies(
   choose: (versions: readonly Version[], position: number) => Version,
 ): Comparison {
   const longestOf = (some: readonly Holder[]) => some.toSorted((a, b) => compareProgress(a.copy, b.copy))[0]!;
-  const longest = longestOf(holders);
+  const backups = holders.filter(isBackup);
+  const longest = longestOf(backups.length > 0 ? backups : holders);
   // A backup, or an interrupted copy of format 3, differs from all other copies by definition.
   if (longest.copy.divergedOn !== undefined) return { newest: longest, difference: null };
   let candidates = holders.filter(({ copy }) => copy.divergedOn === undefined);
@@ -58,7 +60,20 @@ export function compareCopies(
   }
 }
 
-/** Returns the version with the most holders. A tie goes to the version on the node with the lowest id. */
-export function mostCommon(versions: readonly Version[]): Version {
-  return versions.toSorted((a, b) => b.length - a.length || a[0]!.nodeId - b[0]!.nodeId)[0]!;
+/**
+ * Returns the version with the most holders. A tie goes to the version on the node with the lowest id.
+ *
+ * If an upgrade has thrown on some nodes only, an upgraded state comes first. Otherwise each further round would try the
+ * upgrade, and would differ again.
+ */
+export function preferredOf(versions: readonly Version[]): Version {
+  const releaseOf = (version: Version) => version[0]!.copy.release.version;
+  return versions.toSorted(
+    (a, b) => releaseOf(b) - releaseOf(a) || b.length - a.length || a[0]!.nodeId - b[0]!.nodeId,
+  )[0]!;
+}
+
+/** Only a backup has a loss report that is later than its own epoch; see admin/restoration.ts. */
+function isBackup({ copy }: Holder): boolean {
+  return copy.loss !== null && compareEpochs(copy.loss.epoch, copy.epoch) > 0;
 }

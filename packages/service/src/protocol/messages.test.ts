@@ -40,6 +40,7 @@ it.each<ProtocolMessage>([
   { type: "hello", name: "jobs", requireQuorum: true, incarnation: 1, hasStopped: false },
   { type: "withdrawal" },
   { type: "rejoin" },
+  { type: "waiting" },
   { type: "backlog", isFull: true },
   { type: "nextRound" },
   {
@@ -48,6 +49,9 @@ it.each<ProtocolMessage>([
     copy: {
       epoch,
       applied: 1,
+      checksum: 7,
+      committed: 1,
+      voterLists: [voters],
       baseId: "base",
       release,
       members: [1],
@@ -60,6 +64,7 @@ it.each<ProtocolMessage>([
       divergedOn: 1,
       loss: { epoch, text: "lost" },
     },
+    checksums: "BwAAAA==",
     record: {
       format: 1,
       epoch,
@@ -86,13 +91,11 @@ it.each<ProtocolMessage>([
     isForced: true,
   },
   { type: "failure", reason: "why" },
-  { type: "stored", position: 1 },
+  { type: "stored", position: 1, checksum: 0xffff_ffff },
   { type: "snapshot", isDone: true },
   { type: "callerLeft", caller: "1.1.1", nowMs: 1, seed },
   { type: "tick", nowMs: 1, seed },
   { type: "confirm", number: 1 },
-  { type: "compare", number: 1 },
-  { type: "digest", digest: 1 },
   LAST_PIECE,
   { type: "piece", text: "text" },
 ])("the message $type arrives as it was sent", (message) => {
@@ -120,12 +123,13 @@ it.each([{ number: -1 }, { number: 0.5 }, { nowMs: Number.NaN }])(
   },
 );
 
-it.each([{ type: "other" }, { type: "tick", nowMs: -1, seed }, { type: "digest", digest: 2 ** 32 }])(
-  "%o is malformed",
-  (message) => {
-    expect(roundTrip(message)).toBeNull();
-  },
-);
+it.each([
+  { type: "other" },
+  { type: "tick", nowMs: -1, seed },
+  { type: "stored", position: 1, checksum: 2 ** 32 },
+])("%o is malformed", (message) => {
+  expect(roundTrip(message)).toBeNull();
+});
 
 it.each([
   [MESSAGE.command, 24],
@@ -151,7 +155,7 @@ const stored = { type: "stored", ...tag, incarnation: 0xffff_ffff, number: 2 ** 
 it.each(["stored", "question", "answer"] as const)(
   "the datagram %s arrives as it was sent, at any offset of a buffer",
   (type) => {
-    const datagram = { ...stored, type };
+    const datagram = { ...stored, type, ...(type === "stored" && { checksum: 0xffff_fffe }) };
     expect(decodeDatagram(Uint8Array.of(0, ...encodeDatagram(datagram)).subarray(1))).toEqual(datagram);
   },
 );
@@ -164,7 +168,7 @@ it.each([
   ["too short", encodeDatagram(stored).subarray(1)],
   ["too long", Uint8Array.of(...encodeDatagram(stored), 0)],
   ["about no whole position", encodeDatagram({ ...stored, number: Number.NaN })],
-  ["of an unknown type", encodeDatagram(stored).with(-1, 3)],
+  ["of an unknown type", encodeDatagram(stored).with(20, 3)],
 ])("a datagram that is %s is malformed", (_, bytes) => {
   expect(decodeDatagram(bytes)).toBeNull();
 });

@@ -13,7 +13,6 @@ function setUp(fields: Partial<Part> = {}) {
   const reads: ((portion: Portion | Error) => void)[] = [];
   replica.journal.readForTransfer = () => (done) => void reads.push(done);
   replica.copy = sampleCopy();
-  replica.hasEntries = true;
   const sender = new PartSender(
     round,
     { ...parts, files: new LocalFiles(parts) },
@@ -64,13 +63,6 @@ describe("a journal", () => {
     sender.end();
     reads.pop()!(new Error("EIO"));
     expect(pending).toEqual([]);
-  });
-
-  it("is not replaced with a snapshot for a round that has ended", () => {
-    const { sender, answer, disk } = setUp({ needsSnapshot: true });
-    sender.end();
-    answer({ write: { line: null } });
-    expect(disk.journal.bytes).toBeNull();
   });
 });
 

@@ -19,7 +19,6 @@ const partOf = (...holders: number[]): Part => ({
   copy: sampleCopy(),
   holders,
   sender: holders[0]!,
-  needsSnapshot: false,
 });
 
 function begin(fields: Partial<Plan>, setting = idleRound()) {

@@ -237,7 +237,8 @@ export class StateExchange {
     // The files of format 3 are kept in any case.
     if (hasFormat3(replica.record)) return;
     // A node that keeps differing would fill its disk with journals.
-    const isLost = replica.copy !== null && this.#newLoss() !== null && this.plan.difference === null;
+    const isCompared = replica.copy?.epoch.id === this.plan.difference?.epochId;
+    const isLost = replica.copy !== null && this.#newLoss() !== null && !isCompared;
     if (isPassedOver || isLost) replica.mustKeepJournal = true;
     const problem = isPassedOver ? rules.describePassedOver(outline.name) : null;
     if (problem !== null) status.reportIncident("backup", problem);

@@ -10,7 +10,7 @@
  * agreed with either. If node 1 had not been in that round, they would continue at once.
  */
 import { type Holder, idsOf, isCommitMajority } from "../plan/round-facts.ts";
-import { type Comparison, compareCopies, mostCommon } from "../plan/versions.ts";
+import { type Comparison, compareCopies, preferredOf } from "../plan/versions.ts";
 import { START_POSITION } from "../serving/commit.ts";
 
 export interface VersionChoice extends Comparison {
@@ -37,7 +37,7 @@ export function chooseAcknowledged(holders: readonly Holder[], intact: readonly 
       return isCommitMajority(nodeIds, members.length, voterLists);
     });
     isUndecided ||= possible.length > 1;
-    return mostCommon(possible.length > 0 ? possible : versions);
+    return preferredOf(possible.length > 0 ? possible : versions);
   });
   return { ...comparison, undecidedWithout: isUndecided ? unknown : null };
 }

@@ -14,17 +14,17 @@ import {
   type Selection,
   votersFor,
 } from "../plan/round-facts.ts";
-import { compareCopies, mostCommon } from "../plan/versions.ts";
+import { compareCopies, preferredOf } from "../plan/versions.ts";
 import { compareEpochs, coversRecord, type Epoch, stateIdOf } from "../protocol/messages.ts";
 
 /**
- * Selects the parts of a service without `requireQuorum`. If copies of the same entries differ, the most common version
+ * Selects the parts of a service without `requireQuorum`. If copies of the same entries differ, one version
  * is kept. The other nodes have already answered their callers, so their commands are lost.
  */
 export function selectParts(facts: RoundFacts): Selection {
   const holders = facts.members.filter(isHolder);
   const differences = [...Map.groupBy(holders, ({ copy }) => copy.epoch.id).values()].flatMap(
-    (ofEpoch) => compareCopies(ofEpoch, mostCommon).difference ?? [],
+    (ofEpoch) => compareCopies(ofEpoch, preferredOf).difference ?? [],
   );
   const replaced = holders.filter(({ nodeId }) => differences.some((each) => each.replaced.includes(nodeId)));
   const selection = selectAmong(
