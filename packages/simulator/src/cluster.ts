@@ -45,7 +45,7 @@ export interface ClusterContext {
   /** The ring sequence on a node's disk before its first start. */
   readonly firstRingSequence: number;
   /** The engines that a node runs beside Corosync's own. */
-  moreEngines(): readonly ServiceEngine[];
+  moreEngines(nodeId: number): readonly ServiceEngine[];
   readonly rollout?: NodeContext["rollout"];
 }
 
@@ -179,7 +179,7 @@ export class Cluster {
       network,
       counts,
       nodeIds,
-      moreEngines: () => this.context.moreEngines(),
+      moreEngines: (nodeId) => this.context.moreEngines(nodeId),
       rollout: (node) => this.context.rollout?.(node),
       sequenceBase: config.sequenceBase ?? 0,
       stopped: (node) => scheduler.queue.after(RESTART_MS, () => this.restart(node)),

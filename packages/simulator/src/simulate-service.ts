@@ -64,7 +64,9 @@ const OPTIONS: OptionSchemas<ServiceSimulation<unknown, unknown>> = {
  *   before the service has started on all nodes, or while its node is down.
  * @throws Error that names the seed, if a run fails. A run fails in any of these cases:
  * - `operate` or a check fails.
- * - The nodes' states differ, for example because a command depends on a variable of its module.
+ * - The nodes' states, results or events differ, for example because a command depends on a variable of its module.
+ * - A state that a node loads from a journal lacks a write, for example a write to binary data that a variable of the
+ *   module has kept from an earlier command.
  * - The service throws a TypeError or a similar programming error. That includes the errors with which the library
  *   refuses a promise as a result, a write in a query, or a call of `setTimeout`.
  * - A timer, a callback, `merge` or an upgrade throws any error.

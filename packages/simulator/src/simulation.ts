@@ -157,7 +157,7 @@ async function simulate(options: SimulationOptions): Promise<SimulationResult> {
     profile,
     settings,
     firstRingSequence,
-    moreEngines: () => workloads.flatMap((workload) => workload.engines()),
+    moreEngines: (nodeId) => workloads.flatMap((workload) => workload.engines(nodeId)),
     rollout: (node) => options.workload?.rollout?.(node),
   });
   if (profile.voting > 0) cluster.event(0, "settings", 0, () => describeQuorum(quorum));

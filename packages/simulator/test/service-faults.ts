@@ -2,6 +2,7 @@ import { CsError, type ServiceHost } from "@corosync/engine";
 import type { DefinedService } from "@corosync/service";
 import { type Activity, InlineRunner, type Machine, type Task } from "@corosync/service/internal";
 import type { Cluster } from "../src/cluster.ts";
+import type { Fault } from "../src/faults/fault.ts";
 import { FaultInjector } from "../src/faults/fault-injector.ts";
 import { powerCut } from "../src/faults/fault-schedule.ts";
 import type { SimulatedNode } from "../src/node/simulated-node.ts";
@@ -17,7 +18,11 @@ const LONG_STALL_MS = 17_000;
 /** Long enough for the other nodes to form a ring and acknowledge commands. */
 const PAUSE_MS = 1200;
 const PAUSE_INTERVAL_MS = 4000;
+/** Long enough for the other nodes to restart and to acknowledge commands. */
+const WITNESS_ABSENCE_MS = 1200;
+const WITNESS_INTERVAL_MS = 2000;
 const POLL_MS = 5;
+const INJECTED_CAUSES = /cannot write to the state directory|has exceeded command_timeout|process was killed/;
 
 /** The faults of a service itself: killed processes, hanging commands and timers, bad disks, and stops of all nodes. */
 export class ServiceFaults {
@@ -30,6 +35,7 @@ export class ServiceFaults {
   /** The time from which the next answer causes a power cut. */
   #powerCutFromMs: number;
   #pauseFromMs = 0;
+  #witnessFromMs = 0;
   #hasEnded = false;
 
   constructor(readonly run: { readonly seed: number; readonly durationMs: number }) {
@@ -81,6 +87,31 @@ export class ServiceFaults {
     if (nowMs < this.#powerCutFromMs) return;
     this.#powerCutFromMs = nowMs + this.run.durationMs / 2;
     this.#injector.start(powerCut(this.#random, ids.length, nowMs));
+  }
+
+  /**
+   * Call it when a node has answered a command that differs between nodes. That node then disappears for a while, so the
+   * other nodes may be left with two versions, and without the copy that shows which version was acknowledged.
+   */
+  removeWitnessIfDue({ nodeId }: SimulatedNode): void {
+    const { ids, context } = this.#injector.cluster;
+    const { nowMs: atMs } = context.scheduler;
+    const random = this.#random;
+    if (atMs < this.#witnessFromMs) return;
+    this.#witnessFromMs = atMs + WITNESS_INTERVAL_MS;
+    const crash = (node: number, forMs: number): Fault => ({
+      kind: "crash",
+      node,
+      forgets: false,
+      atMs,
+      forMs,
+    });
+    const absence: Fault = random.chance(0.7)
+      ? crash(nodeId, WITNESS_ABSENCE_MS)
+      : { kind: "partition", sides: [[nodeId]], atMs, forMs: WITNESS_ABSENCE_MS };
+    // A node that crashes forgets that the command is committed.
+    const others = random.chance(0.8) ? ids.filter((id) => id !== nodeId) : [];
+    this.#injector.start([absence, ...others.map((id) => crash(id, 100 * random.next()))]);
   }
 
   /** Pauses a node that has just answered, unless the last such pause is recent. Returns true if it has done so. */
@@ -178,11 +209,10 @@ export class FaultyWorkload<State, Client, Told> extends ServiceWorkload<State, 
     return this.faults.hangs(task, activity);
   }
 
-  /** A node refuses calls while its disk is full or stalled. */
+  /** A node refuses calls while its disk is full or stalled, and fails its queries when its process has ended. */
   protected override isExpected(error: unknown): boolean {
-    const isDiskFault =
-      error instanceof CsError && error.message.includes("cannot write to the state directory");
-    return isDiskFault || super.isExpected(error);
+    const isInjected = error instanceof CsError && INJECTED_CAUSES.test(error.message);
+    return isInjected || super.isExpected(error);
   }
 
   override start(cluster: Cluster): void {

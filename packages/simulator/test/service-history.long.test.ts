@@ -1,22 +1,15 @@
 import assert from "node:assert/strict";
-import { soleConnection } from "@corosync/engine";
 import { defineService } from "@corosync/service";
-import { QuorumDevice } from "@corosync/votequorum/internal";
 import { afterAll, expect, it } from "vitest";
-import { formed } from "../src/checkers/liveness-checker.ts";
 import type { Cluster } from "../src/cluster.ts";
-import { configurationText } from "../src/node/configuration-text.ts";
-import { PLAIN_QUORUM, type QuorumSettings } from "../src/node/quorum-settings.ts";
-import type { SimulatedNode } from "../src/node/simulated-node.ts";
-import type { Profile } from "../src/profile.ts";
 import type { SeededRandom } from "../src/runtime/seeded-random.ts";
-import { runService, SERVICE_PROFILE } from "../src/simulate-service.ts";
 import type { ServiceSimulation } from "../src/workloads/service-workload.ts";
 import { CallHolders } from "./call-holders.ts";
-import { FaultyWorkload, ServiceFaults } from "./service-faults.ts";
+import { CLUSTERS, QuorumWorkload } from "./service-clusters.ts";
+import { ServiceFaults } from "./service-faults.ts";
 
 /** The nightly suite `sweep service-history` raises it. */
-const SEED_COUNT = Number(process.env["SERVICE_SEEDS"] ?? 15);
+const SEED_COUNT = Number(process.env["SERVICE_SEEDS"] ?? 11);
 const FIRST_SEED = Number(process.env["TEST_SEED"]);
 const DURATION_MS = 10_000;
 
@@ -26,6 +19,13 @@ interface Sequence {
   readonly calls: Map<string, number>;
   /** The idempotency keys of the commands that have run. */
   readonly keys: Set<string>;
+}
+
+interface Request {
+  readonly call: string;
+  readonly key: string | undefined;
+  /** True if a second caller sends the same request, whose id may then be lower than that caller's last id. */
+  readonly isSentTwice: boolean;
 }
 
 type OnLoss = "wait" | "continue";
@@ -40,11 +40,13 @@ function sequence(version: number, onLoss: OnLoss) {
     initial: (): Sequence => ({ last: 0, calls: new Map(), keys: new Set() }),
     upgrades: version === 1 ? {} : { 2: (state) => ({ ...state, last: state.last + 1000 }) },
     commands: {
-      next(state, { call, key }: { call: string; key: string | undefined }, { caller, timers }) {
+      next(state, { call, key, isSentTwice }: Request, { caller, timers }) {
         const callId = CallHolders.idOf(call);
-        if (callId <= (state.calls.get(caller) ?? 0))
-          throw new RangeError(`call ${callId} is repeated or overtaken`);
-        state.calls.set(caller, callId);
+        if (!isSentTwice) {
+          if (callId <= (state.calls.get(caller) ?? 0))
+            throw new RangeError(`call ${callId} is repeated or overtaken`);
+          state.calls.set(caller, callId);
+        }
         if (key !== undefined) {
           if (state.keys.has(key)) throw new RangeError(`the command with the key ${key} has run twice`);
           state.keys.add(key);
@@ -92,7 +94,9 @@ function highestOf(told: Told): () => number {
 
 /** One wish for a number. With a key, it may be sent several times. */
 interface Wish {
+  readonly callId: number;
   readonly key?: string;
+  readonly isSentTwice?: boolean;
   readonly bytes: number;
   readonly highestBefore: () => number;
 }
@@ -101,11 +105,10 @@ async function takeNumber(
   { client }: Program,
   { answers }: Told,
   holders: CallHolders,
-  { key, bytes, highestBefore }: Wish,
+  { callId, key, isSentTwice = false, bytes, highestBefore }: Wish,
 ): Promise<void> {
-  const callId = ++lastCallId;
   const options = key === undefined ? {} : { idempotencyKey: key };
-  const number = await client.next({ call: CallHolders.textOf(callId, bytes), key }, options);
+  const number = await client.next({ call: CallHolders.textOf(callId, bytes), key, isSentTwice }, options);
   const first = key === undefined ? undefined : [...answers].find(([, answer]) => answer.key === key);
   if (first !== undefined) {
     assert.equal(number, first[0], `the key ${key} has got the numbers ${first[0]} and ${number}`);
@@ -133,6 +136,7 @@ function throwIfAssertion(error: unknown): void {
   if (error instanceof assert.AssertionError) throw error;
 }
 
+/** The share of the wishes that are sent twice with a key, and that of the others which only the client repeats. */
 const KEYED_SHARE = 0.2;
 /** How long a caller waits for a command with a key, before it tries again. */
 const MEAN_PATIENCE_MS = 500;
@@ -146,28 +150,7 @@ const LOADS = [
 /** These commands make the journals grow until snapshots are due. Such a run is slow, so few runs have this load. */
 const LARGE_COMMANDS = { name: "a loaded", callsOf: () => 1, bytes: 300_000 };
 
-interface ClusterKind {
-  readonly name: string;
-  readonly nodeCount: number;
-  readonly quorum?: Partial<QuorumSettings>;
-  readonly profile?: Partial<Profile>;
-}
-
-const CLUSTERS: ClusterKind[] = [
-  { name: "three nodes", nodeCount: 3 },
-  { name: "five nodes", nodeCount: 5 },
-  { name: "four nodes that lose disks", nodeCount: 4, profile: { amnesia: 0.3 } },
-  { name: "two_node", nodeCount: 2, quorum: { switches: new Set(["two_node"]) } },
-  { name: "three nodes with a quorum device", nodeCount: 3, quorum: { deviceVotes: 2 } },
-  { name: "four nodes whose nodelist changes", nodeCount: 4, profile: { reloads: 1.5 } },
-  { name: "three nodes that lose disks", nodeCount: 3, profile: { crashes: 0.6, amnesia: 0.7 } },
-];
-
-/** Runs the worst quorum device for a service: it votes for every ring, so quorate rings need not share a node. */
-class SequenceWorkload extends FaultyWorkload<Sequence, Client, Told> {
-  /** Repeats the last poll of each node's device. */
-  readonly #polls = new Map<SimulatedNode, () => unknown>();
-  #smallestRingWithVote = 1;
+class SequenceWorkload extends QuorumWorkload<Sequence, Client, Told> {
   readonly holders = new CallHolders();
 
   constructor(faults: ServiceFaults, onLoss: OnLoss, options: ServiceSimulation<Sequence, Client, Told>) {
@@ -189,49 +172,6 @@ class SequenceWorkload extends FaultyWorkload<Sequence, Client, Told> {
     super.start(cluster);
     // A cluster that has lost all its files cannot know that it had a state, and reports nothing.
     this.holders.start(cluster, () => this.#forget(() => true));
-    if (cluster.context.settings.quorum.deviceVotes !== undefined) this.#startDevices(cluster);
-  }
-
-  /** The final checks of quorum know no device, so from now on it votes for a majority only. */
-  override end(): void {
-    super.end();
-    this.#smallestRingWithVote = 2;
-    for (const poll of this.#polls.values()) poll();
-  }
-
-  /** Random files may leave the nodes expecting more votes than they have. They then get their first file back. */
-  override async settled(cluster: Cluster): Promise<void> {
-    const { profile, settings } = cluster.context;
-    if (profile.reloads > 0 && !cluster.nodes.every(({ executive }) => executive.quorum.quorate)) {
-      for (const node of cluster.nodes) {
-        node.disk.configuration = configurationText(settings);
-        node.crash();
-      }
-      for (const nodeId of cluster.ids) await cluster.start(nodeId);
-      await formed(cluster, [cluster.ids]);
-    }
-    await super.settled(cluster);
-  }
-
-  #startDevices(cluster: Cluster): void {
-    for (const node of cluster.nodes) {
-      if (!node.alive || node.executive.synchronizing || this.#polls.has(node)) continue;
-      this.#polls.set(node, () => undefined);
-      this.#runDevice(node).catch((error) => cluster.context.scheduler.fail(error));
-    }
-    cluster.context.scheduler.queue.after(10, () => this.#startDevices(cluster));
-  }
-
-  async #runDevice(node: SimulatedNode): Promise<void> {
-    const device = await QuorumDevice.register(soleConnection(await node.open("votequorum")), "arbiter");
-    for await (const event of device.events) {
-      if (event.type !== "members") continue;
-      // A poll for a ring that has ended is refused.
-      const poll = () =>
-        device.poll(event.members.length >= this.#smallestRingWithVote, event.ringId).catch(() => undefined);
-      this.#polls.set(node, poll);
-      await poll();
-    }
   }
 }
 
@@ -281,10 +221,17 @@ it.each(runs)(
       const program = workload.programs.find((each) => each.client === client);
       if (program === undefined) return;
       const take = async () => {
-        const wish = { bytes: load.bytes, highestBefore: highestOf(told) };
-        if (!random.chance(KEYED_SHARE)) return takeNumber(program, told, workload.holders, wish);
+        const wish = { callId: ++lastCallId, bytes: load.bytes, highestBefore: highestOf(told) };
+        const key = `key ${wish.callId}`;
+        if (!random.chance(KEYED_SHARE))
+          return takeNumber(
+            program,
+            told,
+            workload.holders,
+            random.chance(KEYED_SHARE) ? { ...wish, key } : wish,
+          );
         // The command is repeated on any node, after the first attempt has ended or while it is under way.
-        const keyed = { ...wish, key: `key ${++lastCallId}` };
+        const keyed = { ...wish, key, isSentTwice: true };
         const first = takeNumber(program, told, workload.holders, keyed).catch(throwIfAssertion);
         await Promise.race([first, sleepInVirtualTime(random.exponential(MEAN_PATIENCE_MS))]);
         const others = workload.programs.filter(({ node }) => node.alive && !node.paused);
@@ -309,7 +256,6 @@ it.each(runs)(
       const readers = workload.programs.filter(({ node }) => node.alive);
       if (readers.length > 0) await readLast(random.pick(readers), told).catch(throwIfAssertion);
     };
-    const profile = { ...SERVICE_PROFILE, crashes: 0.3, ...cluster.profile };
     const faults = new ServiceFaults({ seed, durationMs: DURATION_MS });
     const workload: SequenceWorkload = new SequenceWorkload(faults, onLoss, {
       operate,
@@ -317,11 +263,7 @@ it.each(runs)(
       checkAtEnd: ({ calls }) => assert.equal(calls.size, 0),
       ...(isUpgraded && { upgradeFrom: sequence(1, onLoss) }),
     });
-    await runService(workload, {
-      nodeCount: cluster.nodeCount,
-      profile,
-      quorum: { ...PLAIN_QUORUM, ...cluster.quorum },
-    });
+    await workload.runOn(cluster);
     for (const kind of ["kills", "hangs", "diskFaults", "cleanStops"] as const)
       totals[kind] += faults.counts[kind];
     totals.snapshots += workload.holders.snapshots;

@@ -214,6 +214,7 @@ describe("simulateService fails with the seed", () => {
     throw new Error("refused");
   };
   let outside = 0;
+  const kept = new WeakMap<Counter, Uint8Array>();
 
   it.each<[string, Mistake, string | RegExp]>([
     [
@@ -231,6 +232,28 @@ describe("simulateService fails with the seed", () => {
       "a command uses a variable of its module",
       { inCommand: (state) => (state.value = outside++) },
       "differ after the command suspect",
+    ],
+    [
+      "only a result uses a variable of its module",
+      { inCommand: () => outside++ },
+      /differ after the command suspect: …result .* against …result /,
+    ],
+    [
+      "only an event uses a variable of its module",
+      { inCommand: (_, { emit }) => emit({ type: "a", value: outside++ }) },
+      "differ after the command suspect: the events",
+    ],
+    [
+      "a command writes to binary data that it has kept from an earlier command",
+      {
+        inCommand(state) {
+          const bytes = kept.get(state);
+          if (bytes !== undefined) bytes[0] = 1;
+          else if (state.extra instanceof Uint8Array) kept.set(state, state.extra);
+          else state.extra = new Uint8Array(1);
+        },
+      },
+      "a journal does not hold the state that was in memory",
     ],
     [
       "a command stores a class instance",

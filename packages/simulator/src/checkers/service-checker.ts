@@ -12,19 +12,41 @@ import {
 } from "@corosync/service/internal";
 import { Violation } from "./violation.ts";
 
-/** Checks the author's code on all nodes of one run: what it throws, and that the nodes agree. */
+type Effects = TaskResult<Extract<Task, { type: "command" }>>;
+type Prepare = Extract<Task, { type: "prepare" }>;
+
+/** What an entry has done on the first node that has run it. */
+interface FirstRun {
+  /** The serialized state after the entry. */
+  readonly text: string;
+  readonly effects: Pick<Effects, "hash" | "outcome" | "events">;
+}
+
+const ADVICE = "All functions but initial and the queries must depend on their arguments alone.";
+
+/**
+ * Checks the author's code on all nodes of one run: what it throws, that the nodes agree, and that the journals hold all
+ * its writes.
+ *
+ * A real cluster hides a difference from the callers, at the cost of a state transfer and of calls with an unknown
+ * outcome. So the checker compares the nodes itself: the whole state when a round starts, and then each entry's hash.
+ */
 export class ServiceChecker {
   /** The state of the node that has last reached a new point of the order. */
   latest: StateMachine["snapshot"] | null = null;
-  /** The serialized state at each point of a round's order, as the first node to reach that point had it. */
-  readonly #states = new Map<string, string>();
+  /** The first run of the entry at each point of a round's order. */
+  readonly #runs = new Map<string, FirstRun>();
+  /** The serialized states that the service's code has produced, by their agreed time. A journal must hold one of them. */
+  readonly #produced = new Map<number, Set<string>>();
 
   /**
    * @param checkState throws if a state is invalid
+   * @param differed is called when a node differs for the first time in a round, and may throw
    * @param fail ends the run
    */
   constructor(
     readonly checkState: (state: object, members: readonly number[]) => void,
+    readonly differed: (difference: Violation) => void,
     readonly fail: (error: unknown) => void,
   ) {}
 
@@ -45,20 +67,30 @@ export class ServiceChecker {
     let epochId = "";
     let members: readonly number[] = [];
     let applied = 0;
+    let hasDiffered = false;
+    let isLoaded = false;
+    const check = (task: Task, result: TaskResult) => {
+      checkResult(task, result);
+      if (task.type === "prepare") isLoaded = loadsJournal(task, result as TaskResult<Prepare>);
+      if (task.type === "accept" && isLoaded) this.#requireProduced(machine);
+      else if (task.type === "accept") this.#noteProduced(machine);
+      if (task.type === "start") {
+        epochId = task.view.epochId;
+        members = task.view.members.map(({ nodeId }) => nodeId);
+        applied = 0;
+        hasDiffered = false;
+      }
+      if (!("nowMs" in task)) return;
+      const position = `${epochId}/${++applied}`;
+      hasDiffered ||= !this.#agrees(machine, members, position, task, result as Effects);
+      if (hasDiffered) this.#noteProduced(machine);
+    };
     return {
       run: (task) => {
         current = task;
         const result = machine.run(task);
-        if (task.type === "start") {
-          epochId = task.view.epochId;
-          members = task.view.members.map(({ nodeId }) => nodeId);
-          applied = 0;
-        }
-        if (hasHung) return result;
-        if ("nowMs" in task) applied++;
         try {
-          checkResult(task, result);
-          if ("nowMs" in task) this.#compare(machine, members, `${epochId}/${applied}`, task);
+          if (!hasHung) check(task, result);
         } catch (error) {
           this.fail(error);
         }
@@ -67,23 +99,75 @@ export class ServiceChecker {
     };
   }
 
-  #compare({ snapshot }: StateMachine, members: readonly number[], position: string, task: Task): void {
-    const compared = comparedPartOf(snapshot);
-    const text = serialize(compared);
-    const known = this.#states.get(position);
-    if (known === text) return;
-    if (known === undefined) {
-      this.#states.set(position, text);
-      this.latest = snapshot;
-      this.checkState(snapshot.state, members);
-      return;
+  /** Returns true unless another node has run the entry with other effects. */
+  #agrees(
+    machine: StateMachine,
+    members: readonly number[],
+    position: string,
+    task: Task,
+    { hash, outcome, events }: Effects,
+  ): boolean {
+    const effects = { hash, outcome, events } as FirstRun["effects"];
+    const first = this.#runs.get(position);
+    if (first === undefined) {
+      this.#runs.set(position, { text: this.#noteProduced(machine), effects });
+      this.latest = machine.snapshot;
+      this.checkState(machine.snapshot.state, members);
+      return true;
     }
-    // The texts also differ if one node has the same object twice where another has two equal ones.
-    if (digestOf(deserialize(known)).hash === digestOf(compared).hash) return;
-    const difference = excerpts(known, text);
-    const advice = "All functions but initial and the queries must depend on their arguments alone.";
-    throw new Violation("service", `the nodes differ after ${describeTask(task)}: ${difference}. ${advice}`);
+    const isSameHash = hash === first.effects.hash;
+    if (isSameHash && task.type !== "start") return true;
+    const text = textOf(machine);
+    const isSameState = areEqual(first.text, text);
+    if (isSameHash && isSameState) return true;
+    const difference = isSameState ? describeEffects(first.effects, effects) : excerpts(first.text, text);
+    this.differed(
+      new Violation("service", `the nodes differ after ${describeTask(task)}: ${difference}. ${ADVICE}`),
+    );
+    return false;
   }
+
+  /** Returns the serialized state. */
+  #noteProduced(machine: StateMachine): string {
+    const text = textOf(machine);
+    this.#produced.getOrInsertComputed(machine.snapshot.nowMs, () => new Set()).add(text);
+    return text;
+  }
+
+  /** @throws Violation if no node has ever had the state that this node has loaded */
+  #requireProduced(machine: StateMachine): void {
+    const loaded = textOf(machine);
+    const candidates = [...(this.#produced.get(machine.snapshot.nowMs) ?? [])];
+    if (candidates.some((text) => areEqual(text, loaded))) return;
+    throw new Violation(
+      "service",
+      `a journal does not hold the state that was in memory: ${excerpts(loaded, candidates.at(-1) ?? "")}. Change the state only through the argument of the running function, and keep no part of the state in a variable of the module.`,
+    );
+  }
+}
+
+/** Returns true if the prepared state comes unchanged from a journal. A new initial state has had no members. */
+function loadsJournal({ parts: [part], isFromDisk }: Prepare, result: TaskResult<Prepare>): boolean {
+  if ("failure" in result || result.isChanged) return false;
+  return isFromDisk === true || (part!.source !== null && part!.members.length > 0);
+}
+
+/** Omits the version, which a round may raise without an upgrade function. */
+function textOf({ snapshot }: StateMachine): string {
+  return serialize(comparedPartOf({ ...snapshot, version: 0 }));
+}
+
+/** The texts of equal states may differ in the order of an object's properties. */
+function areEqual(one: string, other: string): boolean {
+  return one === other || digestOf(deserialize(one)).hash === digestOf(deserialize(other)).hash;
+}
+
+/** Describes how the effects of two runs differ, if those runs have left equal states. */
+function describeEffects(one: FirstRun["effects"], other: FirstRun["effects"]): string {
+  const [events, otherEvents] = [`${one.events ?? ""}`, `${other.events ?? ""}`];
+  if (events !== otherEvents) return `the events ${excerpts(events, otherEvents)}`;
+  if (one.outcome !== other.outcome) return excerpts(one.outcome ?? "", other.outcome ?? "");
+  return "the states are equal, but the results, the errors or the replaced objects are not";
 }
 
 /** @throws Violation for everything that a real node would only log, or stop the service for */
@@ -113,7 +197,7 @@ function describeTask(task: Task): string {
 /** Shows two texts around their first difference. */
 function excerpts(one: string, other: string): string {
   let at = 0;
-  while (one[at] === other[at]) at++;
+  while (at < one.length && one[at] === other[at]) at++;
   const around = (text: string) => `…${text.slice(Math.max(0, at - 40), at + 40)}…`;
   return `${around(one)} against ${around(other)}`;
 }

@@ -66,7 +66,7 @@ export interface NodeContext {
   readonly counts: Counts;
   readonly nodeIds: readonly number[];
   /** Engines beside Corosync's own. */
-  moreEngines(): readonly ServiceEngine[];
+  moreEngines(nodeId: number): readonly ServiceEngine[];
   rollout(node: SimulatedNode): NodePlatform["rollout"];
   /** The value at which the sequence numbers of each ring start. */
   readonly sequenceBase: number;
@@ -276,7 +276,7 @@ export class SimulatedNode implements TransportOwner {
         load15: () => 0.5,
         monotonicNs: () => BigInt(Math.trunc(clock.nowMs() * 1e6)),
       },
-      services: () => context.moreEngines(),
+      services: () => context.moreEngines(this.nodeId),
       reload: {
         readConfiguration: () => ({
           files: readFile(this.loadedText ?? disk.configuration),

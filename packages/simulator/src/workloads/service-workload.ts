@@ -5,7 +5,7 @@ import {
   type ServiceEngine,
   soleConnection,
 } from "@corosync/engine";
-import { type DefinedService, ServiceError } from "@corosync/service";
+import { type DefinedService, type ServiceDefinition, ServiceError } from "@corosync/service";
 import {
   type Activity,
   createDefinedClient,
@@ -151,6 +151,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
           this.servedAtMs ??= this.#cluster.context.scheduler.nowMs;
         options.check?.(plainCopyOf(state) as State, members);
       },
+      (difference) => this.nodesDiffered(difference),
       (error) => {
         // The first nodes make their initial states before the run has begun.
         if (this.#cluster === undefined) throw error;
@@ -159,8 +160,8 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     );
   }
 
-  engines(): readonly ServiceEngine[] {
-    const { definition } = this.#installed;
+  engines(nodeId: number): readonly ServiceEngine[] {
+    const definition = this.codeOf(nodeId, this.#installed.definition);
     const settings = new Map(Object.entries(this.options.settings ?? {}));
     const createMachine = () =>
       this.#checker.machine(definition, settings, (task, activity) => {
@@ -177,6 +178,16 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
   /** The callers that have not been killed. */
   get programs(): readonly Pick<Program<Client>, "node" | "client">[] {
     return [...this.#programs];
+  }
+
+  /** Returns the code with which a node starts. */
+  protected codeOf(_nodeId: number, installed: ServiceDefinition): ServiceDefinition {
+    return installed;
+  }
+
+  /** Called when an entry has had different effects on two nodes. Ends the run by throwing the violation. */
+  protected nodesDiffered(difference: Violation): void {
+    throw difference;
   }
 
   /** Creates the runner of a node that starts. */
@@ -305,7 +316,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     const { scheduler } = cluster.context;
     scheduler.settlePromises();
     const running = [...this.#programs].filter((program) => program.node === node);
-    const program = running[random.below(CALLERS_PER_NODE)] ?? this.#startProgram(node);
+    const program = running[random.below(CALLERS_PER_NODE)] ?? this.startProgram(node);
     if (random.chance(KILL_CHANCE)) scheduler.queue.after(random.exponential(20), () => this.#kill(program));
     const history = this.#history;
     const call = { node, hasSlept: false };
@@ -335,7 +346,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     return EXPECTED_CODES.includes(error.code) || (isUpgrade && error.code === "CS_ERR_NOT_SUPPORTED");
   }
 
-  #startProgram(node: SimulatedNode): Program<Client> {
+  protected startProgram(node: SimulatedNode): Program<Client> {
     const { ipcName, definition } = this.service;
     const connection = node.open(ipcName);
     const connector: ServiceConnector = {

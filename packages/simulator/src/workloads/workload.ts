@@ -6,7 +6,7 @@ import type { SimulatedNode } from "../node/simulated-node.ts";
 /** A test of services in a simulated cluster. It supplies any extra engines, drives them and checks the results. */
 export interface Workload {
   /** The engines for an incarnation of a node, in the order in which they are started. */
-  engines(): readonly ServiceEngine[];
+  engines(nodeId: number): readonly ServiceEngine[];
   /** The store of corosync.conf for an incarnation. With it, a node on encrypted links runs the rollout service. */
   rollout?(node: SimulatedNode): RolloutPlatform;
   /** Called when the nodes have been started. */
