@@ -108,13 +108,14 @@ export const AREAS = {
   "service-plan": {
     files: [
       "packages/engine/src/voters.ts",
-      "packages/service/src/plan/{plan,round-facts,history,agreed-time}.ts",
-      "packages/service/src/rules/{newest-copy,partitions}.ts",
+      "packages/service/src/plan/{plan,round-facts,history,agreed-time,versions}.ts",
+      "packages/service/src/rules/{newest-copy,acknowledged-version,partitions}.ts",
     ],
     tests: [
       "packages/engine/src/voters.test.ts",
       "packages/service/src/plan/{plan,history,agreed-time}.test.ts",
-      "packages/service/src/rules/newest-copy.test.ts",
+      "packages/service/src/rules/{newest-copy,acknowledged-version}.test.ts",
+      "packages/service/test/differences.test.ts",
       "packages/service/test/{power-cut,replaced-disks,cluster-id,older-files,recovery,moved-hosts,status}.test.ts",
     ],
     maxTurns: 1000,
@@ -122,15 +123,17 @@ export const AREAS = {
   "service-machine": {
     files: [
       "packages/service/src/machine/{state-machine,entry-runner,state-builder,outcomes,walk,snapshot}.ts",
+      "packages/service/src/machine/{piece-reader,old-entries}.ts",
       "packages/service/src/definition/definition.ts",
       "packages/service/src/protocol/{caller,invalid-argument,transfer-lines}.ts",
       "packages/service/src/machine/{timer-queue,timer-changes,idempotency,validators}.ts",
     ],
     tests: [
       "packages/service/src/machine/{state-machine*,snapshot,timer-queue,idempotency,validators}.test.ts",
-      "packages/service/src/protocol/{messages,caller}.test.ts",
+      "packages/service/src/protocol/{messages,caller,transfer-lines}.test.ts",
       "packages/service/src/definition/definition.test.ts",
       "packages/service/test/{transactions,idempotency-keys,renamed-timers,schemas,recorded-files,backup,restore}.test.ts",
+      "packages/service/test/conversion.test.ts",
     ],
     maxTurns: 1000,
   },
@@ -138,12 +141,15 @@ export const AREAS = {
     // The two excluded files install their wrappers once in each process, so a mutant of them would never be installed.
     files: [
       "packages/service/src/machine/transaction/*.ts",
+      "packages/service/src/machine/changes/*.ts",
       "packages/service/src/values/guards/*.ts",
       "!packages/service/src/machine/transaction/determinism.ts",
-      "!packages/service/src/values/guards/guarded-date.ts",
+      "!packages/service/src/values/guards/built-ins.ts",
     ],
     tests: [
       "packages/service/src/machine/transaction/*.test.ts",
+      "packages/service/src/machine/changes/*.test.ts",
+      "packages/service/src/machine/state-machine-load.test.ts",
       "packages/service/src/values/guards/*.test.ts",
       "packages/service/test/{rollback,transactions,recorded-files}.test.ts",
     ],
@@ -151,13 +157,11 @@ export const AREAS = {
   },
   "service-formats": {
     files: [
-      "packages/service/src/values/{state-slices,value-kinds}.ts",
-      "packages/service/src/machine/state-digest.ts",
+      "packages/service/src/values/{state-slices,value-kinds,digest,hash}.ts",
       "packages/service/src/protocol/{messages,requests}.ts",
     ],
     tests: [
-      "packages/service/src/values/state-slices.test.ts",
-      "packages/service/src/machine/state-digest.test.ts",
+      "packages/service/src/values/{state-slices,digest}.test.ts",
       "packages/service/src/protocol/{messages,requests}.test.ts",
     ],
   },
@@ -181,14 +185,15 @@ export const AREAS = {
   },
   "service-rounds": {
     files: [
-      "packages/service/src/rounds/{state-exchange,part-sender}.ts",
-      "packages/service/src/serving/{serving,copy-updater,commit,state-comparison,confirmations,ticker,validation-queue}.ts",
+      "packages/service/src/rounds/{state-exchange,part-sender,differences}.ts",
+      "packages/service/src/serving/{serving,call-intake,copy-updater,commit,agreement,confirmations,ticker,validation-queue}.ts",
       "packages/service/src/rules/{quorum-rules,merge-rules,majority-commit,local-commit}.ts",
-      "packages/service/src/protocol/seed.ts",
+      "packages/service/src/protocol/{seed,checksums}.ts",
+      "packages/service/src/journal/checksum-log.ts",
     ],
     tests: [
       "packages/service/src/rounds/{state-exchange,part-sender}.test.ts",
-      "packages/service/src/serving/{serving,copy-updater,commit,state-comparison,confirmations,validation-queue}.test.ts",
+      "packages/service/src/serving/{serving,copy-updater,commit,confirmations,validation-queue}.test.ts",
       "packages/service/src/plan/plan.test.ts",
       "packages/service/src/rules/newest-copy.test.ts",
       "packages/service/src/protocol/seed.test.ts",
@@ -201,7 +206,7 @@ export const AREAS = {
       "packages/service/src/member/{service-member,availability,client-requests,defined-engine}.ts",
       "packages/service/src/rounds/{participation,departure,round,rounds,transitions}.ts",
       "packages/service/src/rounds/{ring-channel,ring-view,backlog-watch,announcement}.ts",
-      "packages/service/src/journal/local-files.ts",
+      "packages/service/src/journal/{local-files,conversion}.ts",
     ],
     tests: [
       "packages/service/src/journal/local-files.test.ts",

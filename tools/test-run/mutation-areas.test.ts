@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { globSync, readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { expect, it } from "vitest";
 import { root } from "./commands.mjs";
@@ -23,4 +23,18 @@ it.each(readdirSync(LISTS))("%s excuses only mutants of code that its area still
   const code = patterns.map(codeOf).join();
   const changes = Object.values<string[]>(JSON.parse(readFileSync(join(LISTS, list), "utf8"))).flat();
   expect(changes.filter((change) => !code.includes(change.split(" -> ")[0]!))).toEqual([]);
+});
+
+/** Returns one pattern for each name in the braces of a pattern. */
+function alternativesOf(pattern: string): string[] {
+  const [braces, names] = /\{(.*?)\}/.exec(pattern) ?? [];
+  return braces === undefined ? [pattern] : names!.split(",").map((name) => pattern.replace(braces, name));
+}
+
+it("the areas name only files that exist", () => {
+  const patterns = Object.values(AREAS).flatMap(({ files, tests }) =>
+    [...files, ...tests].flatMap(alternativesOf),
+  );
+  const isMissing = (pattern: string) => globSync(pattern.replace(/^!/, ""), { cwd: root }).length === 0;
+  expect(patterns.filter(isMissing)).toEqual([]);
 });
