@@ -57,6 +57,7 @@ export function member(
     copy: copy && full,
     checksums: copy === null ? "" : encodeChecksums([full.checksum ?? FIRST_CHECKSUM]),
     record: recordOf({ epoch, applied: Math.min(1, full.applied), clusterId: full.clusterId }),
+    unrecordedEpochIds: [],
     unusedFileNodeIds: [],
     culprits: [],
     randomId: `random ${nodeId}`,

@@ -175,6 +175,34 @@ describe("if the two remaining nodes differ", () => {
   });
 });
 
+describe("a node with a new disk cannot have agreed with either of two nodes that differ", () => {
+  it.each<[string, (ring: JournalRing) => void]>([
+    ["while it receives the state", (ring) => ring.stall(3, "read")],
+    ["while it writes its first record", (ring) => ring.disk(3).stall()],
+  ])("%s", async (_, delay) => {
+    const ring = ringOf("abb");
+    command(ring, 1, "add", "old");
+    ring.restart(3, true);
+    delay(ring);
+    ring.form(1, 2, 3);
+    command(ring, 1, "add", "odd");
+    ring.disk(3).resume();
+    ring.resume(3);
+    expect([ring.states, lossReports(ring)]).toEqual([ALL_SERVING, []]);
+    expect(await ring.on(3).count()).toBe(2);
+  });
+
+  it("unless it has stored their round, and has lost its journal since", () => {
+    const ring = ringOf("aba");
+    ring.sendsDatagrams = true;
+    command(ring, 1, "add", "odd");
+    ring.disk(3).changeJournal((bytes) => bytes.subarray(0, 20));
+    ring.killProcess(3);
+    ring.run(500);
+    expect(ring.status(1, "reason")).toMatch(/waiting for an administrator.* only node 3 could show/);
+  });
+});
+
 it("a copy that is only shorter does not differ after a crash", async () => {
   const ring = ringOf("aaa");
   ring.sendsDatagrams = true;

@@ -6,6 +6,11 @@ export interface Journal {
   lines: unknown[];
 }
 
+interface Added {
+  type: "added";
+  line: unknown;
+}
+
 type JournalOptions = Partial<
   Pick<
     ServiceDefinition<Journal>,
@@ -27,7 +32,7 @@ export function journal(options: JournalOptions = {}) {
     id: 20,
     requireQuorum: options.merge === undefined,
     initial: (settings): Journal => ({ lines: [...settings.values()] }),
-    events: {} as { type: "added"; line: unknown } | { type: "left"; nodeId: number },
+    events: {} as Added | { type: "left"; nodeId: number },
     schemas: {
       addLength: v.pipe(
         v.object({ text: v.string() }),
@@ -90,14 +95,15 @@ export function ignoringCallers(service: JournalService): JournalService {
  * The same service, except that `add` appends `mark` to the line "odd", and returns the result. Nodes with different
  * marks differ in that call, and in no other.
  */
-export function marking(mark: string, { definition } = journal()): JournalService {
-  const add: ServiceDefinition<Journal>["commands"][string] = ({ lines }, line: unknown, { emit }) => {
+export function marking(mark: string, { definition }: JournalService = journal()): JournalService {
+  const add = ({ lines }: Journal, line: unknown, { emit }: { emit(event: Added): void }) => {
     const marked = line === "odd" ? `odd ${mark}` : line;
     emit({ type: "added", line: marked });
     const count = lines.push(marked);
     return line === "odd" ? marked : count;
   };
-  return defineService({ ...definition, commands: { ...definition.commands, add } }) as JournalService;
+  const commands: object = { ...definition.commands, add };
+  return defineService({ ...definition, commands } as typeof definition) as JournalService;
 }
 
 export const concatenate: NonNullable<JournalOptions["merge"]> = (parts) => ({

@@ -74,6 +74,7 @@ it.each<ProtocolMessage>([
       voterLists: [voters],
       isCopied: true,
     },
+    unrecordedEpochIds: ["id"],
     unusedFileNodeIds: [7],
     culprits: [
       { type: "timer", name: "add", atMs: 1, keyHash: 2 },

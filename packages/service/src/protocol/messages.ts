@@ -142,6 +142,11 @@ const announcement = v.object({
   checksums: v.string(),
   record: v.nullable(recordSchema),
   /**
+   * The ids of recent epochs in which the sender has taken part without writing its record. It has reported no entry of
+   * those epochs as stored, so the state of its files does not matter for them.
+   */
+  unrecordedEpochIds: v.array(v.string()),
+  /**
    * The node ids in the names of the service's files that the sender does not use; see `OtherFile`. The list is empty
    * unless the sender's record is missing or was copied, or the sender has begun anew next to such files.
    */

@@ -4,7 +4,7 @@
  * changes the receiver applies to the snapshot.
  */
 
-import { compress } from "./compression.ts";
+import { compress, NO_COMPRESSION } from "./compression.ts";
 import type { StoredEntry } from "./entry.ts";
 import type { Head, Piece } from "./messages.ts";
 
@@ -24,11 +24,15 @@ export const BATCHES = "!";
  */
 export const PIECE_CHARACTERS = 80 * 1024;
 
+/** Longer batches hold a record that is already compressed. A second attempt would block the ring's thread for seconds. */
+const COMPRESSED_CHARACTERS_MAX = 4 * 1024 * 1024;
+
 export const LAST_PIECE: Piece = { type: "piece", text: "" };
 
 /** Returns the line for some batches, which are given as JSON. */
 export function packBatches(batches: readonly string[]): string {
-  return BATCHES + compress(batches.join("\n"));
+  const text = batches.join("\n");
+  return BATCHES + compress(text, text.length > COMPRESSED_CHARACTERS_MAX ? NO_COMPRESSION : undefined);
 }
 
 export function isPackedBatches(line: string): boolean {

@@ -2,7 +2,7 @@ import type { ServiceHost } from "@corosync/engine";
 import type { ServiceOutline } from "../definition/definition.ts";
 import type { LocalFiles } from "../journal/local-files.ts";
 import type { LocalReplica } from "../journal/local-replica.ts";
-import type { Announcement } from "../protocol/messages.ts";
+import { type Announcement, compareEpochs, type Epoch } from "../protocol/messages.ts";
 import { drawSeed } from "../protocol/seed.ts";
 import type { Calls } from "../serving/calls.ts";
 import type { Culprits } from "./culprits.ts";
@@ -20,8 +20,15 @@ export interface AnnouncementParts {
   readonly culprits: Pick<Culprits, "list">;
 }
 
-/** Describes this node's code, copy, files and clock for the start of a round. */
-export function announcementOf(parts: AnnouncementParts): Omit<Announcement, keyof Conditions> {
+/**
+ * Describes this node's code, copy, files and clock for the start of a round.
+ *
+ * @param plannedEpochs the epochs of the last rounds that have decided to serve with this node since it was started
+ */
+export function announcementOf(
+  parts: AnnouncementParts,
+  plannedEpochs: readonly Epoch[],
+): Omit<Announcement, keyof Conditions> {
   const { outline, host, replica, files, calls, culprits } = parts;
   const hasOwnRecord = replica.record !== null && !replica.record.isCopied;
   return {
@@ -30,6 +37,9 @@ export function announcementOf(parts: AnnouncementParts): Omit<Announcement, key
     copy: replica.copy,
     checksums: replica.copy === null ? "" : replica.checksums.encode(),
     record: replica.record,
+    unrecordedEpochIds: plannedEpochs
+      .filter((epoch) => replica.record === null || compareEpochs(replica.record.epoch, epoch) < 0)
+      .map(({ id }) => id),
     unusedFileNodeIds: hasOwnRecord && !files.hasBegunAnew ? [] : [...files.unusedNodeIds],
     culprits: culprits.list,
     randomId: `${low32Bits(host.random()).toString(16)}-${low32Bits(host.random()).toString(16)}`,

@@ -4,12 +4,15 @@ import { invariantViolated } from "@corosync/support";
 import type { Decision } from "../plan/plan.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
 import type { Member } from "../protocol/caller.ts";
-import type { Announcement, Message } from "../protocol/messages.ts";
+import type { Announcement, Epoch, Message } from "../protocol/messages.ts";
 import type { Serving } from "../serving/serving.ts";
 import type { ServiceStatus } from "../status/service-status.ts";
 import { type AnnouncementParts, announcementOf, type Conditions } from "./announcement.ts";
 import type { RingChannel } from "./ring-channel.ts";
 import { Round, type RoundParts } from "./round.ts";
+
+/** Limits the size of an announcement. An epoch that is forgotten can only make a round wait. */
+const PLANNED_EPOCHS_MAX = 16;
 
 export interface QuorumStatusRules {
   /** Returns the quorum status that this node announces. */
@@ -57,6 +60,8 @@ export class Rounds {
   #current: Round | null = null;
   /** The conditions with which this node has begun the current round or has requested the next one, as JSON. */
   #knownConditions = "";
+  /** The epochs of the last rounds that have decided to serve. */
+  #plannedEpochs: Epoch[] = [];
 
   constructor(
     private readonly parts: RoundsParts,
@@ -81,6 +86,8 @@ export class Rounds {
     const round: Round = new Round(view, this.parts, {
       changed: () => listener.changed(round),
       decided: (decision) => {
+        if (decision.type === "serve")
+          this.#plannedEpochs = [...this.#plannedEpochs, decision.copy.epoch].slice(-PLANNED_EPOCHS_MAX);
         listener.decided(decision);
         return listener.override()?.decided(decision) ?? decision;
       },
@@ -96,7 +103,7 @@ export class Rounds {
     const conditions = this.#conditionsIn(round);
     this.#knownConditions = JSON.stringify(conditions);
     round.announce(() => ({
-      ...announcementOf(this.parts),
+      ...announcementOf(this.parts, this.#plannedEpochs),
       ...conditions,
       ...listener.override()?.announcement(round),
     }));

@@ -20,17 +20,18 @@ export interface VersionChoice extends Comparison {
 
 /**
  * @param holders the holders of the copies of the newest epoch
- * @param intact the ids of the members whose files are intact
+ * @param known the ids of the members whose files are intact, or that are known to have reported no entry of that epoch
  */
-export function chooseAcknowledged(holders: readonly Holder[], intact: readonly number[]): VersionChoice {
+export function chooseAcknowledged(holders: readonly Holder[], known: readonly number[]): VersionChoice {
   const { copy, voters } = holders[0]!;
   // The copies of earlier formats do not name their nodelists.
   const { members, voterLists = [voters] } = copy;
-  const unknown = members.filter((nodeId) => !intact.includes(nodeId));
+  const unknown = members.filter((nodeId) => !known.includes(nodeId));
   let isUndecided = false;
   const comparison = compareCopies(holders, (versions, position) => {
-    const isKnown = (holder: Holder) => (holder.copy.committed ?? 0) >= Math.max(position, START_POSITION);
-    const committed = versions.find((version) => version.some(isKnown));
+    const hasCommitted = (holder: Holder) =>
+      (holder.copy.committed ?? 0) >= Math.max(position, START_POSITION);
+    const committed = versions.find((version) => version.some(hasCommitted));
     if (committed !== undefined) return committed;
     const possible = versions.filter((version) => {
       const nodeIds = members.filter((nodeId) => unknown.includes(nodeId) || idsOf(version).includes(nodeId));

@@ -81,7 +81,10 @@ export function chooseNewest(announced: RoundFacts): Choice | Wait {
   const [longest] = holders.toSorted(byAge);
   const intact = idsOf(members.filter((member) => hasIntactFiles(member, members, longest?.copy)));
   const ofEpoch = holders.filter(({ copy }) => copy.epoch.id === longest?.copy.epoch.id);
-  const chosen = longest && chooseAcknowledged(ofEpoch, intact);
+  const silent = members.filter((member) =>
+    member.unrecordedEpochIds.some((id) => id === longest?.copy.epoch.id),
+  );
+  const chosen = longest && chooseAcknowledged(ofEpoch, [...intact, ...idsOf(silent)]);
   const { newest, difference = null, undecidedWithout = null } = chosen ?? {};
   const choice = requireMajority(facts, announced, {
     members,
