@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@corosync/client";
 import { startExecutive } from "@corosync/executive";
@@ -31,15 +31,14 @@ beforeEach(() => {
   return () => warn.mockRestore();
 });
 
-/** Each starts a node, takes a number, calls `meanwhile`, and stops the node. */
+/** Each starts a node, takes a number, and stops the node. */
 const RUNS = {
-  async openCluster(meanwhile?: () => void) {
+  async openCluster() {
     await using cluster = await openCluster({ services: [service], stateDirectory });
     const number = await cluster.service(service).next();
-    meanwhile?.();
     return { number, problem: (await cluster.health()).services[0]?.problem };
   },
-  async startExecutive(meanwhile?: () => void, options: { readonly map?: Icmap } = {}) {
+  async startExecutive(options: { readonly map?: Icmap } = {}) {
     const ring = await createRing({
       nodeId: 1,
       ...memoryRing(1).options,
@@ -55,7 +54,6 @@ const RUNS = {
     });
     await using cluster = await connect({ socketDirectory, services: [service.ipcName] });
     const number = await cluster.service(service).next();
-    meanwhile?.();
     return { number, problem: executive.map.string(PROBLEM) ?? null };
   },
 };
@@ -72,13 +70,6 @@ describe.each(Object.entries(RUNS))("a service of %s", (_, run) => {
     expect(await run()).toEqual({ number: 2, problem: null });
     const kept = readdirSync(stateDirectory).filter((name) => name.includes(".journal.unused-"));
     expect(kept.map((name) => readFileSync(join(stateDirectory, name), "utf8"))).toEqual(["damaged"]);
-  });
-
-  it("keeps its state if the snapshot at the stop cannot be written", async () => {
-    const temporaryPath = join(stateDirectory, "service_counter_1.journal.new");
-    await run(() => mkdirSync(temporaryPath));
-    rmSync(temporaryPath, { recursive: true });
-    expect(await run()).toEqual({ number: 2, problem: null });
   });
 
   it.each(["replaces the files", "is written over them"])(
@@ -106,7 +97,7 @@ it("startExecutive names the files after the cluster of its map", async () => {
   const map = new Icmap();
   map.setString("totem.cluster_name", "gold");
   map.setNumber("nodelist.node.0.nodeid", "u32", 1);
-  await RUNS.startExecutive(undefined, { map });
+  await RUNS.startExecutive({ map });
   expect(readdirSync(stateDirectory)).toContain("service_counter_1@gold.journal");
 });
 

@@ -10,7 +10,13 @@ const DAMAGED = "cannot use its file service_faulty_1.journal: the file is damag
 it.each<[string, (newest: Buffer, older: Buffer) => Buffer, string, number]>([
   ["damaged in its header", (newest) => newest.fill(0, 10, 11), DAMAGED, 1],
   ["damaged in its state", (newest) => newest.fill("!", 50, 51), DAMAGED, 1],
-  ["truncated", (newest) => newest.subarray(0, -1), DAMAGED, 1],
+  ["truncated in its snapshot", (newest) => newest.subarray(0, 50), DAMAGED, 1],
+  [
+    "truncated in its last command",
+    (newest) => newest.subarray(0, newest.lastIndexOf('"type":"command"')),
+    "lacks entries that this node has stored",
+    2,
+  ],
   ["outdated", (_, older) => older, "continuing with the copy on node 1, which is from", 2],
 ])(
   "the only journal is %s: the service waits, and when it is forced, the loss is a warning and a problem",

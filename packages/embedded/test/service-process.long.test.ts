@@ -115,7 +115,10 @@ it("a restart waits while the module has another definition", async () => {
 
 it("max_heap_mb limits the heap of the service's process", async () => {
   await using node = await singleNode({ max_heap_mb: "77" }).open();
-  expect(await node.service(service).nodeOptions()).toEqual(["--max-old-space-size=77"]);
+  expect(await node.service(service).nodeOptions()).toEqual([
+    "--max-old-space-size=77",
+    "--no-use-std-math-pow",
+  ]);
 });
 
 it("an invalid limit is refused by its name", async () => {
