@@ -34,11 +34,11 @@ beforeAll(() => {
 }, 600_000);
 afterAll(() => rmSync(folder, { recursive: true }), 60_000);
 
-/** Returns the restarts of an upgrade: two hosts are upgraded, `downgraded` go back, and then the upgrade is completed. */
-function restarts(downgraded: readonly number[]): { number: number; checkout: string }[] {
+/** Returns the restarts of an upgrade: two hosts are upgraded and downgraded, and then all hosts are upgraded. */
+function restarts(): { number: number; checkout: string }[] {
   const to = (checkout: string, numbers: readonly number[]) =>
     numbers.map((number) => ({ number, checkout }));
-  return [...to(PRESENT, [1, 2]), ...to(pinned, downgraded), ...to(PRESENT, [...downgraded, 3])];
+  return [...to(PRESENT, [1, 2]), ...to(pinned, [1, 2]), ...to(PRESENT, [1, 2, 3])];
 }
 
 /** Beside a daemon, host 1 always runs the previous release's client, and host 2 always runs the present client. */
@@ -101,7 +101,7 @@ it.each(["daemons", "instances"])(
 
     const members = await Promise.all(lab.hosts.map((host) => start(host, pinned)));
     await allWrite();
-    for (const [step, { number, checkout }] of restarts([1, 2]).entries()) {
+    for (const [step, { number, checkout }] of restarts().entries()) {
       const host = lab.host(number);
       expect(await members[number - 1]!.kill("SIGTERM")).toMatchObject({ code: 0 });
       if (kind === "daemons") await host.node.stop();
@@ -149,7 +149,7 @@ async function expectServes(name: string, callers: readonly LabProcess[]): Promi
 }
 
 it.each(["daemons", "instances"])(
-  "%s with services are upgraded one by one under load, and downgraded before the last, and no command is lost",
+  "%s with services are upgraded one by one under load, lose no command, and refuse a downgrade",
   { timeout: 600_000 },
   async (kind) => {
     await using lab = await createLab(3);
@@ -163,15 +163,31 @@ it.each(["daemons", "instances"])(
     });
     const peers = kind === "instances" ? lab.hosts.map(({ address }) => address) : [];
     const all: LabProcess[] = [];
-    const start = async (host: Host, checkout: string) => {
+    const startCaller = (host: Host, checkout: string) => {
       const directory = join(folder, `services-${kind}-${host.number}`);
       mkdirSync(directory, { recursive: true });
-      if (kind === "daemons") await host.start("ts", { checkout }).waitForLog(/ready to provide service/);
-      const project = clientCheckout(kind, host, checkout) === pinned ? oldProject : newProject;
+      const project = checkout === pinned ? oldProject : newProject;
       all.push(host.spawn([process.execPath, CALLER, project, directory, host.address, ...peers]));
       return all.at(-1)!;
     };
+    const start = async (host: Host, checkout: string) => {
+      if (kind === "daemons") await host.start("ts", { checkout }).waitForLog(/ready to provide service/);
+      return startCaller(host, clientCheckout(kind, host, checkout));
+    };
     const callers = await Promise.all(lab.hosts.map((host) => start(host, pinned)));
+    const stop = async (host: Host) => {
+      expect(await callers[host.number - 1]!.kill("SIGTERM")).toMatchObject({ code: 0 });
+      if (kind === "daemons") expect(await host.node.stop()).toMatchObject({ code: 0 });
+    };
+    const startUpgraded = async (host: Host) => {
+      const caller = await start(host, PRESENT);
+      callers[host.number - 1] = caller;
+      await waitFor(async () => expect(await ask(caller, "health")).toMatchObject({ ready: true }));
+    };
+    const expectProblems = (caller: LabProcess, problem: unknown) =>
+      waitFor(async () =>
+        expect((await ask(caller, "health")).services).toMatchObject([{ problem }, { problem }]),
+      );
     const expectNoLoss = async () => {
       for (const name of names) {
         await expectServes(name, callers);
@@ -186,19 +202,28 @@ it.each(["daemons", "instances"])(
     };
 
     await expectNoLoss();
-    for (const { number, checkout } of restarts([2])) {
-      const host = lab.host(number);
-      expect(await callers[number - 1]!.kill("SIGTERM")).toMatchObject({ code: 0 });
-      if (kind === "daemons") expect(await host.node.stop()).toMatchObject({ code: 0 });
-      callers[number - 1] = await start(host, checkout);
-      await expectNoLoss();
-      for (const caller of callers)
-        await waitFor(async () =>
-          expect(await ask(caller, "health")).toMatchObject({
-            ready: true,
-            services: [{ problem: null }, { problem: null }],
-          }),
-        );
+    for (const host of lab.hosts) {
+      await stop(host);
+      await startUpgraded(host);
+      // Nodes of different service formats treat each other as absent.
+      const [upgraded, others] = [callers.slice(0, host.number), callers.slice(host.number)];
+      await expectServes("strict", upgraded.length > others.length ? upgraded : others);
+      await expectServes("loose", callers);
+      for (const caller of others) await expectProblems(caller, expect.stringMatching(/format 6.*format 5/));
+      for (const caller of upgraded)
+        await expectProblems(caller, others.length > 0 ? expect.stringMatching(/format 5.*format 6/) : null);
     }
+    await expectNoLoss();
+
+    const first = lab.host(1);
+    await stop(first);
+    const downgraded =
+      kind === "daemons" ? first.start("ts", { checkout: pinned }).process : startCaller(first, pinned);
+    expect((await downgraded.exited).code).toBeGreaterThan(0);
+    expect(downgraded.log.text + downgraded.errors.text).toMatch(
+      /service_strict_\S+ in the state directory has format 6, which is from a newer release/,
+    );
+    await startUpgraded(first);
+    await expectNoLoss();
   },
 );
