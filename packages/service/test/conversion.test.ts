@@ -74,6 +74,32 @@ describe.each([
   });
 });
 
+it("without requireQuorum, equal states are neither merged nor transferred", async () => {
+  const merge = vi.fn();
+  const definition = { ...RECORDED_SERVICE.definition, requireQuorum: false, merge };
+  const ring = new JournalRing(RECORDED_SERVICE);
+  for (const nodeId of NODES)
+    ring.start(nodeId, {
+      disk: recordedDisk(nodeId === 1 ? STOPPED : CRASHED, nodeId),
+      service: { definition },
+    });
+  ring.form(...NODES);
+  await expectRecordedState(ring, CRASHED);
+  expect([merge.mock.calls, ring.messages(1, "piece"), complaintsOf(ring)]).toEqual([[], [], []]);
+});
+
+it("a node that has converted its journal with other code waits for the majority, and takes its state", async () => {
+  const ring = startedFrom([CRASHED, CRASHED, STOPPED]);
+  const { definition } = RECORDED_SERVICE;
+  const commands = { ...definition.commands, pay: () => 0 };
+  ring.start(1, { disk: recordedDisk(CRASHED, 1), service: { definition: { ...definition, commands } } });
+  ring.form(1, 2);
+  expect(ring.states.slice(0, 2)).toEqual(["waiting", "waiting"]);
+  ring.form(...NODES);
+  await expectRecordedState(ring, CRASHED);
+  expect(ring.status(1, "problem")).toContain("differ");
+});
+
 describe("a conversion", () => {
   /** Starts node 1 from `disk`. Node 2 lacks the last command, and node 3 has no files. */
   function withOnlyCopy(disk: TestDisk): JournalRing {

@@ -195,7 +195,7 @@ export class LocalFiles {
     const { version, operations } = copy.release;
     const view = { epochId: copy.epoch.id, members: [], operations };
     const parts = [{ source: 0, members: copy.members }];
-    const task = { parts, version, view, startMs: nowMs, seed: "", isFromDisk: true };
+    const task = { parts, version, view, startMs: nowMs, seed: "", isFromDisk: true as const };
     tasks.run({ type: "prepare", ...task }, (result) => {
       if (loading.isCancelled()) return;
       if (!("failure" in result)) loading.loaded(head, result.checksums);
