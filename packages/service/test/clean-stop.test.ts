@@ -64,6 +64,17 @@ describe("a clean stop", () => {
     expect(ring.linesOf(1)).toEqual(["line"]);
   });
 
+  it("does not record entries that the node has only read, because they may not be on disk yet", async () => {
+    const ring = JournalRing.formed(journal(), [1]);
+    const synced = Uint8Array.from(ring.disk(1).journal.bytes!);
+    command(ring, 1, "add", "line");
+    ring.start(1);
+    await ring.stop(1);
+    ring.disk(1).changeJournal(() => synced);
+    await startAgain(ring, [1]);
+    expect([ring.states, ring.errors(1)]).toEqual([["serving"], []]);
+  });
+
   it("ends without a ring", async () => {
     expect(await beginStop(new JournalRing(), 1)()).toBe(true);
   });

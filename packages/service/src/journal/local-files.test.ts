@@ -105,6 +105,7 @@ it("a node stays out if it cannot load the journal of a newer version, although 
 describe("a clean stop", () => {
   it("does not fail if the state machine is lost while the disk is busy", () => {
     const { files, replica, disk, answer } = restored({ disk: diskWith() });
+    replica.isFromDisk = false;
     disk.stall();
     replica.saveRecord(replica.record!);
     files.saveAtStop(ignore);

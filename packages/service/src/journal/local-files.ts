@@ -131,7 +131,8 @@ export class LocalFiles {
    */
   saveAtStop(done: () => void): void {
     const { replica } = this.parts;
-    if (replica.copy === null || replica.journal.isBlocked) {
+    // The entries of a copy that has only been read may still be in the kernel's cache, and not on disk.
+    if (replica.copy === null || replica.isFromDisk || replica.journal.isBlocked) {
       done();
       return;
     }
