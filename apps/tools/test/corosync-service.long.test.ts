@@ -87,9 +87,13 @@ describe("call", () => {
     expect([result.code, result.stdout + result.stderr]).toEqual([code, expect.stringContaining(text)]);
   });
 
-  it("runs a command only once for a key", async () => {
+  it("runs a command only once for a key, and refuses that key with another argument", async () => {
     const { stdout } = await call("add", '"once"', "--key", "k");
     expect((await call("add", '"once"', "--key", "k")).stdout).toBe(stdout);
+    expect(await jsonOf("call", "notes", "add", '"other"', "--key", "k")).toMatchObject({
+      error: "CS_ERR_INVALID_PARAM",
+      reason: expect.stringContaining("another argument"),
+    });
     expect((await call("count")).stdout).toBe(stdout);
   });
 

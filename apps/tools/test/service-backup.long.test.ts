@@ -112,7 +112,7 @@ it("a restore checks the whole file, and whose it is", async () => {
   writeFileSync(cut, journal.subarray(0, Number(intactBytes)));
   expect(await run(first, "restore", "notes", cut, "-n")).toMatchObject({
     code: 0,
-    stderr: expect.stringContaining("whose commands run again"),
+    stderr: expect.stringContaining("The file is a journal."),
   });
   expect(await refusalOf("jobs", file)).toContain('a backup of the service "notes"');
   expect(await refusalOf("notes", TOOL)).toContain("neither a backup nor a journal");

@@ -85,7 +85,7 @@ async function readChecked(context: Context, name: string, file: string): Promis
   if (backup.service === undefined)
     note(
       context,
-      "The file is a journal, whose commands run again. Restore it only under the code that has written it, or a later version.",
+      "The file is a journal. The commands in a journal of release 0.3 run again, so restore such a journal only under the code and the time zone that wrote it.",
     );
   return backup;
 }
