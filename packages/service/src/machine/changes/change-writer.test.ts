@@ -191,6 +191,10 @@ describe("a record stays short", () => {
       "an array that is kept sorted",
       ({ list }) => list.push(77) && list.sort((a: number, b: number) => a - b),
     ],
+    [
+      "an array in which neighbours move",
+      ({ list }) => Object.assign(list, { 7: 9001, 8: 9003, 9: 9005 }).sort((a: number, b: number) => a - b),
+    ],
     ["a sparse array", ({ list }) => (list[4_000_000_000] = 1)],
     ["an object", ({ object }) => delete object.k7 && put(object, "k7", 1)],
     ["a map", ({ map }) => map.delete(7) && map.set(7, 1)],
@@ -247,6 +251,8 @@ describe("a write that could pass the guards", () => {
     const debit: Change = ({ map }) => ORIGINALS.map.set.call(map, "p", map.get("p") - 30);
     failAfter(holder, debit);
     expect(run(holder, debit).steps).toEqual([[expect.any(Number), "store", "p", -29]]);
+    const take: Change = ({ map }) => map.get("q") && ORIGINALS.map.delete.call(map, "q");
+    expect(run(holder, take).steps).toEqual([[expect.any(Number), "delete", "q"]]);
   });
 
   it("is recorded and undone if it goes through the memory of a buffer", () => {

@@ -18,6 +18,7 @@
  */
 
 import { invariantViolated } from "@corosync/support";
+import { noteReplacedValues } from "../../values/guards/guarded-collection.ts";
 import { noteChangedLeaves, restoreLeaves, watch } from "../../values/guards/guarded-leaf.ts";
 import { Identity, Numbering } from "../../values/guards/identity.ts";
 import { bareOf, isGuarded, numberingOf } from "../../values/guards/marks.ts";
@@ -62,6 +63,7 @@ export class Transaction {
    */
   prepare(isStrict = true): void {
     const log = this.#log;
+    noteReplacedValues(log);
     noteChangedLeaves(log);
     if (log.pending.size === 0) return;
     const copier = new Copier({ numbering: this.#numbering, isStrict });
@@ -88,6 +90,7 @@ export class Transaction {
 
   rollBack(): void {
     const log = this.#log;
+    noteReplacedValues(log);
     log.undo();
     restoreLeaves(log);
     this.#end(false);

@@ -15,6 +15,8 @@ import type { ChangeSink, PendingChange, WriteLog } from "./write-log.ts";
 const RUNS_MAX = 256;
 /** In a longer range with holes, the elements are found among the array's keys. */
 const SCANNED_INDEXES_MAX = 65_536;
+/** After a sort, at most this many neighbours are recognized as having moved away together. */
+const MOVED_MAX = 32;
 
 interface Run {
   /** The index at which the run began before the transaction, and the index at which it begins now. */
@@ -74,13 +76,14 @@ export class ArrayChange implements PendingChange {
     // A hole cannot be told from undefined here.
     const length = before.includes(undefined) ? 0 : before.length;
     while (from < length && at < length) {
-      if (Object.is(before[from], target[at])) {
-        from++;
-        at++;
-      } else if (Object.is(before[from + 1], target[at])) {
-        this.spliced(at, 1, 0);
-        from++;
-      } else this.spliced(at++, 0, 1);
+      let moved = 0;
+      while (moved <= MOVED_MAX && !Object.is(before[from + moved], target[at])) moved++;
+      if (moved > MOVED_MAX) this.spliced(at, 0, 1);
+      else {
+        if (moved > 0) this.spliced(at, moved, 0);
+        from += moved + 1;
+      }
+      at++;
     }
     this.spliced(at, before.length - from, target.length - at);
   }

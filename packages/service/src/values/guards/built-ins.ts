@@ -52,23 +52,35 @@ export function wrapDates(): void {
 export function wrapCollections(): void {
   if (wrapping.hasCollections) return;
   wrapping.hasCollections = true;
-  for (const name of ["set", "delete", "clear", "getOrInsert", "getOrInsertComputed"])
-    refuseGuarded(Map, name);
-  for (const name of ["add", "delete", "clear"]) refuseGuarded(Set, name);
+  // The two most common methods have functions of their own, which V8 can inline into the rest of the program.
+  Map.prototype.set = function set(key, value) {
+    if (Mark.isOnCollection(this)) refuse(Map, "set");
+    return ORIGINALS.map.set.call(this, key, value);
+  };
+  Set.prototype.add = function add(key) {
+    if (Mark.isOnCollection(this)) refuse(Set, "add");
+    return ORIGINALS.set.add.call(this, key);
+  };
+  for (const name of ["delete", "clear", "getOrInsert", "getOrInsertComputed"]) wrapMethod(Map, name);
+  for (const name of ["delete", "clear"]) wrapMethod(Set, name);
 }
 
-function refuseGuarded(type: MapConstructor | SetConstructor, name: string): void {
+function wrapMethod(type: MapConstructor | SetConstructor, name: string): void {
   const original: Method | undefined = Reflect.get(type.prototype, name);
   if (original === undefined) return;
   const wrapper: Method = function (first, second) {
-    if (Mark.isOnCollection(this) && !WriteLog.current?.hasOldGuards)
-      throw new TypeError(
-        `${type.name}.prototype.${name} cannot change a ${type.name} in the state. Call ${name}() on the ${type.name} itself.`,
-      );
+    if (Mark.isOnCollection(this)) refuse(type, name);
     return original.call(this, first, second);
   };
   Object.defineProperties(wrapper, { name: { value: name }, length: { value: original.length } });
   Reflect.set(type.prototype, name, wrapper);
+}
+
+function refuse({ name: type }: MapConstructor | SetConstructor, name: string): void {
+  if (WriteLog.current?.hasOldGuards) return;
+  throw new TypeError(
+    `${type}.prototype.${name} cannot change a ${type} in the state. Call ${name}() on the ${type} itself.`,
+  );
 }
 
 class DateChange implements PendingChange {

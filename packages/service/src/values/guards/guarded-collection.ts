@@ -21,6 +21,8 @@ type Callback = (value: unknown, key: unknown, collection: Collection) => void;
 
 /** With more deleted keys than this, each new iterator skips those at the start without visiting them again. */
 const DELETED_KEYS_MANY = 64;
+/** Limits the memory that `noteRead` takes in one transaction. */
+const COMPARED_READS_MAX = 100_000;
 
 /** Returns the built-in methods for reading, which ignore the draft. A `Set` has those that this file calls on it. */
 function builtInOf(collection: Collection): AnyMap {
@@ -141,19 +143,30 @@ function draftForWrite(collection: Collection): Draft {
   return draft;
 }
 
-/** Keeps the value of one of a map's own keys, before that value is replaced. */
-function keepOriginal(map: AnyMap, key: unknown): void {
-  ensureDraft(map).originals.getOrInsert(key, Map.prototype.get.call(map, key));
+/**
+ * Keeps a value that a function reads, if a library may have kept `Map.prototype.set` without its wrapper; see
+ * built-ins.ts. Such a library usually replaces a value that it has just read.
+ */
+function noteRead(map: AnyMap, key: unknown, value: unknown): void {
+  const log = WriteLog.current;
+  if (wrapping.isEarly || log === null || log.isReadOnly || log.hasOldGuards) return;
+  if (log.reads.length === 3 * COMPARED_READS_MAX || value === undefined) return;
+  if (!(log.pending.get(map) as Draft | undefined)?.originals.has(key)) log.reads.push(map, key, value);
 }
 
-/**
- * Returns true if a library may have kept `Map.prototype.set` without its wrapper; see built-ins.ts. Such a library
- * usually replaces a value that it has just read, so each value that is read is compared when the transaction ends.
- */
-function comparesReads(map: AnyMap): boolean {
-  const log = WriteLog.current;
-  if (wrapping.isEarly || log === null || log.isReadOnly || log.hasOldGuards) return false;
-  return numberingOf(map) === log.numbering;
+/** Treats each value that has been replaced since `noteRead` as if the guard had replaced it. */
+export function noteReplacedValues({ reads, numbering }: WriteLog): void {
+  // The first read of a key has the original value, so it comes last.
+  for (let at = reads.length - 3; at >= 0; at -= 3) {
+    const map = reads[at] as AnyMap;
+    const key = reads[at + 1];
+    if (Object.is(Map.prototype.get.call(map, key), reads[at + 2]) || numberingOf(map) !== numbering)
+      continue;
+    // The library may also have deleted the key.
+    if (!Map.prototype.has.call(map, key)) draftForWrite(map).deleted.add(key);
+    ensureDraft(map).originals.set(key, reads[at + 2]);
+  }
+  reads.length = 0;
 }
 
 function ownSizeOf(collection: Collection): number {
@@ -265,14 +278,15 @@ const MAP_METHODS = {
   [Symbol.iterator]: SHARED_METHODS.entries,
   get(this: AnyMap, key: unknown): unknown {
     const draft = draftOf(this);
-    if (comparesReads(this) && keeps(this, key)) keepOriginal(this, key);
     const isInDraft = draft !== undefined && (draft.hides(key) || draft.added.has(key));
-    return watch(Map.prototype.get.call(isInDraft ? draft.added : this, key));
+    const value: unknown = Map.prototype.get.call(isInDraft ? draft.added : this, key);
+    if (!isInDraft) noteRead(this, key, value);
+    return watch(value);
   },
   set(this: AnyMap, key: unknown, value: unknown): AnyMap {
     if (!keeps(this, key)) draftForWrite(this).added.set(key, value);
     else {
-      keepOriginal(this, key);
+      ensureDraft(this).originals.getOrInsert(key, Map.prototype.get.call(this, key));
       store(this, key, value);
     }
     return this;

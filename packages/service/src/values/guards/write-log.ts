@@ -42,6 +42,8 @@ export class WriteLog {
   readonly pending = new Map<object, PendingChange>();
   /** The original contents of each leaf, such as a buffer, that the function has read; see guarded-leaf.ts. */
   readonly leaves = new Map<object, Uint8Array | string>();
+  /** The map, the key and the value of each call of `get` that is compared at the end; see guarded-collection.ts. */
+  readonly reads: unknown[] = [];
   /** For each target with a change that cannot be undone, such as `Object.freeze`, a copy from before that change. */
   readonly preserved = new Map<object, object>();
   /** True if a frozen object has a new value, which therefore cannot be replaced with its guarded copy. */
