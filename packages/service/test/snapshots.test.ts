@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from "vitest";
 import { Journal } from "../src/journal/journal.ts";
 import { command, MEGABYTE, query } from "./direct-calls.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
-import { failSnapshots } from "./recovery-steps.ts";
+import { failSnapshots, startAgain } from "./recovery-steps.ts";
 
 /** A snapshot is due when a small journal has grown by this much. JSON allows the spaces before an entry. */
 const PADDING = " ".repeat(8 * 2 ** 20);
@@ -169,5 +169,26 @@ describe("a snapshot that fails loses nothing", () => {
     ring.disk(1).stall();
     ring.resume(1);
     expect(linesAfterCrash(ring, 1)).toEqual(["large"]);
+  });
+});
+
+describe("change records that compress well count with their full size", () => {
+  /** Each call has a record of 3 MiB, of which the journal stores 20 KB. A single node takes its snapshot at 16 MiB. */
+  function withLargeRecords(): JournalRing {
+    const { definition } = journal();
+    const add = (state: object, digit: number) =>
+      void Object.assign(state, { text: `${digit}`.repeat(3 * 2 ** 20) });
+    const commands = { ...definition.commands, add };
+    return JournalRing.formed({ definition: { ...definition, commands } } as never, [1]);
+  }
+
+  it.each([false, true])("also across a restart: %s", async (restarts) => {
+    const ring = withLargeRecords();
+    const replace = vi.spyOn(ring.disk(1).journal, "replace");
+    for (const digit of [1, 2, 3]) command(ring, 1, "add", digit);
+    if (restarts) await startAgain(ring, [1]);
+    expect(replace).not.toHaveBeenCalled();
+    for (const digit of [4, 5, 6]) command(ring, 1, "add", digit);
+    expect(replace).toHaveBeenCalledOnce();
   });
 });

@@ -17,7 +17,7 @@ import type { TaskQueue } from "../process/task-queue.ts";
 import type { Head } from "../protocol/messages.ts";
 import { JOURNAL_FORMATS } from "../protocol/requests.ts";
 import type { ServiceStatus } from "../status/service-status.ts";
-import type { LocalReplica } from "./local-replica.ts";
+import type { Loaded, LocalReplica } from "./local-replica.ts";
 
 export interface ConversionParts {
   readonly host: Pick<ServiceHost, "storage" | "nowMs" | "setTimer">;
@@ -42,9 +42,9 @@ export class Conversion {
   }
 
   /** Replaces the journal with a snapshot of the state that the state machine has just prepared from it. */
-  finish({ copy, nowMs }: Head, checksums: string | undefined, isCancelled: () => boolean): void {
+  finish({ copy, nowMs }: Head, loaded: Loaded, isCancelled: () => boolean): void {
     const { replica, tasks, host, status } = this.parts;
-    replica.accept(copy, nowMs - host.nowMs(), checksums);
+    replica.accept(copy, nowMs - host.nowMs(), loaded);
     replica.saveSnapshot("required", (failure) => {
       if (failure !== null)
         tasks.failMachine(`This node cannot convert its file ${host.storage.journal.name}: ${failure}.`);

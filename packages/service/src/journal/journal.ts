@@ -58,6 +58,11 @@ export class Journal {
   /** The end of the file after the operations that have finished. */
   #end = new JournalEnd();
   #open: WaitingBatch | null = null;
+  /**
+   * The uncompressed size of the change records that the file holds in compressed form, or that have been loaded from it.
+   * The cost of loading the file follows this size, which can be a thousand times that of the batches.
+   */
+  recordCharacters = 0;
   /** The size of the batches when a snapshot was last attempted on the current file. */
   #attemptedAtBytes = 0;
 
@@ -85,12 +90,14 @@ export class Journal {
   /** The size of the batches as a multiple of the size at which a snapshot is due. */
   get growth(): number {
     const { batchBytes, snapshotBytes } = this.#end;
-    return (batchBytes - this.#attemptedAtBytes) / Math.max(BATCHES_BYTES_MIN, GROWTH * snapshotBytes);
+    const grown = Math.max(batchBytes - this.#attemptedAtBytes, this.recordCharacters);
+    return grown / Math.max(BATCHES_BYTES_MIN, GROWTH * snapshotBytes);
   }
 
   /** Makes `growth` start from 0, so that a snapshot that fails is not attempted again at once. */
   noteSnapshotAttempt(): void {
     this.#attemptedAtBytes = this.#end.batchBytes;
+    this.recordCharacters = 0;
   }
 
   /**

@@ -10,6 +10,7 @@ import type { ServiceStatus } from "../status/service-status.ts";
 import { Conversion, type ConversionParts } from "./conversion.ts";
 import { hasFormat3, readSnapshot } from "./format-3.ts";
 import { ReadError } from "./journal.ts";
+import type { Loaded } from "./local-replica.ts";
 
 const KEEPS_FILE = "The node keeps the file, and takes the state from the other nodes if they have it.";
 
@@ -31,7 +32,7 @@ type FileParts = ConversionParts & {
 /** One attempt to load the journal into a state machine. */
 interface Loading {
   /** Called when the state machine has prepared the journal's state. */
-  loaded(head: Head, checksums: string | undefined): void;
+  loaded(head: Head, loaded: Loaded): void;
   /** Called if the journal has been reported as unusable, and the node must continue without a copy. */
   unusable(): void;
   isCancelled(): boolean;
@@ -96,7 +97,7 @@ export class LocalFiles {
     const conversion = this.#conversion;
     if (conversion.isRunning)
       this.#load({
-        loaded: (head, checksums) => conversion.finish(head, checksums, isCancelled),
+        loaded: (head, loaded) => conversion.finish(head, loaded, isCancelled),
         unusable: () => conversion.giveUp(isCancelled),
         isCancelled,
       });
@@ -104,8 +105,8 @@ export class LocalFiles {
     else if (conversion.takeFailure() || !this.parts.replica.journal.exists) done();
     else
       this.#load({
-        loaded: (head, checksums) => {
-          this.#adopt(head, checksums);
+        loaded: (head, loaded) => {
+          this.#adopt(head, loaded);
           done();
         },
         unusable: done,
@@ -199,14 +200,14 @@ export class LocalFiles {
     const task = { parts, version, view, startMs: nowMs, seed: "", isFromDisk: true as const };
     tasks.run({ type: "prepare", ...task }, (result) => {
       if (loading.isCancelled()) return;
-      if (!("failure" in result)) loading.loaded(head, result.checksums);
+      if (!("failure" in result)) loading.loaded(head, result);
       // The node must not announce that it has no copy, because it may have the only copy of a newer version.
       else if (version > outline.version) tasks.failMachine(this.#describeUnloadable(result.failure));
       else this.#refuse(result.failure, loading.unusable);
     });
   }
 
-  #adopt({ copy, nowMs }: Head, checksums: string | undefined): void {
+  #adopt({ copy, nowMs }: Head, loaded: Loaded): void {
     const { replica, host, rules, status } = this.parts;
     const startMs = rules.restoredTimeMs(nowMs, host.timeOfDayMs());
     const { record } = replica;
@@ -218,7 +219,7 @@ export class LocalFiles {
     // The first record is written after the journal, and before any command.
     const isUnused = record === null && copy.history.length === 0;
     const isOutdated = copy.isOutdated || !(isUnused || coversRecord(copy, record));
-    replica.accept({ ...copy, isRestored: true, isOutdated }, startMs - host.nowMs(), checksums);
+    replica.accept({ ...copy, isRestored: true, isOutdated }, startMs - host.nowMs(), loaded);
     replica.isFromDisk = true;
   }
 

@@ -15,6 +15,12 @@ import { Journal } from "./journal.ts";
 const START_ANEW =
   "the state cannot be converted. Read the data that you need with the release that wrote it. Then stop all nodes, and move this file and its .snapshot to a safe place on each node; the service starts again with its initial state";
 
+/** What the state machine has learned while it loaded a state; see the result of `Prepare`. */
+export interface Loaded {
+  readonly checksums?: string;
+  readonly recordCharacters?: number;
+}
+
 /**
  * Tracks this node's copy of the state from the ring's thread: the copy's description, the agreed time, and the files
  * that hold the copy. The state itself is in the state machine. This object lasts across rounds.
@@ -91,9 +97,11 @@ export class LocalReplica {
    * @param copy the description of the new state
    * @param clockOffsetMs the agreed time minus this node's monotonic clock. It is used only if the state differs from
    *   the node's previous state.
-   * @param checksums the `checksums` in the result of that task
+   * @param prepared the result of that task
    */
-  accept(copy: Copy, clockOffsetMs: number, checksums?: string): void {
+  accept(copy: Copy, clockOffsetMs: number, prepared: Loaded = {}): void {
+    const { checksums, recordCharacters = this.journal.recordCharacters } = prepared;
+    this.journal.recordCharacters = recordCharacters;
     if (this.copy === null || stateIdOf(this.copy) !== stateIdOf(copy)) {
       this.#withheld = [];
       this.#clockOffsetMs = clockOffsetMs;

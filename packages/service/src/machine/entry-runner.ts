@@ -115,8 +115,7 @@ export class EntryRunner {
     const nextTimer = firstTimer(snapshot.timers);
     if (nextTimer !== undefined) effects.nextTimerMs = nextTimer.atMs;
     if (snapshot.timers.byKey.size > 0) effects.pendingTimers = snapshot.timers.byKey.size;
-    effects.hash = record.hash;
-    if (record.steps.length > 0) effects.changes = record.toText();
+    record.addTo(effects);
     return effects;
   }
 

@@ -21,6 +21,8 @@ const CHECKSUMS_MIN = 1024;
 export class PieceReader {
   /** True if the service's code has run entries of an older format, so that no journal has their changes. */
   hasOldEntries = false;
+  /** The uncompressed length of the batches that have entries, including their compressed change records. */
+  recordCharacters = 0;
   readonly #slices = new SliceReader("state" satisfies keyof Snapshot);
   /** The snapshot, once all its slices have been read. */
   #snapshot: Snapshot | null = null;
@@ -54,7 +56,7 @@ export class PieceReader {
       const json = decompress(this.#line.slice(hasBatches ? BATCHES.length : 0), STRING_CHARACTERS_MAX);
       this.#line = "";
       if (!hasBatches) this.#slices.read(json);
-      else for (const batch of json.split("\n")) this.#readBatch(JSON.parse(batch));
+      else for (const batch of json.split("\n")) this.#readBatch(JSON.parse(batch), batch.length);
     } catch (error) {
       this.#failure = describeThrown(error).message;
     }
@@ -72,7 +74,7 @@ export class PieceReader {
     return snapshot;
   }
 
-  #readBatch(batch: Batch): void {
+  #readBatch(batch: Batch, characters: number): void {
     const { copy, entries, checksums } = batch;
     this.#endSlices().version = copy.release.version;
     if (checksums !== undefined) this.#checksums = decodeChecksums(checksums);
@@ -95,8 +97,9 @@ export class PieceReader {
       );
       return this.#changes;
     };
+    this.recordCharacters += characters;
     for (const entry of entries) {
-      loadEntry(snapshot, entry, reader);
+      this.recordCharacters += loadEntry(snapshot, entry, reader);
       this.#checksums.push(entry.checksum);
     }
   }

@@ -166,11 +166,13 @@ export class StateMachine {
       this.#prepared = new EntryRunner(this.definition, snapshot, task.view, this.running);
       const isChanged =
         isMerge || snapshot.state !== first.snapshot.state || first.reader?.hasOldEntries === true;
-      if (task.isTrial || !(isChanged || task.isFromDisk)) return { isChanged };
+      const recordCharacters = first.reader?.recordCharacters ?? 0;
+      const result = { isChanged, ...(recordCharacters > 0 && { recordCharacters }) };
+      if (task.isTrial || !(isChanged || task.isFromDisk)) return result;
       // No record describes how this state has come about, so its checksum covers the whole state.
       const known = isChanged ? [] : (first.reader?.checksums ?? []);
       const checksums = known.length > 0 ? known : [digestOf(comparedPartOf(snapshot)).hash];
-      return { isChanged, checksums: encodeChecksums(checksums) };
+      return { ...result, checksums: encodeChecksums(checksums) };
     };
     try {
       const result = prepared(isMerge ? builder.merged(first, others) : builder.upgraded(first.snapshot));

@@ -15,6 +15,8 @@ export interface Effects {
   hash?: number;
   /** What the entry has changed, as JSON for the journal. */
   changes?: string;
+  /** The uncompressed length of `changes`, if they are compressed. */
+  recordCharacters?: number;
   /** A short description of a command's result or error, for the journal. */
   outcome?: string;
   /** The command of the first timer that the entry has run. */
@@ -153,6 +155,8 @@ interface Results
    */
   prepare: ({ readonly upgradeFailure: string | null; readonly isChanged: boolean } | Failure) & {
     readonly checksums?: string;
+    /** The uncompressed length of the change records that have been read, if there were any. */
+    readonly recordCharacters?: number;
     readonly withStack?: string;
     /** The errors of the calls of `callerLeft` that have preceded a merge. */
     readonly failedCallbacks?: readonly string[];

@@ -2,7 +2,7 @@ import type { ServiceHost } from "@corosync/engine";
 import type { ServiceOutline } from "../definition/definition.ts";
 import { FIRST_VERSION } from "../definition/definition.ts";
 import { hasFormat3 } from "../journal/format-3.ts";
-import type { LocalReplica } from "../journal/local-replica.ts";
+import type { Loaded, LocalReplica } from "../journal/local-replica.ts";
 import { estimateTimeMs } from "../plan/agreed-time.ts";
 import { commonRelease, type Part, type Plan } from "../plan/plan.ts";
 import { backlogBytesOf, type TaskQueue } from "../process/task-queue.ts";
@@ -215,11 +215,12 @@ export class StateExchange {
   }
 
   /** `isChanged` is true if the service's code has produced the state, so that no journal holds the state yet. */
-  #accept(copy: Copy, { isChanged, checksums }: { isChanged: boolean; checksums?: string }): void {
+  #accept(copy: Copy, prepared: Loaded & { readonly isChanged: boolean }): void {
+    const { isChanged } = prepared;
     const { replica, tasks, status } = this.parts;
     if (!this.#holdsFirstPart) this.#keepPassedOverJournal();
     if (isChanged || !this.#keepsOwnState) status.setNumber("bytes", NOT_MEASURED);
-    replica.accept(copy, this.#clockOffsetMs, checksums);
+    replica.accept(copy, this.#clockOffsetMs, prepared);
     if (isChanged)
       replica.saveSnapshot("required", (failure) => {
         if (failure !== null) tasks.failMachine(`The state cannot be serialized: ${failure}.`);

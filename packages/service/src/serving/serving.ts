@@ -299,6 +299,7 @@ export class Serving {
       if (isUnwatched) delete effects.events;
       this.#updater.noteApplied(entry, position, effects);
       const checksum = this.#agreement.noteApplied(entry, effects);
+      replica.journal.recordCharacters += effects.recordCharacters ?? 0;
       const stored = formatEntry(entry, effects, checksum);
       if (command !== undefined) this.#updater.noteLastCommand(command.sender, command.number);
       if (entry.type === "tick") this.#ticker.tickApplied();

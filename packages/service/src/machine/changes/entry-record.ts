@@ -9,6 +9,7 @@ import { STRING_CHARACTERS_MAX } from "../../node-library.ts";
 import type { Member } from "../../protocol/caller.ts";
 import { compress, decompress } from "../../protocol/compression.ts";
 import type { Entry, StoredEntry } from "../../protocol/entry.ts";
+import type { Effects } from "../../protocol/tasks.ts";
 import { mix } from "../../values/hash.ts";
 import { aged, remember } from "../idempotency.ts";
 import type { Snapshot } from "../snapshot.ts";
@@ -44,10 +45,16 @@ export class EntryRecord {
     if (hash !== 0) this.hash = mix(this.hash, hash);
   }
 
-  /** Returns the steps as JSON, in the form that `StoredEntry.changes` has. */
-  toText(): string {
+  /** Adds the hash and the steps to an entry's effects. The steps are JSON, in the form of `StoredEntry.changes`. */
+  addTo(effects: Effects): void {
+    effects.hash = this.hash;
+    if (this.steps.length === 0) return;
     const json = JSON.stringify(this.steps);
-    return json.length > PLAIN_CHARACTERS_MAX ? `"${compress(json)}"` : json;
+    if (json.length <= PLAIN_CHARACTERS_MAX) effects.changes = json;
+    else {
+      effects.changes = `"${compress(json)}"`;
+      effects.recordCharacters = json.length;
+    }
   }
 }
 
@@ -59,18 +66,18 @@ export function beginEntry(snapshot: Snapshot, { type, nowMs }: Pick<Entry, "typ
     snapshot.replies = aged(snapshot.replies, elapsedMs);
 }
 
-/** Applies an entry of a journal to a snapshot that is being loaded. */
-export function loadEntry(snapshot: Snapshot, entry: StoredEntry, reader: () => ChangeReader): void {
+/** Applies an entry of a journal to a snapshot that is being loaded. Returns the characters that it has decompressed. */
+export function loadEntry(snapshot: Snapshot, entry: StoredEntry, reader: () => ChangeReader): number {
   const { changes = [] } = entry;
-  const steps = (
-    typeof changes === "string" ? JSON.parse(decompress(changes, STRING_CHARACTERS_MAX)) : changes
-  ) as Step[];
+  const json = typeof changes === "string" ? decompress(changes, STRING_CHARACTERS_MAX) : null;
+  const steps = (json === null ? changes : JSON.parse(json)) as Step[];
   beginEntry(snapshot, entry);
   if (entry.type === "command") snapshot.callers.add(entry.caller!);
   for (const step of steps)
     if (step[0] === BOOKKEEPING) applyBookkeeping(snapshot, step.slice(1) as Bookkeeping);
   const ofState = steps.filter((step) => step[0] !== BOOKKEEPING);
   if (ofState.length > 0) reader().read(ofState);
+  return json?.length ?? 0;
 }
 
 function applyBookkeeping(snapshot: Snapshot, change: Bookkeeping): void {
