@@ -53,12 +53,13 @@ export function wrapCollections(): void {
   if (wrapping.hasCollections) return;
   wrapping.hasCollections = true;
   // The two most common methods have functions of their own, which V8 can inline into the rest of the program.
+  // A guarded collection overrides them, and that is the faster test.
   Map.prototype.set = function set(key, value) {
-    if (Mark.isOnCollection(this)) refuse(Map, "set");
+    if (this.set !== set && Mark.isOnCollection(this)) refuse(Map, "set");
     return ORIGINALS.map.set.call(this, key, value);
   };
   Set.prototype.add = function add(key) {
-    if (Mark.isOnCollection(this)) refuse(Set, "add");
+    if (this.add !== add && Mark.isOnCollection(this)) refuse(Set, "add");
     return ORIGINALS.set.add.call(this, key);
   };
   for (const name of ["delete", "clear", "getOrInsert", "getOrInsertComputed"]) wrapMethod(Map, name);
