@@ -10,7 +10,7 @@ const INSTANCE = resolve(import.meta.dirname, "../../dist/defined-service/jobs-i
 const LIMIT = { timeoutMs: 120_000 };
 /** About 40 MB. */
 const JOBS = 300_000;
-/** Long enough for the members to compare the whole state, which costs both the longest call and the rate. */
+/** Long enough for the members to measure the whole state, which costs both the longest call and the rate. */
 const HEALTHY_SECONDS = 35;
 /** V8 is still compiling in the first seconds. */
 const WARM_UP_SECONDS = 5;
