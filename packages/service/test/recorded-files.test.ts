@@ -6,7 +6,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { readBackup } from "../src/internal.ts";
-import { FORMAT_LINE, JournalEnd } from "../src/journal/journal-format.ts";
+import { JournalEnd } from "../src/journal/journal-format.ts";
+import { SERVICE_FORMATS } from "../src/protocol/requests.ts";
 import { type Files, FormatRing } from "./format-ring.ts";
 import { JournalRing } from "./journal-ring.ts";
 import {
@@ -94,7 +95,7 @@ describe("the files of format 4", () => {
       const ring = new FormatRing();
       ring.start(3, old);
       const rewritten = ring.filesOf(3);
-      expect([textsOf(old)[0], textsOf(rewritten)[0]]).toEqual(["#format 4", FORMAT_LINE]);
+      expect([textsOf(old)[0], textsOf(rewritten)[0]]).toEqual(["#format 4", "#format 6"]);
       expect(await linesAfter(7000, open(rewritten))).toEqual([...STORED, ...FIRED]);
     });
 
@@ -193,10 +194,12 @@ describe("the files of format 6", () => {
 });
 
 describe("an unknown format", () => {
+  const NEXT = SERVICE_FORMATS.newest + 1;
+
   it("of the record stops the node from starting", () => {
     const files = recorded("format-5");
-    const record = JSON.stringify({ ...JSON.parse(files.record), format: 99 });
-    expect(() => new FormatRing().start(3, { ...files, record })).toThrow("has format 99");
+    const record = JSON.stringify({ ...JSON.parse(files.record), format: NEXT });
+    expect(() => new FormatRing().start(3, { ...files, record })).toThrow(`has format ${NEXT}`);
   });
 
   it("of the journal is reported, and the file is neither used nor changed", () => {
@@ -204,11 +207,11 @@ describe("an unknown format", () => {
     const end = new JournalEnd();
     const journal = Buffer.concat(
       textsOf(files)
-        .with(0, "#format 99")
+        .with(0, `#format ${NEXT}`)
         .map((text) => end.encode(text)),
     );
     const ring = open({ ...files, journal });
-    expect(complaintsOf(ring)).toContainEqual(expect.stringContaining("the file has format 99"));
+    expect(complaintsOf(ring)).toContainEqual(expect.stringContaining(`the file has format ${NEXT}`));
     expect(ring.node(3).map.string("runtime.defined_services.notes.state")).toBe("waiting");
     expect(ring.filesOf(3)).toEqual({ ...files, journal: Uint8Array.from(journal) });
   });

@@ -146,9 +146,10 @@ describe("a node that has withdrawn", () => {
     await expect(ring.on(3).count()).rejects.toThrow(
       "has stopped on this node. Node 1 cannot send its state.",
     );
+    expect(await ring.on(1).add("meanwhile")).toBe(1);
     repair();
     ring.pass(FIRST_DELAY_MS);
-    expect(await ring.on(3).add("line")).toBe(1);
+    expect(await ring.on(3).add("line")).toBe(2);
   });
 });
 
