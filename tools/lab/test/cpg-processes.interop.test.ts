@@ -86,6 +86,25 @@ async function joinSendingAtOnce({ lab, mix }: InteropCluster): Promise<StressCl
   return await joinedStress(process, mix[0]!, options);
 }
 
+/**
+ * A daemon sends its leave message to one member after the other. If it is preempted in between, a member learns of the
+ * leave from another member's join, and logs that. The late message then makes C form the same ring once more.
+ */
+function withoutRepeatedRing(
+  cluster: InteropCluster,
+  members: number[],
+  ring: string,
+  lines: string[],
+): string[] {
+  const isLate = members.some(
+    (number) =>
+      cluster.node(number).kind === "c" &&
+      cluster.node(number).log.lines.some((line) => line.includes("Failed to receive the leave message")),
+  );
+  const sameMembers = new RegExp(`^configuration \\S+ ${members.join(" ")}$`);
+  return lines.filter((line) => !isLate || line === ring || !sameMembers.test(line));
+}
+
 async function endAndRestart(cluster: InteropCluster, host: number): Promise<void> {
   const callbacks = new Callbacks();
   const others = cluster.numbers.filter((number) => number !== host);
@@ -111,13 +130,14 @@ async function endAndRestart(cluster: InteropCluster, host: number): Promise<voi
   };
   // Ours waits until its leaves are delivered. C sends them only if it gets the token before it exits.
   const counts = cluster.mix[host - 1] === "c" ? [3, 2, 1, 0] : [3];
-  const [seen, seenByOther] = await Promise.all(bystanders.map((one) => callbacks.until(one, ring)));
-  expect(counts.map(afterLeaves)).toContainEqual(seen);
-  expect(seenByOther).toEqual(seen);
-
   cluster.start(host);
   await cluster.waitForRing(cluster.numbers);
-  await callbacks.expect(bystanders, totem(cluster, ...cluster.numbers));
+  const rejoined = totem(cluster, ...cluster.numbers);
+  const received = await Promise.all(bystanders.map((one) => callbacks.until(one, rejoined)));
+  const [seen, seenByOther] = received.map((lines) => withoutRepeatedRing(cluster, others, ring, lines));
+  expect(counts.map((count) => [...afterLeaves(count), rejoined])).toContainEqual(seen);
+  expect(seenByOther).toEqual(seen);
+
   const lost = await client(cluster, host);
   await callbacks.expect(bystanders, join([...bystanders, lost], [lost], "join"));
   await cluster.node(host).kill("SIGKILL");
