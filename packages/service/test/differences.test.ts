@@ -269,6 +269,74 @@ it("a command that differs on all nodes stops the others only for a transfer", a
   expect([lossReports(ring), ring.messages(1, "withdrawal")]).toEqual([[], []]);
 });
 
+describe("a timer that repeats faster than a transfer", () => {
+  const TRANSFER_MS = 300;
+
+  /** Starts a timer that adds its node's mark every 100 ms. The line "odd" differs on all nodes. */
+  function beating(marks: string): JournalRing {
+    const ring = new JournalRing();
+    for (const nodeId of ring.nodeIds) {
+      const service = journal({
+        timerCommands: {
+          beat({ lines }, _argument, { timers, now }) {
+            lines.push({ mark: marks[nodeId - 1], now });
+            timers.set("beat", 100, "beat");
+          },
+        },
+      });
+      ring.start(nodeId, { service: marking(String(nodeId), service) });
+    }
+    ring.form(...ring.nodeIds);
+    command(ring, 1, "later", { line: "beat", ms: 100, command: "beat" });
+    return ring;
+  }
+
+  /** Lets time pass, in which these nodes take `TRANSFER_MS` to read a state. Returns node 1's state after each step. */
+  function runWithSlowTransfers(ring: JournalRing, nodeIds: number[], steps: number): (string | undefined)[] {
+    for (const nodeId of nodeIds) ring.stall(nodeId, "read");
+    return Array.from({ length: steps }, () => {
+      const reading = nodeIds.filter((nodeId) => ring.isStalled(nodeId));
+      ring.pass(TRANSFER_MS);
+      for (const nodeId of reading) ring.resume(nodeId, "read");
+      return ring.status(1, "state");
+    });
+  }
+
+  const gapsMs = (ring: JournalRing) =>
+    ring
+      .linesOf(1)
+      .flatMap((line) => line.now ?? [])
+      .map((now, at, all) => now - (all[at - 1] ?? now));
+
+  it("and differs on all nodes is slowed down, so that the service serves most of the time", () => {
+    const ring = beating("abc");
+    const states = runWithSlowTransfers(ring, [2, 3], 25);
+    expect(states.filter((state) => state === "serving").length).toBeGreaterThan(15);
+    expect(Math.max(...gapsMs(ring))).toBe(100 + 10 * (TRANSFER_MS - 100));
+    while (ring.status(1, "state") !== "serving") runWithSlowTransfers(ring, [2, 3], 1);
+    expect(command(ring, 3, "add", "line")()).toBeTypeOf("number");
+  });
+
+  it("is not slowed down by one command that differs on all nodes", () => {
+    const ring = beating("aaa");
+    for (const nodeId of [2, 3]) ring.stall(nodeId, "read");
+    command(ring, 1, "add", "odd");
+    expect(runWithSlowTransfers(ring, [2, 3], 10)).toEqual(Array(10).fill("serving"));
+    expect(Math.max(...gapsMs(ring))).toBeLessThanOrEqual(TRANSFER_MS);
+  });
+
+  it("is not slowed down if a majority agrees on it", () => {
+    const ring = beating("aab");
+    ring.form(1, 2, 3);
+    ring.stall(2, "reset");
+    ring.pass(100);
+    ring.pass(TRANSFER_MS);
+    ring.resume(2);
+    ring.run(3000);
+    expect(Math.max(...gapsMs(ring))).toBeLessThanOrEqual(TRANSFER_MS);
+  });
+});
+
 it("a process that is always behind the others' reports still commits its commands", () => {
   const ring = ringOf("aaa");
   ring.stall(3, "command");

@@ -29,6 +29,7 @@ import {
 import type { Snapshot } from "./snapshot.ts";
 import { TimerChanges } from "./timer-changes.ts";
 import { firstTimer, isPending, parkFirstTimer, type Timer, unparkTimers } from "./timer-queue.ts";
+import { TimerSlowdown } from "./timer-slowdown.ts";
 import { type Agreed, runIn } from "./transaction/determinism.ts";
 import { SeededRandom } from "./transaction/seeded-random.ts";
 import { Transaction } from "./transaction/transaction.ts";
@@ -49,6 +50,8 @@ interface Step {
   readonly effects: Effects;
   readonly record: EntryRecord;
   readonly random: SeededRandom;
+  /** What the running timer adds to the timers that it sets. */
+  readonly extraDelayMs?: number;
 }
 
 /** One call of a function of the service, before its transaction has ended. */
@@ -68,6 +71,7 @@ export class EntryRunner {
   readonly #allCommands: ServiceDefinition["commands"];
   /** The timers that were pending at the start of the round, and whose commands not all nodes have. */
   #stranded: Timer[] = [];
+  readonly #slowdown = new TimerSlowdown();
 
   /** @param running called before each command, timer or callback, and with null after the timers and each callback */
   constructor(
@@ -91,6 +95,7 @@ export class EntryRunner {
     const record = new EntryRecord(snapshot);
     const step = { effects, record, random: new SeededRandom(entry.seed) };
     beginEntry(snapshot, entry);
+    this.#slowdown.begin(entry);
     // Run `membersChanged` before the timers, so that it can cancel an overdue timer for a node that has returned.
     if (entry.type === "start") {
       this.#view = entry.view;
@@ -218,15 +223,16 @@ export class EntryRunner {
   /** Runs one of the service's functions. If the function throws, it has no effect on the state, timers or events. */
   #transact(
     caller: Caller,
-    { effects, record, random }: Step,
+    { effects, record, random, extraDelayMs }: Step,
     work: (state: object, context: CommandContext<TypedEvent>) => unknown,
   ): Outcome {
     const { snapshot } = this;
     const transaction = this.begin();
-    const timers = new TimerChanges(snapshot, caller, (name) => {
+    const canRun = (name: string) => {
       transaction.assertOpen();
       return this.#hasCommand(name);
-    });
+    };
+    const timers = new TimerChanges(snapshot, caller, canRun, extraDelayMs);
     const emitted: Effects = {};
     let eventsHash = 0;
     const context: CommandContext<TypedEvent> = {
@@ -273,11 +279,9 @@ export class EntryRunner {
       step.effects.timerCommand ??= name;
       step.record.keep("cancel", timer.key);
       this.running({ type: "timer", name, atMs: timer.atMs, keyHash: crc32(timer.key) });
-      noteFailedCallback(
-        step.effects,
-        `The command ${name} of a timer`,
-        this.#command(timer.text, timer.caller, step),
-      );
+      const extraDelayMs = this.#slowdown.extraDelayMs(nowMs - timer.atMs);
+      const outcome = this.#command(timer.text, timer.caller, { ...step, extraDelayMs });
+      noteFailedCallback(step.effects, `The command ${name} of a timer`, outcome);
     }
     if (hasRun) this.running(null);
   }

@@ -13,6 +13,7 @@
 import type { Voters } from "@corosync/engine/internal";
 import { describeNodes } from "@corosync/engine/internal";
 import { FIRST_VERSION } from "../definition/definition.ts";
+import { START_POSITION } from "../protocol/entry.ts";
 import {
   type Copy,
   type Culprit,
@@ -69,6 +70,8 @@ export interface Plan {
   readonly isIdRecorded: boolean;
   /** The timers and callbacks that the round's start entry drops; see culprits.ts. */
   readonly culprits: readonly Culprit[];
+  /** True if no majority has agreed on the previous round's first entries; see machine/timer-slowdown.ts. */
+  readonly slowsTimers: boolean;
   /** The ids of the members whose copies may have commands that the round's state lacks. These members keep their files. */
   readonly passedOver: readonly number[];
   /** Set if copies of the same entries differ, so that the round replaces some of them. */
@@ -125,6 +128,10 @@ function planOf(facts: RoundFacts, selection: Selection): Decision {
     formerVoters,
     isIdRecorded,
     culprits: culpritsOf(members, [first, ...others]),
+    slowsTimers:
+      selection.isKeptByMajority === false &&
+      difference !== null &&
+      difference.position <= START_POSITION + 1,
     passedOver,
     difference,
     isKeptByMajority,

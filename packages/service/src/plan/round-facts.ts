@@ -73,7 +73,7 @@ export interface Selection {
   /** The value of the new copy's `isOutdated`. */
   readonly isOutdated?: boolean;
   readonly difference: Difference | null;
-  /** See `Plan`. */
+  /** See `Plan`. It is absent if no commit needs a majority. */
   readonly isKeptByMajority?: boolean;
 }
 

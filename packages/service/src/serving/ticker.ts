@@ -43,12 +43,14 @@ export class Ticker {
   /**
    * Schedules a `tick` for the agreed time `atMs`, unless an earlier tick is scheduled or another member watches the
    * timers. An unnecessary tick, for a timer that has been cancelled, does no harm.
+   *
+   * @param atMs undefined if no timer is pending
    */
-  tickAt(atMs: number): void {
+  tickAt(atMs: number | undefined): void {
     const { send } = this.round;
     const { host, replica } = this.parts;
     const state = this.#state;
-    if (state.name === "off" || state.name === "sent") return;
+    if (atMs === undefined || state.name === "off" || state.name === "sent") return;
     if (state.name === "armed") {
       if (state.atMs <= atMs) return;
       state.cancel();
