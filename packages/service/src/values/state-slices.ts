@@ -194,7 +194,8 @@ export class SliceReader {
     return this.value;
   }
 
-  #fill(run: readonly Item[]): void {
+  /** Replaces the items of a run with their values, and adds those to the run's container. */
+  #fill(run: unknown[]): void {
     const container = this.#known(run[0]);
     const kind = this.#kinds[run[0] as number];
     if (kind === undefined)
@@ -202,15 +203,15 @@ export class SliceReader {
     const { guardedKey } = this;
     const guardsAll = guardedKey !== undefined && isGuarded(container);
     const hasGuardedKey = guardedKey !== undefined && container === this.#root[0];
-    let at = 0;
-    fillContainer(guardsAll ? sourceOf(container) : container, kind, run.length - 1, () => {
-      const guards = guardsAll || (hasGuardedKey && run[at] === guardedKey);
-      return this.#value(run[++at]!, guards);
-    });
+    for (let at = 1; at < run.length; at++) {
+      const item = run[at] as Item;
+      if (typeof item === "object" && item !== null)
+        run[at] = this.#value(item, guardsAll || (hasGuardedKey && run[at - 1] === guardedKey));
+    }
+    fillContainer(guardsAll ? sourceOf(container) : container, kind, run, 1);
   }
 
-  #value(item: Item, guards: boolean): unknown {
-    if (typeof item !== "object" || item === null) return item;
+  #value(item: Item & object, guards: boolean): unknown {
     if (!Array.isArray(item)) {
       const value = VALUES.parse(item.value);
       if (typeof value !== "object") return value;

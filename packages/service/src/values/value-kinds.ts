@@ -49,19 +49,19 @@ export function createContainer(kind: ContainerKind): object {
   return CREATE[kind]();
 }
 
-/** Adds `count` items to a container, in the form that `contentsOf` returns. `next` returns one item after the other. */
+/** Adds the items from the index `start` to a container. The items have the form that `contentsOf` returns. */
 export function fillContainer(
   container: object,
   kind: ContainerKind,
-  count: number,
-  next: () => unknown,
+  items: readonly unknown[],
+  start = 0,
 ): void {
   const step = hasKeys(kind) ? 2 : 1;
-  for (let at = 0; at < count; at += step) {
-    if (kind === "array") (container as unknown[]).push(next());
-    else if (kind === "set") store(container as Set<unknown>, next(), undefined);
-    else if (kind === "map") store(container as Map<unknown, unknown>, next(), next());
-    else put(container, String(next()), next());
+  for (let at = start; at < items.length; at += step) {
+    if (kind === "array") (container as unknown[]).push(items[at]);
+    else if (kind === "set") store(container as Set<unknown>, items[at], undefined);
+    else if (kind === "map") store(container as Map<unknown, unknown>, items[at], items[at + 1]);
+    else put(container, String(items[at]), items[at + 1]);
   }
 }
 

@@ -8,13 +8,7 @@ import { Identity, type Numbering } from "../../values/guards/identity.ts";
 import { bareOf } from "../../values/guards/marks.ts";
 import type { Verb } from "../../values/guards/write-log.ts";
 import { VALUES } from "../../values/serializer.ts";
-import {
-  type ContainerKind,
-  createContainer,
-  fillContainer,
-  type Integrity,
-  isContainerKind,
-} from "../../values/value-kinds.ts";
+import { createContainer, fillContainer, type Integrity, isContainerKind } from "../../values/value-kinds.ts";
 import type { Step } from "./change-writer.ts";
 
 /** Applies the steps of records to a state that is being loaded. None of the service's code runs. */
@@ -66,7 +60,7 @@ export class ChangeReader {
     const [first, second, third] = values as number[];
     switch (verb) {
       case "put":
-        fill(target, "object", values);
+        fillContainer(target, "object", values);
         break;
       case "unset":
         for (const key of values) Reflect.deleteProperty(target, key as string);
@@ -83,10 +77,10 @@ export class ChangeReader {
       case "set":
       case "map":
         removeAll(target as Collection);
-        fill(target, verb, values);
+        fillContainer(target, verb, values);
         break;
       case "store":
-        fill(target, target instanceof Map ? "map" : "set", values);
+        fillContainer(target, target instanceof Map ? "map" : "set", values);
         break;
       case "delete":
         for (const key of values) remove(target as Collection, key);
@@ -111,7 +105,7 @@ export class ChangeReader {
         if (!isContainerKind(verb)) throw new RangeError(`a record has the unknown verb "${verb}"`);
         if (Array.isArray(target)) target.length = 0;
         for (const key of Object.keys(target)) Reflect.deleteProperty(target, key);
-        fill(target, verb, values);
+        fillContainer(target, verb, values);
     }
   }
 
@@ -126,9 +120,4 @@ export class ChangeReader {
 
 function isDefinition(verb: string): boolean {
   return isContainerKind(verb) || verb === "date" || verb === "leaf";
-}
-
-function fill(target: object, kind: ContainerKind, values: readonly unknown[]): void {
-  let at = 0;
-  fillContainer(target, kind, values.length, () => values[at++]);
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { expect, it } from "vitest";
 import { guarded, run } from "../../../test/guarded-state.ts";
 import { guardedCopyOf, plainCopyOf } from "./copy.ts";
@@ -26,4 +27,14 @@ it("a guarded copy shares no object with a guarded original", () => {
 
 it("the copy of a frozen date is frozen", () => {
   expect(Object.isFrozen(plainCopyOf(Object.freeze(new Date(1))))).toBe(true);
+});
+
+it.each([
+  "{}",
+  '{"b":1,"a":{"c":2}}',
+  '{"__proto__":{"a":1},"b":2}',
+  JSON.stringify({ ...[..."abcdefghi"] }),
+])("a guarded copy of %s is a plain object with the same properties", (json) => {
+  const copy = guardedCopyOf(JSON.parse(json));
+  expect([JSON.stringify(copy), isDeepStrictEqual(copy, JSON.parse(json))]).toEqual([json, true]);
 });

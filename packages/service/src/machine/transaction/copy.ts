@@ -2,7 +2,7 @@ import { BuiltInDate } from "../../values/guards/built-ins.ts";
 import { guard, sourceOf } from "../../values/guards/guard.ts";
 import { guardArray } from "../../values/guards/guarded-array.ts";
 import { guardObject } from "../../values/guards/guarded-object.ts";
-import { Numbering, type Stamp } from "../../values/guards/identity.ts";
+import { copyForIdentity, Numbering, type Stamp } from "../../values/guards/identity.ts";
 import { numberingOf } from "../../values/guards/marks.ts";
 import { isOrdinaryObject, refusal } from "../../values/guards/replicable.ts";
 import { VALUES } from "../../values/serializer.ts";
@@ -77,14 +77,15 @@ export class Copier {
   }
 
   #fill({ target, kind, contents, integrity }: Unfilled): void {
-    let at = 0;
-    fillContainer(target, kind, contents.length, () => this.copyOf(contents[at++]));
+    fillContainer(target, kind, contents.map(this.copyOf));
     restrict(target, integrity);
   }
 
   #begin(source: object): object {
     const fastest = sourceOf(source);
-    if (isOrdinaryObject(fastest)) return this.#beginShallow({ ...fastest }, guardObject);
+    const { numbering } = this.options;
+    if (isOrdinaryObject(fastest))
+      return this.#beginShallow(numbering === null ? { ...fastest } : copyForIdentity(fastest), guardObject);
     const kind = containerKindOf(source);
     const integrity = integrityOf(source);
     if (kind === "array" && integrity === undefined)
@@ -92,7 +93,6 @@ export class Copier {
     const target = kind === undefined ? copyLeaf(source) : createContainer(kind);
     if (kind !== undefined)
       this.#unfilled.push({ target, kind, contents: contentsOf(source, kind), integrity });
-    const { numbering } = this.options;
     // A plain copy starts at 0, as a clone does.
     if (numbering !== null && target instanceof RegExp) target.lastIndex = (source as RegExp).lastIndex;
     const copy = numbering === null ? target : guard(target, numbering.stamp);

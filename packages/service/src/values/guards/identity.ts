@@ -64,3 +64,21 @@ export class Identity extends (existing as unknown as new (value: object) => obj
     (target as Identity).#stamp = stamp;
   }
 }
+
+/**
+ * A constructor of plain objects for each number of properties up to 8. V8 sizes a constructor's objects by its first
+ * few, so they have room for the fields of `Identity`. Those fields then take 16 bytes, instead of 40 in a spread copy.
+ */
+const SIZED = Array.from({ length: 9 }, () => {
+  function PlainObject(): void {
+    // The caller adds the properties.
+  }
+  PlainObject.prototype = Object.prototype;
+  return PlainObject as unknown as new () => object;
+});
+
+/** Returns a shallow copy of a plain object, which is about to get an `Identity`. */
+export function copyForIdentity(object: object): object {
+  const Sized = Object.hasOwn(object, "__proto__") ? undefined : SIZED[Object.keys(object).length];
+  return Sized === undefined ? { ...object } : Object.assign(new Sized(), object);
+}
