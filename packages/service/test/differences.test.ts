@@ -269,71 +269,86 @@ it("a command that differs on all nodes stops the others only for a transfer", a
   expect([lossReports(ring), ring.messages(1, "withdrawal")]).toEqual([[], []]);
 });
 
-describe("a timer that repeats faster than a transfer", () => {
+describe("timers that repeat faster than a transfer", () => {
   const TRANSFER_MS = 300;
+  type Run = { name: string; now: number };
 
-  /** Starts a timer that adds its node's mark every 100 ms. The line "odd" differs on all nodes. */
-  function beating(marks: string): JournalRing {
+  /**
+   * Starts timers that log their runs. The command `even` is the same on all nodes. `odd` and `other` log their node's
+   * mark, and the line "odd" differs on all nodes.
+   */
+  function repeating(marks: string, periodsMs: Record<string, number[]>): JournalRing {
     const ring = new JournalRing();
     for (const nodeId of ring.nodeIds) {
-      const service = journal({
-        timerCommands: {
-          beat({ lines }, _argument, { timers, now }) {
-            lines.push({ mark: marks[nodeId - 1], now });
-            timers.set("beat", 100, "beat");
-          },
-        },
-      });
-      ring.start(nodeId, { service: marking(String(nodeId), service) });
+      const repeat =
+        (name: string, mark = marks[nodeId - 1]) =>
+        ({ lines }: Journal, key: string, { timers, now }) => {
+          lines.push({ name, now, mark });
+          timers.set(key, Number.parseInt(key, 10), name, key);
+        };
+      const timerCommands = { even: repeat("even", ""), odd: repeat("odd"), other: repeat("other") };
+      ring.start(nodeId, { service: marking(String(nodeId), journal({ timerCommands })) });
     }
     ring.form(...ring.nodeIds);
-    command(ring, 1, "later", { line: "beat", ms: 100, command: "beat" });
+    for (const [name, periods] of Object.entries(periodsMs))
+      for (const ms of periods) command(ring, 1, "later", { line: `${ms} ${name}`, ms, command: name });
+    for (const nodeId of [2, 3]) ring.stall(nodeId, "read");
     return ring;
   }
 
-  /** Lets time pass, in which these nodes take `TRANSFER_MS` to read a state. Returns node 1's state after each step. */
-  function runWithSlowTransfers(ring: JournalRing, nodeIds: number[], steps: number): (string | undefined)[] {
-    for (const nodeId of nodeIds) ring.stall(nodeId, "read");
-    return Array.from({ length: steps }, () => {
-      const reading = nodeIds.filter((nodeId) => ring.isStalled(nodeId));
+  /** Lets time pass in steps as long as a transfer. Returns in how many of the steps node 1 serves. */
+  function servingSteps(ring: JournalRing, steps: number): number {
+    let count = 0;
+    for (let step = 0; step < steps; step++) {
+      const reading = ring.nodeIds.filter((nodeId) => ring.isStalled(nodeId));
       ring.pass(TRANSFER_MS);
       for (const nodeId of reading) ring.resume(nodeId, "read");
-      return ring.status(1, "state");
-    });
+      if (ring.status(1, "state") === "serving") count++;
+    }
+    return count;
   }
 
-  const gapsMs = (ring: JournalRing) =>
-    ring
-      .linesOf(1)
-      .flatMap((line) => line.now ?? [])
-      .map((now, at, all) => now - (all[at - 1] ?? now));
+  function longestGapMs(ring: JournalRing, name: string): number {
+    const times = (ring.linesOf(1) as Run[]).filter((run) => run.name === name).map(({ now }) => now);
+    return Math.max(...[...times, ring.node(1).nowMs].map((now, at) => now - (times[at - 1] ?? 0)));
+  }
 
-  it("and differs on all nodes is slowed down, so that the service serves most of the time", () => {
-    const ring = beating("abc");
-    const states = runWithSlowTransfers(ring, [2, 3], 25);
-    expect(states.filter((state) => state === "serving").length).toBeGreaterThan(15);
-    expect(Math.max(...gapsMs(ring))).toBe(100 + 10 * (TRANSFER_MS - 100));
-    while (ring.status(1, "state") !== "serving") runWithSlowTransfers(ring, [2, 3], 1);
+  it.each([
+    ["one timer", { odd: [100] }],
+    ["20 timers", { odd: Array.from({ length: 20 }, (_, at) => 100 + 7 * at) }],
+    ["two commands", { odd: [100], other: [250] }],
+  ])("and differ on all nodes are held back, so that the service serves: %s", (_, periodsMs) => {
+    const ring = repeating("abc", periodsMs);
+    expect(servingSteps(ring, 30)).toBeGreaterThanOrEqual(24);
     expect(command(ring, 3, "add", "line")()).toBeTypeOf("number");
+    expect(longestGapMs(ring, "odd")).toBeGreaterThan(10 * TRANSFER_MS);
+    expect(longestGapMs(ring, "odd")).toBeLessThan(14 * TRANSFER_MS);
   });
 
-  it("is not slowed down by one command that differs on all nodes", () => {
-    const ring = beating("aaa");
-    for (const nodeId of [2, 3]) ring.stall(nodeId, "read");
+  it("keep their pace if only the timers of another command differ", () => {
+    const ring = repeating("abc", { odd: [100], even: [100] });
+    servingSteps(ring, 15);
+    expect(longestGapMs(ring, "even")).toBeLessThanOrEqual(TRANSFER_MS);
+  });
+
+  it("keep their pace if a caller's command differs", () => {
+    const ring = repeating("abc", { even: [100] });
+    for (let count = 0; count < 3; count++) {
+      command(ring, 1, "add", "odd");
+      servingSteps(ring, 1);
+    }
+    servingSteps(ring, 5);
+    expect(longestGapMs(ring, "even")).toBeLessThanOrEqual(TRANSFER_MS);
+  });
+
+  it("are not held back again by another difference, once their hold has ended", () => {
+    const ring = repeating("abc", { odd: [6000] });
+    servingSteps(ring, 33);
     command(ring, 1, "add", "odd");
-    expect(runWithSlowTransfers(ring, [2, 3], 10)).toEqual(Array(10).fill("serving"));
-    expect(Math.max(...gapsMs(ring))).toBeLessThanOrEqual(TRANSFER_MS);
-  });
-
-  it("is not slowed down if a majority agrees on it", () => {
-    const ring = beating("aab");
-    ring.form(1, 2, 3);
-    ring.stall(2, "reset");
-    ring.pass(100);
-    ring.pass(TRANSFER_MS);
-    ring.resume(2);
-    ring.run(3000);
-    expect(Math.max(...gapsMs(ring))).toBeLessThanOrEqual(TRANSFER_MS);
+    servingSteps(ring, 1);
+    command(ring, 1, "later", { line: "100 odd", ms: 100, command: "odd" });
+    servingSteps(ring, 1);
+    expect(ring.linesOf(1).filter(({ name }) => name === "odd").length).toBeGreaterThan(1);
   });
 });
 

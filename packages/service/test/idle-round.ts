@@ -108,7 +108,6 @@ export function samplePlan(fields: Partial<Plan> = {}): Plan {
     passedOver: [],
     difference: null,
     isKeptByMajority: false,
-    slowsTimers: false,
     ...fields,
   };
 }

@@ -1,4 +1,9 @@
 import { encodeChecksums } from "../protocol/checksums.ts";
+import type { Announcement } from "../protocol/messages.ts";
+import type { TimerHashes } from "../protocol/tasks.ts";
+
+/** Bounds the size of an announcement. A difference is found soon after the last committed entry. */
+const TIMER_RUNS_MAX = 1000;
 
 /**
  * The checksums of the latest entries of this node's copy, and what each of those entries has run.
@@ -9,6 +14,7 @@ import { encodeChecksums } from "../protocol/checksums.ts";
 export class ChecksumLog {
   readonly #checksums: number[];
   readonly #subjects: (string | undefined)[];
+  readonly #timerHashes: (TimerHashes | undefined)[];
   /** The position of the first element of the arrays. */
   #base: number;
   /** The first position that is kept. The elements before it are removed in large steps. */
@@ -18,6 +24,7 @@ export class ChecksumLog {
   constructor(applied: number, checksums: readonly number[]) {
     this.#checksums = [...checksums];
     this.#subjects = checksums.map(() => undefined);
+    this.#timerHashes = checksums.map(() => undefined);
     this.#base = this.#first = applied - checksums.length + 1;
   }
 
@@ -26,9 +33,10 @@ export class ChecksumLog {
   }
 
   /** @param subject names what the entry has run, as in "the command pay" */
-  add(checksum: number, subject: string): void {
+  add(checksum: number, subject: string, timerHashes?: TimerHashes): void {
     this.#checksums.push(checksum);
     this.#subjects.push(subject);
+    this.#timerHashes.push(timerHashes);
   }
 
   /** Returns undefined if the entry has not been applied, or if its checksum has been dropped. */
@@ -41,12 +49,23 @@ export class ChecksumLog {
     return position < this.#first ? undefined : this.#subjects[position - this.#base];
   }
 
+  /** Returns the hashes of the timers that this process has run in the entries after `position`. */
+  timerRunsAfter(position: number): NonNullable<Announcement["timerRuns"]> {
+    return this.#timerHashes
+      .flatMap((hashes = [], at) =>
+        hashes.map(([command, hash]) => ({ position: this.#base + at, command, hash })),
+      )
+      .filter((run) => run.position > position)
+      .slice(0, TIMER_RUNS_MAX);
+  }
+
   dropBefore(position: number): void {
     this.#first = Math.max(this.#first, position);
     const count = this.#first - this.#base;
     if (2 * count < this.#checksums.length) return;
     this.#checksums.splice(0, count);
     this.#subjects.splice(0, count);
+    this.#timerHashes.splice(0, count);
     this.#base = this.#first;
   }
 

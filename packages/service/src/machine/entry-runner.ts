@@ -29,7 +29,6 @@ import {
 import type { Snapshot } from "./snapshot.ts";
 import { TimerChanges } from "./timer-changes.ts";
 import { firstTimer, isPending, parkFirstTimer, type Timer, unparkTimers } from "./timer-queue.ts";
-import { TimerSlowdown } from "./timer-slowdown.ts";
 import { type Agreed, runIn } from "./transaction/determinism.ts";
 import { SeededRandom } from "./transaction/seeded-random.ts";
 import { Transaction } from "./transaction/transaction.ts";
@@ -50,8 +49,6 @@ interface Step {
   readonly effects: Effects;
   readonly record: EntryRecord;
   readonly random: SeededRandom;
-  /** What the running timer adds to the timers that it sets. */
-  readonly extraDelayMs?: number;
 }
 
 /** One call of a function of the service, before its transaction has ended. */
@@ -71,7 +68,8 @@ export class EntryRunner {
   readonly #allCommands: ServiceDefinition["commands"];
   /** The timers that were pending at the start of the round, and whose commands not all nodes have. */
   #stranded: Timer[] = [];
-  readonly #slowdown = new TimerSlowdown();
+  /** The commands whose timers are set aside for now; see plan/held-timers.ts. */
+  #heldCommands: readonly string[] = [];
 
   /** @param running called before each command, timer or callback, and with null after the timers and each callback */
   constructor(
@@ -95,15 +93,14 @@ export class EntryRunner {
     const record = new EntryRecord(snapshot);
     const step = { effects, record, random: new SeededRandom(entry.seed) };
     beginEntry(snapshot, entry);
-    this.#slowdown.begin(entry);
     // Run `membersChanged` before the timers, so that it can cancel an overdue timer for a node that has returned.
     if (entry.type === "start") {
       this.#view = entry.view;
       this.#memberIds = memberIdsOf(entry.view);
       dropCulprits(snapshot, entry.culprits, record);
-      unparkTimers(snapshot.timers);
+      this.#holdOnly(entry.heldCommands ?? []);
       this.#tellMembers(entry.culprits, step);
-    }
+    } else if (entry.type === "tick" && entry.endsHold) this.#holdOnly([]);
     this.#runDueTimers(step);
 
     if (entry.type === "command") this.#runCall(entry, step);
@@ -158,6 +155,11 @@ export class EntryRunner {
   /** Called if the round has an operation with this name, but this code has no such command or callback. */
   protected lacks(_name: string): void {
     // In a running round, the name is that of a query.
+  }
+
+  #holdOnly(commands: readonly string[]): void {
+    this.#heldCommands = commands;
+    unparkTimers(this.snapshot.timers);
   }
 
   /** Returns false once the service has cancelled or replaced all timers whose commands are missing. */
@@ -223,16 +225,15 @@ export class EntryRunner {
   /** Runs one of the service's functions. If the function throws, it has no effect on the state, timers or events. */
   #transact(
     caller: Caller,
-    { effects, record, random, extraDelayMs }: Step,
+    { effects, record, random }: Step,
     work: (state: object, context: CommandContext<TypedEvent>) => unknown,
   ): Outcome {
     const { snapshot } = this;
     const transaction = this.begin();
-    const canRun = (name: string) => {
+    const timers = new TimerChanges(snapshot, caller, (name) => {
       transaction.assertOpen();
       return this.#hasCommand(name);
-    };
-    const timers = new TimerChanges(snapshot, caller, canRun, extraDelayMs);
+    });
     const emitted: Effects = {};
     let eventsHash = 0;
     const context: CommandContext<TypedEvent> = {
@@ -265,25 +266,31 @@ export class EntryRunner {
 
   #runDueTimers(step: Step): void {
     const { timers, nowMs } = this.snapshot;
-    let hasRun = false;
+    const { effects, record } = step;
+    let hashes: Map<string, number> | null = null;
     for (let count = 0; count < TIMERS_PER_ENTRY; count++) {
       const timer = firstTimer(timers);
       if (timer === undefined || timer.atMs > nowMs) break;
       const name = operationOf(timer.text);
-      if (!this.#canRun(name)) {
+      if (!this.#canRun(name) || this.#heldCommands.includes(name)) {
         parkFirstTimer(timers);
         continue;
       }
-      hasRun = true;
-      step.effects.hasRunCallback = true;
-      step.effects.timerCommand ??= name;
-      step.record.keep("cancel", timer.key);
+      hashes ??= new Map();
+      record.partHash = hashes.get(name) ?? 0;
+      record.keep("cancel", timer.key);
       this.running({ type: "timer", name, atMs: timer.atMs, keyHash: crc32(timer.key) });
-      const extraDelayMs = this.#slowdown.extraDelayMs(nowMs - timer.atMs);
-      const outcome = this.#command(timer.text, timer.caller, { ...step, extraDelayMs });
-      noteFailedCallback(step.effects, `The command ${name} of a timer`, outcome);
+      noteFailedCallback(
+        effects,
+        `The command ${name} of a timer`,
+        this.#command(timer.text, timer.caller, step),
+      );
+      hashes.set(name, record.partHash >>> 0);
     }
-    if (hasRun) this.running(null);
+    if (hashes === null) return;
+    effects.hasRunCallback = true;
+    effects.timerHashes = [...hashes];
+    this.running(null);
   }
 
   #removeAbsentCallers(step: Step): void {

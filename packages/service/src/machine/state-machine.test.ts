@@ -17,7 +17,7 @@ import type { Effects } from "../protocol/tasks.ts";
 import { deserialize, serialize } from "../values/state-slices.ts";
 
 /** Returns the effects that are not only for the journal and the checksum. */
-const visible = ({ hash: _, changes: __, outcome: ___, timerCommand: ____, ...others }: Effects) => others;
+const visible = ({ hash: _, changes: __, outcome: ___, timerHashes: ____, ...others }: Effects) => others;
 const thrownBy = ({ reply }: Effects) => (reply?.kind === "thrown" ? deserialize(reply.text) : reply);
 
 describe("a command", () => {

@@ -16,15 +16,11 @@ export class TimerChanges {
   /** The new timer for each changed key, or null if the key's timer is cancelled. */
   #changes: Map<string, (Timer & { readonly hash: number }) | null> | null = null;
 
-  /**
-   * @param canRun returns true if all nodes have a command
-   * @param extraDelayMs see timer-slowdown.ts
-   */
+  /** @param canRun returns true if all nodes have a command */
   constructor(
     readonly snapshot: Pick<Snapshot, "nowMs" | "timers">,
     readonly caller: Caller,
     readonly canRun: (command: string) => boolean,
-    readonly extraDelayMs = 0,
   ) {}
 
   apply(record: EntryRecord): void {
@@ -41,7 +37,7 @@ export class TimerChanges {
   #set(key: string, delayMs: number, command: string, argument: unknown): void {
     if (typeof key !== "string") throw new TypeError("The key of a timer must be a string");
     // The delay is at least 1 ms, so that a timer that sets itself again is not due in the same entry.
-    const atMs = this.snapshot.nowMs + Math.max(1, Math.ceil(delayMs)) + this.extraDelayMs;
+    const atMs = this.snapshot.nowMs + Math.max(1, Math.ceil(delayMs));
     if (!Number.isSafeInteger(atMs))
       throw new RangeError(`The delay of a timer must be finite, but is ${delayMs}`);
     if (!this.canRun(command))

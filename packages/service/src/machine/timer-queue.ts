@@ -17,7 +17,7 @@ export interface TimerQueue {
    * the heap until it reaches the top, or until such timers outnumber the others.
    */
   heap: Timer[];
-  /** The timers that are due, but whose command not all nodes have. Each round tries them again. */
+  /** The timers that are due, but whose command is held back, or is missing on some node. Each round tries them again. */
   readonly parked: Timer[];
 }
 

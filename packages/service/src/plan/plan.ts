@@ -13,7 +13,6 @@
 import type { Voters } from "@corosync/engine/internal";
 import { describeNodes } from "@corosync/engine/internal";
 import { FIRST_VERSION } from "../definition/definition.ts";
-import { START_POSITION } from "../protocol/entry.ts";
 import {
   type Copy,
   type Culprit,
@@ -24,6 +23,7 @@ import {
   stateIdOf,
 } from "../protocol/messages.ts";
 import { startTimeMs } from "./agreed-time.ts";
+import { heldCommandsOf } from "./held-timers.ts";
 import { joinHistories } from "./history.ts";
 import {
   type Announced,
@@ -70,8 +70,6 @@ export interface Plan {
   readonly isIdRecorded: boolean;
   /** The timers and callbacks that the round's start entry drops; see culprits.ts. */
   readonly culprits: readonly Culprit[];
-  /** True if no majority has agreed on the previous round's first entries; see machine/timer-slowdown.ts. */
-  readonly slowsTimers: boolean;
   /** The ids of the members whose copies may have commands that the round's state lacks. These members keep their files. */
   readonly passedOver: readonly number[];
   /** Set if copies of the same entries differ, so that the round replaces some of them. */
@@ -111,6 +109,7 @@ function planOf(facts: RoundFacts, selection: Selection): Decision {
   const nowMs = startTimeMs(members, served, voters);
   const isRestored = !isComplete && chosen.length > 0 && chosen.every(({ copy }) => copy.isRestored);
   const result = resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss);
+  const heldCommands = heldCommandsOf(selection);
   return {
     type: "serve",
     parts: [first, ...others],
@@ -121,6 +120,7 @@ function planOf(facts: RoundFacts, selection: Selection): Decision {
       timeMs: nowMs,
       isRestored,
       isOutdated,
+      ...(heldCommands.length > 0 && { heldCommands }),
     },
     nowMs,
     seed: members[0]!.seed,
@@ -128,10 +128,6 @@ function planOf(facts: RoundFacts, selection: Selection): Decision {
     formerVoters,
     isIdRecorded,
     culprits: culpritsOf(members, [first, ...others]),
-    slowsTimers:
-      selection.isKeptByMajority === false &&
-      difference !== null &&
-      difference.position <= START_POSITION + 1,
     passedOver,
     difference,
     isKeptByMajority,

@@ -3,9 +3,6 @@ import type { Member } from "./caller.ts";
 import type { Culprit } from "./messages.ts";
 import type { RequestOptions } from "./requests.ts";
 
-/** The position of the entry that starts a round. A member that has stored this entry has the round's state on disk. */
-export const START_POSITION = 1;
-
 /** The facts about a round that the state machine needs in order to run the service's code. */
 export interface RoundView {
   readonly epochId: string;
@@ -19,19 +16,16 @@ export interface RoundView {
  * agreed time that the entry proposes. The entry's random values derive from `seed`.
  */
 export type Entry = { readonly nowMs: number; readonly seed: string } & (
-  | StartEntry
+  | {
+      readonly type: "start";
+      readonly view: RoundView;
+      readonly culprits: readonly Culprit[];
+      readonly heldCommands?: readonly string[] | undefined;
+    }
   | CommandEntry
   | { readonly type: "callerLeft"; readonly caller: Caller }
-  | { readonly type: "tick" }
+  | { readonly type: "tick"; readonly endsHold?: true | undefined }
 );
-
-interface StartEntry {
-  readonly type: "start";
-  readonly view: RoundView;
-  readonly culprits: readonly Culprit[];
-  /** True if the previous round has failed at once; see machine/timer-slowdown.ts. */
-  readonly slowsTimers?: boolean;
-}
 
 export interface CommandEntry extends Omit<RequestOptions, "local"> {
   readonly type: "command";

@@ -100,6 +100,8 @@ const copy = v.object({
    * new initial state even if no command has run on it.
    */
   hasTimers: v.boolean(),
+  /** The commands whose timers are held back; see held-timers.ts. */
+  heldCommands: v.optional(v.array(v.string())),
   /**
    * True from the time when the state is read from disk until a client runs a command or all nodes have met. Meanwhile,
    * timers and callbacks do not count as commands; see history.ts.
@@ -140,6 +142,8 @@ const announcement = v.object({
   copy: v.nullable(copy),
   /** The checksums of the copy's last entries; see checksum-log.ts. The text is empty if there is no copy. */
   checksums: v.string(),
+  /** The hashes of the timers in the copy's uncommitted entries, by command; see held-timers.ts. */
+  timerRuns: v.optional(v.array(v.object({ position: count, command: v.string(), hash: u32 }))),
   record: v.nullable(recordSchema),
   /**
    * The ids of recent epochs in which the sender has taken part without writing its record. It has reported no entry of
@@ -191,7 +195,12 @@ export const controlSchema = v.variant("type", [
   v.object({ type: v.literal("stored"), position: count, checksum: u32 }),
   v.object({ type: v.literal("snapshot"), isDone: v.boolean() }),
   v.object({ type: v.literal("callerLeft"), caller: v.string(), nowMs: count, seed: v.string() }),
-  v.object({ type: v.literal("tick"), nowMs: count, seed: v.string() }),
+  v.object({
+    type: v.literal("tick"),
+    nowMs: count,
+    seed: v.string(),
+    endsHold: v.optional(v.literal(true)),
+  }),
   v.object({ type: v.literal("confirm"), number: count }),
 ]);
 

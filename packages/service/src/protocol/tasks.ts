@@ -19,8 +19,8 @@ export interface Effects {
   recordCharacters?: number;
   /** A short description of a command's result or error, for the journal. */
   outcome?: string;
-  /** The command of the first timer that the entry has run. */
-  timerCommand?: string;
+  /** For each command that timers have run, the hash of those runs. The first timer's command comes first. */
+  timerHashes?: TimerHashes;
   /** The events that the entry emitted, serialized. */
   events?: string[];
   /** The reason why an emitted event cannot be sent, if there was such an event. */
@@ -48,6 +48,8 @@ export interface Effects {
    */
   missingCommands?: string[];
 }
+
+export type TimerHashes = readonly (readonly [command: string, hash: number])[];
 
 /** The result of a schema. It has `text`, `isPending`, `isKeyKnown`, or the `reply` for an invalid argument. */
 export interface Verdict extends Pick<Effects, "reply" | "mistakes"> {

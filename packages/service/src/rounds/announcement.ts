@@ -36,6 +36,7 @@ export function announcementOf(
     release: { version: outline.version, operations: [...outline.operations] },
     copy: replica.copy,
     checksums: replica.copy === null ? "" : replica.checksums.encode(),
+    timerRuns: replica.checksums.timerRunsAfter(replica.copy?.committed ?? 0),
     record: replica.record,
     unrecordedEpochIds: plannedEpochs
       .filter((epoch) => replica.record === null || compareEpochs(replica.record.epoch, epoch) < 0)

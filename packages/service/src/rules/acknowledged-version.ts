@@ -11,7 +11,7 @@
  */
 import { type Holder, idsOf, isCommitMajority } from "../plan/round-facts.ts";
 import { type Comparison, compareCopies, preferredOf } from "../plan/versions.ts";
-import { START_POSITION } from "../protocol/entry.ts";
+import { START_POSITION } from "../serving/commit.ts";
 
 export interface VersionChoice extends Comparison {
   /** If the choice may lack an acknowledged command, the ids of the nodes whose copies would show that. Otherwise null. */

@@ -43,7 +43,7 @@ export class Agreement {
   noteApplied(entry: Entry, effects: Effects): number {
     const { copy, log } = this;
     copy.checksum = nextChecksum(log.last, effects.hash ?? 0);
-    log.add(copy.checksum, subjectOf(entry, effects, copy.release.operations));
+    log.add(copy.checksum, subjectOf(entry, effects, copy.release.operations), effects.timerHashes);
     return copy.checksum;
   }
 
@@ -83,7 +83,8 @@ export class Agreement {
   }
 }
 
-function subjectOf(entry: Entry, { timerCommand }: Effects, operations: readonly string[]): string {
+function subjectOf(entry: Entry, { timerHashes }: Effects, operations: readonly string[]): string {
+  const timerCommand = timerHashes?.[0]?.[0];
   const timer = timerCommand === undefined ? "" : `the command ${timerCommand} of a timer`;
   if (entry.type === "tick") return timer || "a timer";
   let subject = entry.type === "start" ? "membersChanged or callerLeft" : "callerLeft";

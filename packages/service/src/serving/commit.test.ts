@@ -3,8 +3,7 @@ import { describe, expect, it, vi } from "vitest";
 import { votersOf } from "../../test/announcements.ts";
 import { idleRound, ignore, type RoundOptions, samplePlan } from "../../test/idle-round.ts";
 import { BACKLOG_BYTES } from "../process/task-queue.ts";
-import { START_POSITION } from "../protocol/entry.ts";
-import type { Commit } from "./commit.ts";
+import { type Commit, START_POSITION } from "./commit.ts";
 
 const REPORT_PERIOD_MS = 20;
 

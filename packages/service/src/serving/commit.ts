@@ -2,9 +2,11 @@ import type { ServiceHost } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
 import type { LocalReplica } from "../journal/local-replica.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
-import { START_POSITION } from "../protocol/entry.ts";
 import type { Message } from "../protocol/messages.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
+
+/** The position of the entry that starts a round. A member that has stored this entry has the round's state on disk. */
+export const START_POSITION = 1;
 
 export interface CommitParts {
   readonly host: Pick<ServiceHost, "setTimer" | "whenSafe" | "sendDatagram">;

@@ -4,10 +4,10 @@ import { sampleCopy } from "../../test/sample-copy.ts";
 import type { Plan } from "../plan/plan.ts";
 import { BACKLOG_BYTES } from "../process/task-queue.ts";
 import { callerOf } from "../protocol/caller.ts";
-import { START_POSITION } from "../protocol/entry.ts";
 import type { Message } from "../protocol/messages.ts";
 import { MAX_BYTES, REQUEST } from "../protocol/requests.ts";
 import type { Effects } from "../protocol/tasks.ts";
+import { START_POSITION } from "./commit.ts";
 import { Serving } from "./serving.ts";
 
 const RECORD_DELAY_MS = 2000;

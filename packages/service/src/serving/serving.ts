@@ -6,7 +6,7 @@ import type { LocalReplica } from "../journal/local-replica.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
 import { callerOf, isCallerOn, type Member } from "../protocol/caller.ts";
-import { type Entry, formatEntry, START_POSITION } from "../protocol/entry.ts";
+import { type Entry, formatEntry } from "../protocol/entry.ts";
 import type { CommandMessage, Copy, Datagram, Message } from "../protocol/messages.ts";
 import { eventBytesOf } from "../protocol/requests.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
@@ -16,7 +16,7 @@ import type { ServiceStatus } from "../status/service-status.ts";
 import { Agreement } from "./agreement.ts";
 import { CallIntake, type IntakeParts, type IntakeRules } from "./call-intake.ts";
 import type { Call, Calls, Client, SentCommand } from "./calls.ts";
-import type { Commit, CommitParts } from "./commit.ts";
+import { type Commit, type CommitParts, START_POSITION } from "./commit.ts";
 import { type ConfirmationParts, Confirmations } from "./confirmations.ts";
 import { CopyUpdater } from "./copy-updater.ts";
 import { type SizeParts, SizeWatch } from "./size-watch.ts";
@@ -133,14 +133,14 @@ export class Serving {
   }
 
   start(): void {
-    const { epoch, release } = this.copy;
+    const { epoch, release, heldCommands } = this.copy;
     const view = {
       epochId: epoch.id,
       members: [...this.round.members.values()],
       operations: release.operations,
     };
-    const { culprits, slowsTimers, nowMs, seed } = this.plan;
-    this.#apply({ type: "start", view, culprits, slowsTimers, nowMs, seed });
+    const { culprits, nowMs, seed } = this.plan;
+    this.#apply({ type: "start", view, culprits, heldCommands, nowMs, seed });
   }
 
   end(): void {
@@ -236,7 +236,7 @@ export class Serving {
     });
   }
 
-  #establish({ nextTimerMs }: Effects): void {
+  #establish(): void {
     const { formerVoters, isIdRecorded } = this.plan;
     if (this.#hasEnded) return;
     if (this.commit.committed < START_POSITION)
@@ -245,8 +245,7 @@ export class Serving {
       this.#saveRecord(true);
     this.#concludeEarlierCalls();
     this.isEstablished = true;
-    // Like the calls, the timers wait until enough members have the state. machine/timer-slowdown.ts relies on that.
-    this.#ticker.tickAt(nextTimerMs);
+    if (this.copy.heldCommands !== undefined) this.#ticker.endHoldLater();
     this.listener.established();
   }
 
@@ -305,7 +304,7 @@ export class Serving {
       const stored = formatEntry(entry, effects, checksum);
       if (command !== undefined) this.#updater.noteLastCommand(command.sender, command.number);
       if (entry.type === "tick") this.#ticker.tickApplied();
-      if (entry.type !== "start") this.#ticker.tickAt(effects.nextTimerMs);
+      if (effects.nextTimerMs !== undefined) this.#ticker.tickAt(effects.nextTimerMs);
       this.parts.status.pendingTimers = effects.pendingTimers ?? 0;
       if (effects.missingCommands !== undefined)
         this.parts.status.setMissingCommands(effects.missingCommands);
@@ -315,7 +314,7 @@ export class Serving {
         replica.store(stored, this.copy, () => this.#storedHere(position, checksum));
       else {
         this.#storeStart(stored, checksum);
-        this.commit.after(position, () => this.#establish(effects));
+        this.commit.after(position, () => this.#establish());
       }
       if (own !== undefined || effects.events || effects.lostEvent || effects.mistakes)
         this.commit.after(

@@ -1,8 +1,7 @@
 import type { LocalReplica } from "../journal/local-replica.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
-import { START_POSITION } from "../protocol/entry.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
-import type { Commit } from "./commit.ts";
+import { type Commit, START_POSITION } from "./commit.ts";
 
 /** The growth of the journal from which a member takes its snapshot even if the other members are no majority without it. */
 const OVERDUE = 2;

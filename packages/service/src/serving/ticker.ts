@@ -3,6 +3,10 @@ import type { LocalReplica } from "../journal/local-replica.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
 import { drawSeed } from "../protocol/seed.ts";
 
+/** How long timers are held back, as a multiple of the time that the round has taken to begin serving. */
+const HOLD_FACTOR = 10;
+const HOLD_MAX_MS = 120_000;
+
 type State =
   /** Another member is watching the timers, or the round has ended. */
   | { readonly name: "off" }
@@ -13,7 +17,7 @@ type State =
   | { readonly name: "sent" };
 
 export interface TickerParts {
-  readonly host: Pick<ServiceHost, "setTimer" | "random">;
+  readonly host: Pick<ServiceHost, "nowMs" | "setTimer" | "random">;
   readonly replica: Pick<LocalReplica, "nowMs">;
 }
 
@@ -23,6 +27,7 @@ export interface TickerParts {
  */
 export class Ticker {
   #state: State;
+  #cancelHoldTimer: (() => void) | null = null;
 
   constructor(
     private readonly round: RoundContext,
@@ -43,14 +48,12 @@ export class Ticker {
   /**
    * Schedules a `tick` for the agreed time `atMs`, unless an earlier tick is scheduled or another member watches the
    * timers. An unnecessary tick, for a timer that has been cancelled, does no harm.
-   *
-   * @param atMs undefined if no timer is pending
    */
-  tickAt(atMs: number | undefined): void {
+  tickAt(atMs: number): void {
     const { send } = this.round;
     const { host, replica } = this.parts;
     const state = this.#state;
-    if (atMs === undefined || state.name === "off" || state.name === "sent") return;
+    if (state.name === "off" || state.name === "sent") return;
     if (state.name === "armed") {
       if (state.atMs <= atMs) return;
       state.cancel();
@@ -62,7 +65,19 @@ export class Ticker {
     this.#state = { name: "armed", atMs, cancel };
   }
 
+  /** Schedules the `tick` that runs the held timers again; see plan/held-timers.ts. Call it when the round begins to serve. */
+  endHoldLater(): void {
+    const { send, beganAtMs } = this.round;
+    const { host, replica } = this.parts;
+    if (!this.isWatching) return;
+    this.#cancelHoldTimer = host.setTimer(
+      Math.min(HOLD_FACTOR * (host.nowMs() - beganAtMs), HOLD_MAX_MS),
+      () => send({ type: "tick", nowMs: replica.nowMs, seed: drawSeed(host), endsHold: true }),
+    );
+  }
+
   end(): void {
+    this.#cancelHoldTimer?.();
     if (this.#state.name === "armed") this.#state.cancel();
     this.#state = { name: "off" };
   }

@@ -31,6 +31,8 @@ type Bookkeeping =
 export class EntryRecord {
   readonly steps: Step[] = [];
   hash = 0;
+  /** Is extended like `hash`, but its user may set it, to hash a part of the entry. */
+  partHash = 0;
 
   constructor(private readonly snapshot: Snapshot) {}
 
@@ -42,7 +44,9 @@ export class EntryRecord {
 
   /** Adds the hash of something that must be equal on all members. A function that has done nothing adds nothing. */
   count(hash: number): void {
-    if (hash !== 0) this.hash = mix(this.hash, hash);
+    if (hash === 0) return;
+    this.hash = mix(this.hash, hash);
+    this.partHash = mix(this.partHash, hash);
   }
 
   /** Adds the hash and the steps to an entry's effects. The steps are JSON, in the form of `StoredEntry.changes`. */
