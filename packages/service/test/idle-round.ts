@@ -108,6 +108,7 @@ export function samplePlan(fields: Partial<Plan> = {}): Plan {
     passedOver: [],
     difference: null,
     isKeptByMajority: false,
+    heldCommands: [],
     ...fields,
   };
 }

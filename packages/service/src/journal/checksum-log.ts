@@ -12,6 +12,8 @@ const TIMER_RUNS_MAX = 1000;
  * the last entry that this node knows to be committed.
  */
 export class ChecksumLog {
+  /** The commands whose timers were held back in the last entry; see plan/held-timers.ts. */
+  heldCommands: readonly string[] = [];
   readonly #checksums: number[];
   readonly #subjects: (string | undefined)[];
   readonly #timerHashes: (TimerHashes | undefined)[];

@@ -23,5 +23,5 @@ export function heldCommandsOf({ members, chosen, difference, isKeptByMajority }
     runs.some((other) => other.command === run.command && other.hash !== run.hash),
   );
   // A hold that has not ended continues. Otherwise two such commands could end the rounds in turn.
-  return [...new Set([...(chosen[0]?.copy.heldCommands ?? []), ...differing.map(({ command }) => command)])];
+  return [...new Set([...(chosen[0]?.heldCommands ?? []), ...differing.map(({ command }) => command)])];
 }

@@ -70,6 +70,8 @@ export interface Plan {
   readonly isIdRecorded: boolean;
   /** The timers and callbacks that the round's start entry drops; see culprits.ts. */
   readonly culprits: readonly Culprit[];
+  /** The commands whose timers the round holds back at first; see held-timers.ts. */
+  readonly heldCommands: readonly string[];
   /** The ids of the members whose copies may have commands that the round's state lacks. These members keep their files. */
   readonly passedOver: readonly number[];
   /** Set if copies of the same entries differ, so that the round replaces some of them. */
@@ -109,7 +111,6 @@ function planOf(facts: RoundFacts, selection: Selection): Decision {
   const nowMs = startTimeMs(members, served, voters);
   const isRestored = !isComplete && chosen.length > 0 && chosen.every(({ copy }) => copy.isRestored);
   const result = resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss);
-  const heldCommands = heldCommandsOf(selection);
   return {
     type: "serve",
     parts: [first, ...others],
@@ -120,7 +121,6 @@ function planOf(facts: RoundFacts, selection: Selection): Decision {
       timeMs: nowMs,
       isRestored,
       isOutdated,
-      ...(heldCommands.length > 0 && { heldCommands }),
     },
     nowMs,
     seed: members[0]!.seed,
@@ -128,6 +128,7 @@ function planOf(facts: RoundFacts, selection: Selection): Decision {
     formerVoters,
     isIdRecorded,
     culprits: culpritsOf(members, [first, ...others]),
+    heldCommands: heldCommandsOf(selection),
     passedOver,
     difference,
     isKeptByMajority,

@@ -20,7 +20,7 @@ export type Entry = { readonly nowMs: number; readonly seed: string } & (
       readonly type: "start";
       readonly view: RoundView;
       readonly culprits: readonly Culprit[];
-      readonly heldCommands?: readonly string[] | undefined;
+      readonly heldCommands?: readonly string[];
     }
   | CommandEntry
   | { readonly type: "callerLeft"; readonly caller: Caller }

@@ -100,8 +100,6 @@ const copy = v.object({
    * new initial state even if no command has run on it.
    */
   hasTimers: v.boolean(),
-  /** The commands whose timers are held back; see held-timers.ts. */
-  heldCommands: v.optional(v.array(v.string())),
   /**
    * True from the time when the state is read from disk until a client runs a command or all nodes have met. Meanwhile,
    * timers and callbacks do not count as commands; see history.ts.
@@ -144,6 +142,8 @@ const announcement = v.object({
   checksums: v.string(),
   /** The hashes of the timers in the copy's uncommitted entries, by command; see held-timers.ts. */
   timerRuns: v.optional(v.array(v.object({ position: count, command: v.string(), hash: u32 }))),
+  /** The commands whose timers were still held back in the copy's last entry. */
+  heldCommands: v.optional(v.array(v.string())),
   record: v.nullable(recordSchema),
   /**
    * The ids of recent epochs in which the sender has taken part without writing its record. It has reported no entry of

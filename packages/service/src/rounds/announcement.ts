@@ -37,6 +37,7 @@ export function announcementOf(
     copy: replica.copy,
     checksums: replica.copy === null ? "" : replica.checksums.encode(),
     timerRuns: replica.checksums.timerRunsAfter(replica.copy?.committed ?? 0),
+    heldCommands: [...replica.checksums.heldCommands],
     record: replica.record,
     unrecordedEpochIds: plannedEpochs
       .filter((epoch) => replica.record === null || compareEpochs(replica.record.epoch, epoch) < 0)

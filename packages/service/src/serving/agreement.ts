@@ -44,6 +44,8 @@ export class Agreement {
     const { copy, log } = this;
     copy.checksum = nextChecksum(log.last, effects.hash ?? 0);
     log.add(copy.checksum, subjectOf(entry, effects, copy.release.operations), effects.timerHashes);
+    if (entry.type === "start") log.heldCommands = entry.heldCommands ?? [];
+    else if (entry.type === "tick" && entry.endsHold) log.heldCommands = [];
     return copy.checksum;
   }
 

@@ -35,7 +35,6 @@ export class CopyUpdater {
       copy.isRestored = false;
       copy.isOutdated = false;
     }
-    if (entry.type === "tick" && entry.endsHold) copy.heldCommands = undefined;
     if (effects.hasRunMembersChanged || effects.nextTimerMs !== undefined) copy.hasTimers = true;
     if (entry.type === "command" || this.#countsAsCommand(effects))
       noteCommand(copy.history, copy.epoch.id, copy.members);

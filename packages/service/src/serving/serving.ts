@@ -133,13 +133,13 @@ export class Serving {
   }
 
   start(): void {
-    const { epoch, release, heldCommands } = this.copy;
+    const { epoch, release } = this.copy;
     const view = {
       epochId: epoch.id,
       members: [...this.round.members.values()],
       operations: release.operations,
     };
-    const { culprits, nowMs, seed } = this.plan;
+    const { culprits, heldCommands, nowMs, seed } = this.plan;
     this.#apply({ type: "start", view, culprits, heldCommands, nowMs, seed });
   }
 
@@ -245,7 +245,7 @@ export class Serving {
       this.#saveRecord(true);
     this.#concludeEarlierCalls();
     this.isEstablished = true;
-    if (this.copy.heldCommands !== undefined) this.#ticker.endHoldLater();
+    if (this.plan.heldCommands.length > 0) this.#ticker.endHoldLater();
     this.listener.established();
   }
 
