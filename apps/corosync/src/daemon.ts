@@ -114,7 +114,7 @@ export class Daemon {
   ): Promise<void> {
     enterStateDirectory(settings.file.system.stateDirectory);
     // Purging the package of C Corosync removes the directory under the running daemon.
-    const directory = new StateDirectory(settings.file.system.stateDirectory, this.#logs.log, "create");
+    const directory = new StateDirectory(settings.file.system.stateDirectory, this.#logs.log);
     const pidFile =
       native === null
         ? PidFile.acquire(pidPath, process.pid, isCorosyncProcess)

@@ -20,27 +20,29 @@ export function Services({ services }: Pick<PageCluster, "services">) {
           </tr>
         </thead>
         <tbody>
-          {services.map(({ name, state, version, declaredVersion, bytes, reason, problem, ...rates }) => (
-            <tr key={name}>
-              <th scope="row">{name}</th>
-              <td>
-                <span class={state === "waiting" || state === "stopped" ? "bad" : ""}>{state}</span>
-                {reason !== null && <small class="quiet">{reason}</small>}
-                {problem !== null && <small class="bad">{problem}</small>}
-              </td>
-              <td>{numberText(rates.callsPerSecond)}</td>
-              <td class={rates.errorsPerSecond ? "bad" : ""}>{numberText(rates.errorsPerSecond)}</td>
-              <td>
-                {numberText(rates.meanLatencyMs)}
-                {rates.meanLatencyMs !== null && "\u00a0ms"}
-              </td>
-              <td>
-                {version}
-                {declaredVersion !== version && <small class="quiet">declared: {declaredVersion}</small>}
-              </td>
-              <td>{sizeText(bytes)}</td>
-            </tr>
-          ))}
+          {services.map(
+            ({ name, state, version, declaredVersion, bytes, reason, problem, isInformation, ...rates }) => (
+              <tr key={name}>
+                <th scope="row">{name}</th>
+                <td>
+                  <span class={state === "waiting" || state === "stopped" ? "bad" : ""}>{state}</span>
+                  {reason !== null && <small class="quiet">{reason}</small>}
+                  {problem !== null && <small class={isInformation ? undefined : "bad"}>{problem}</small>}
+                </td>
+                <td>{numberText(rates.callsPerSecond)}</td>
+                <td class={rates.errorsPerSecond ? "bad" : ""}>{numberText(rates.errorsPerSecond)}</td>
+                <td>
+                  {numberText(rates.meanLatencyMs)}
+                  {rates.meanLatencyMs !== null && "\u00a0ms"}
+                </td>
+                <td>
+                  {version}
+                  {declaredVersion !== version && <small class="quiet">declared: {declaredVersion}</small>}
+                </td>
+                <td>{sizeText(bytes)}</td>
+              </tr>
+            ),
+          )}
         </tbody>
       </table>
     </section>

@@ -44,6 +44,8 @@ export interface ServiceStatus {
    * may be serving despite the problem.
    */
   readonly problem: string | null;
+  /** Set if `problem` only says that an administrator has restored a backup, so that nobody needs to act. */
+  readonly isInformation?: true;
 }
 
 /** Everything that a node knows about one of its defined services. `Cluster.serviceStatus` returns it. */
@@ -109,11 +111,12 @@ export interface DurationHistogram {
 /** A problem that a service reports. The service may be serving despite the problem. */
 export interface ServiceProblem {
   /**
-   * These kinds describe an event, and are listed for an hour, or for a day in the case of `loss`:
+   * These kinds describe an event, and are listed for an hour, or for a day in the case of `loss` and `restore`:
    *
    * - `loss`: the service has continued although acknowledged commands may be missing.
+   * - `restore`: an administrator has restored a backup. This is information, and no fault.
    * - `backup`: this node's files were an outdated copy, such as a backup, and have not been used.
-   * - `damage`: one of this node's files was damaged.
+   * - `damage`: one of this node's files was damaged, removed or replaced.
    * - `files`: the state directory has files of another cluster or node id.
    * - `restart`: the service's process has died or hung, and was restarted.
    * - `lag`: the service's process has fallen behind the other nodes.
@@ -122,6 +125,7 @@ export interface ServiceProblem {
    *
    * These kinds describe a condition:
    *
+   * - `clock`: the service's time is far ahead of the nodes' clocks.
    * - `conflict`: another node has an incompatible service with the same id.
    * - `size`: the state is larger than its limit.
    * - `timers`: pending timers need commands that not all nodes have.
@@ -131,6 +135,8 @@ export interface ServiceProblem {
    */
   readonly kind:
     | "loss"
+    | "restore"
+    | "clock"
     | "backup"
     | "damage"
     | "files"
@@ -148,6 +154,7 @@ export interface ServiceProblem {
 
 /** Returns the short form of a status, which health checks and surveys carry. */
 export function summaryOf(status: ServiceStatus): ServiceStatus {
-  const { name, state, version, declaredVersion, bytes, errors, reason, problem } = status;
-  return { name, state, version, declaredVersion, bytes, errors, reason, problem };
+  const { name, state, version, declaredVersion, bytes, errors, reason, problem, isInformation } = status;
+  const summary = { name, state, version, declaredVersion, bytes, errors, reason, problem };
+  return isInformation ? { ...summary, isInformation } : summary;
 }

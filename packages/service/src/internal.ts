@@ -8,7 +8,7 @@ export { comparedPartOf } from "./machine/snapshot.ts";
 export { StateMachine } from "./machine/state-machine.ts";
 export { plainCopyOf } from "./machine/transaction/copy.ts";
 export { DefinedEngine } from "./member/defined-engine.ts";
-export { LOSS_NOTICE } from "./plan/round-facts.ts";
+export { describeDuration, LOSS_NOTICE } from "./plan/round-facts.ts";
 export { InlineRunner, type Machine } from "./process/inline-runner.ts";
 export type { Forecast } from "./protocol/admin-requests.ts";
 export { KEY_CHARACTERS_MAX } from "./protocol/requests.ts";

@@ -63,6 +63,7 @@ export function member(
     randomId: `random ${nodeId}`,
     seed: `seed ${nodeId}`,
     nowMs: 0,
+    isFromDisk: false,
     timeOfDayMs: 0,
     hasCallers: false,
     isQuorate: true,

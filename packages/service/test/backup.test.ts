@@ -85,10 +85,10 @@ it("holds the exports of four connections, and frees one when its connection clo
 
 it("refuses a request of a later format, and names the formats", () => {
   const admin = clientOn(JournalRing.formed(), 1);
-  send(admin, { format: 2, type: "unknown" });
+  send(admin, { format: 3, type: "unknown" });
   expect(lastAnswer(admin)).toEqual({
     error: csErrorCode("CS_ERR_VERSION"),
-    text: expect.stringContaining("format 2"),
+    text: expect.stringContaining("format 3"),
   });
 });
 

@@ -135,7 +135,7 @@ describe("the agreed time", () => {
   it.each([
     ["catches up with the clocks of a majority", [1, 2], [1, 2, 3], HOUR_MS],
     ["does not follow one of two members", [1], [1, 2], 0],
-    ["does not follow a minority that serves alone", [1], [1], 0],
+    ["follows the clock of a node that serves alone", [1], [1], HOUR_MS],
   ])("%s", async (_, stepped, members, now) => {
     const ring = JournalRing.formed(journal({ merge: concatenate }));
     await ring.on(1).add("line");

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { decodeDatagram, encodeDatagram } from "../src/protocol/messages.ts";
+import { decodeDatagram, encodeDatagram } from "../src/protocol/datagrams.ts";
 import { command, countEvents, query, resumeDisk, UNANSWERED } from "./direct-calls.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 

@@ -372,7 +372,7 @@ it("without requireQuorum nothing waits, and the next report leads to a state lo
     await expectLines(ring, lines);
   }
   expect(ring.status(3, "problem")).toMatch(/may be lost: .* on node 3 .* the command add had/);
-  expect([lossReports(ring).length, setAsideCounts(ring)]).toEqual([6, [0, 0, 0]]);
+  expect([lossReports(ring).length, setAsideCounts(ring)]).toEqual([6, [0, 0, 1]]);
 });
 
 describe("code that builds a whole state", () => {

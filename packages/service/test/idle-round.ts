@@ -100,6 +100,8 @@ export function samplePlan(fields: Partial<Plan> = {}): Plan {
     parts: [{ copy: sampleCopy(), holders: [1, 2, 3], sender: 1 }],
     copy: sampleCopy({ members: [1, 2, 3] }),
     nowMs: 0,
+    shiftsMs: [0],
+    clockOffsetsMs: new Map([1, 2, 3].map((nodeId) => [nodeId, 0])),
     seed: "",
     voters: votersOf(1, 2, 3),
     formerVoters: [],

@@ -11,12 +11,12 @@ import { type Snapshot, writeSnapshot } from "../src/machine/snapshot.ts";
 import * as admin from "../src/protocol/admin-requests.ts";
 import { encodeChecksums, nextChecksum } from "../src/protocol/checksums.ts";
 import { decompress } from "../src/protocol/compression.ts";
+import { encodeDatagram } from "../src/protocol/datagrams.ts";
 import { type Entry, formatEntry } from "../src/protocol/entry.ts";
 import { invalid } from "../src/protocol/invalid-argument.ts";
 import {
   controlSchema,
   encodeCommandHeader,
-  encodeDatagram,
   encodeMessage,
   headSchema,
   MESSAGE,
@@ -176,8 +176,6 @@ it("keeps the layout of the messages and the datagrams", () => {
 });
 
 it("keeps the layout of the administrative requests", () => {
-  // These optional fields belong to the journal's format 6, whose layout has them. An earlier tool ignores them.
-  const isOfJournal = (line: string) => /^exported\.head\.copy\.(checksum|committed|voterLists)\b/.test(line);
   expectPinned("admin", admin.ADMIN_FORMATS, [
     `handler: ${admin.ADMIN_REQUEST}`,
     `codes: ${JSON.stringify(admin.ADMIN_CODES)}`,
@@ -186,7 +184,8 @@ it("keeps the layout of the administrative requests", () => {
       exported: admin.exportedSchema,
       restored: admin.restoredSchema,
       forecast: admin.forecastSchema,
-    }).filter((line) => !isOfJournal(line)),
+      timeReset: admin.timeResetSchema,
+    }),
   ]);
 });
 

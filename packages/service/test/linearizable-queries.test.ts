@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { type Datagram, decodeDatagram, encodeDatagram } from "../src/protocol/messages.ts";
+import { type Datagram, decodeDatagram, encodeDatagram } from "../src/protocol/datagrams.ts";
 import { type BankOptions, BankRing, turns, unite, watch } from "./bank-ring.ts";
 import { resumeDisk } from "./direct-calls.ts";
 

@@ -67,7 +67,7 @@ describe.each(KINDS)("a restore $kind", ({ service }) => {
     expect(sizeOn(1)).toBeCloseTo(20_000, -3);
   });
 
-  it("keeps the journal on each node, reports a loss once, and tells the subscribers", async () => {
+  it("keeps the journal on each node, logs the restore once, and tells the subscribers", async () => {
     const ring = await ringWith("old");
     const reasons: string[] = [];
     const subscription = await ring.on(3).subscribe();
@@ -81,8 +81,10 @@ describe.each(KINDS)("a restore $kind", ({ service }) => {
       [keptFile],
       [keptFile],
     ]);
-    expect(lossReports(ring)).toHaveLength(3);
-    expect(reasons).toEqual([expect.stringContaining("an administrator has restored a backup")]);
+    expect(lossReports(ring)).toEqual([]);
+    for (const nodeId of ring.nodeIds)
+      expect(ring.node(nodeId).log.filter((line) => /^notice .* has restored/.test(line))).toHaveLength(1);
+    expect(reasons).toEqual([expect.stringContaining("An administrator has restored a backup")]);
   });
 
   it("takes a node's journal, with its entries", async () => {
@@ -325,18 +327,23 @@ it.each([
   [0, true],
   [1000, true],
   [1001, false],
-])("lets the user %i restore and force a node of the user 1000: %s", (uid, isAllowed) => {
+])("lets the user %i read, restore and force a node of the user 1000: %s", (uid, isAllowed) => {
   const ring = JournalRing.formed();
   ring.node(1).ownerUid = 1000;
   const admin = Object.assign(new TestClient(ring.node(1).engines[0]!), {
     credentials: { uid, gid: 0, pid: 1 },
   });
   for (const request of [
+    { type: "read" },
+    { type: "resetTime", isDryRun: true },
     { type: "write", text: "a" },
     { type: "restore", version: 1, timeMs: 0, hasTimers: false, replacesData: true, isDryRun: true },
     { type: "force", forecastId: null },
+    { type: "export", path: null, isLocal: false },
+    { type: "export", path: ["lines"], isLocal: true },
   ]) {
     send(admin, request);
+    ring.settle();
     expect(lastAnswer(admin).error !== csErrorCode("CS_ERR_ACCESS"), request.type).toBe(isAllowed);
   }
 });

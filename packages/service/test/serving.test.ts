@@ -38,7 +38,10 @@ describe("ticks", () => {
     const ring = JournalRing.formed();
     // The state is measured once.
     ring.pass(1000);
-    expect([ring.node(1).timers, sendersOf(ring, "tick")]).toEqual([[], []]);
+    ring.run(60_000);
+    // The only timer compares the clocks.
+    expect(ring.node(1).timers).toHaveLength(1);
+    expect([sendersOf(ring, "tick"), ring.messages(1, "clock")]).toEqual([[], []]);
   });
 
   it("leave no timer behind when the round ends", async () => {

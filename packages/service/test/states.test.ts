@@ -181,12 +181,13 @@ describe("a part that has run no command since the split", () => {
     expect(await healed(ring)).toEqual(lines);
   });
 
-  it("does not set the time back for its callers", async () => {
+  it("does not move the time with its clock, which no command has seen", async () => {
     const ring = await split();
     await ring.on(1).add("new");
-    ring.node(3).pass(500);
+    ring.node(3).startedAtMs = 30_000;
+    ring.run(1000);
     ring.form(1, 2, 3);
-    expect((await ring.on(1).context()).now).toBe(500);
+    expect((await ring.on(3).context()).now).toBe(1000);
   });
 });
 

@@ -1,7 +1,7 @@
 // Messages, datagrams and requests that are malformed, or that arrive at the wrong time.
 import { expect, it } from "vitest";
 import { encodeCall } from "../src/client/call-codec.ts";
-import { type Datagram, encodeDatagram } from "../src/protocol/messages.ts";
+import { type Datagram, encodeDatagram } from "../src/protocol/datagrams.ts";
 import { REQUEST } from "../src/protocol/requests.ts";
 import { connect } from "./direct-calls.ts";
 import { JournalRing } from "./journal-ring.ts";

@@ -8,10 +8,16 @@ export class TestDisk {
   error: Error | null = null;
   /** Whether the record counts as restored from a backup. The next write of the record clears this. */
   isCopied = false;
+  /** The names of the files that `purge` has deleted, until the node has noticed that. */
+  #purged: string[] = [];
+  #hasRecord = true;
   /** The writes that are waiting, or null if the disk is not stalled. */
   #stalled: (() => void)[] | null = null;
   /** The number of writes that may still finish before the disk stalls. */
   #writesLeft = Number.POSITIVE_INFINITY;
+
+  /** @param isWatched whether the node checks that its files are in place, which takes a timer */
+  constructor(readonly isWatched = false) {}
 
   get journal(): MemoryJournalFile {
     return this.files.journal as MemoryJournalFile;
@@ -24,6 +30,7 @@ export class TestDisk {
       name: journal.name,
       read: (...parameters) => journal.read(...parameters),
       append: (offset, bytes, done) => this.#write(done, () => journal.append(offset, bytes, done)),
+      rewrite: (offset, bytes, done) => this.#write(done, () => journal.rewrite(offset, bytes, done)),
       replace: (chunks, done) => this.#write(done, () => journal.replace(chunks, done)),
       setAside: (done) => this.#write(done, () => journal.setAside(done)),
       close: () => undefined,
@@ -31,12 +38,15 @@ export class TestDisk {
     const save: ServiceStorage["save"] = (text, done) =>
       this.#write(done, () => {
         this.isCopied = false;
+        this.#hasRecord = true;
         files.save(text, done);
       });
     return {
       ...files,
       journal: slowJournal,
       save,
+      load: () => (this.#hasRecord ? files.load() : null),
+      ...(this.isWatched && { findDisplaced: (done) => done(this.#purged.splice(0)) }),
       inspect: () => ({ ...files.inspect(), isCopied: this.isCopied }),
     };
   };
@@ -71,10 +81,14 @@ export class TestDisk {
   changeJournal(change: (bytes: Uint8Array) => Uint8Array | null): void {
     const bytes = change(Uint8Array.from(this.journal.bytes!));
     if (bytes !== null) this.journal.replace([bytes], () => undefined);
-    else {
-      this.journal.setAside(() => undefined);
-      this.journal.setAsideCount--;
-    }
+    else this.journal.remove();
+  }
+
+  /** Deletes the record and the journal under a running node. */
+  purge(): void {
+    this.#hasRecord = false;
+    this.journal.remove();
+    this.#purged = [this.files.fileName, this.journal.name];
   }
 
   /** Returns a disk with copies of the record and the journal. */

@@ -31,7 +31,7 @@ export function causesInServices(evidence: Evidence): readonly Cause[] {
     );
   }
   for (const { service, nodeIds } of grouped(services, ["name", "problem"])) {
-    if (service.problem === null) continue;
+    if (service.problem === null || service.isInformation) continue;
     const text = `The service "${service.name}" has a problem on ${nodeNames(evidence, nodeIds)}.`;
     causes.push(problem("service-problem", text, [service.problem]));
   }
@@ -43,12 +43,19 @@ export function serviceLines(evidence: Evidence): readonly string[] {
   const { daemon } = evidence;
   if (daemon.state !== "answers") return [];
   // The nodes measure the size at different times, so the first node's stands for all.
-  const groups = grouped(servicesOf(daemon), ["name", "state", "version", "declaredVersion"]);
+  const groups = grouped(servicesOf(daemon), [
+    "name",
+    "state",
+    "version",
+    "declaredVersion",
+    "isInformation",
+  ]);
   return groups.map(({ service, nodeIds }) => {
     const { name, state, version, declaredVersion, bytes } = service;
     const declared = declaredVersion === version ? "" : ` (the code has version ${declaredVersion})`;
     const where = nodeIds.length === daemon.nodes.length ? "all nodes" : nodeNames(evidence, nodeIds);
-    return `${name}: ${state}, version ${version}${declared}, ${bytes.toLocaleString("en")} bytes, on ${where}`;
+    const information = service.isInformation ? `. ${service.problem}` : "";
+    return `${name}: ${state}, version ${version}${declared}, ${bytes.toLocaleString("en")} bytes, on ${where}${information}`;
   });
 }
 

@@ -13,6 +13,7 @@ export function pageServices(before: TimedState | null, after: TimedState): Page
     const [timedCalls, latencyMs] = [rate("timedCalls"), rate("latencyMs")];
     return {
       ...{ name, state, version, declaredVersion, bytes, reason, problem },
+      ...(service.isInformation && { isInformation: true }),
       callsPerSecond: rate("calls"),
       errorsPerSecond: rate("errors"),
       meanLatencyMs: timedCalls && latencyMs !== null ? latencyMs / timedCalls : null,

@@ -49,7 +49,7 @@ export interface PageCluster {
   readonly services: readonly PageService[];
 }
 
-/** A defined service. The fields up to `problem` are those of `ServiceStatus`. */
+/** A defined service. The fields up to `isInformation` are those of `ServiceStatus`. */
 export interface PageService {
   readonly name: string;
   readonly state: string;
@@ -58,6 +58,7 @@ export interface PageService {
   readonly bytes: number;
   readonly reason: string | null;
   readonly problem: string | null;
+  readonly isInformation?: true;
   /** The calls of this node's clients since the previous reading. Null if there is no such reading. */
   readonly callsPerSecond: number | null;
   readonly errorsPerSecond: number | null;

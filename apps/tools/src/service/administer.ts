@@ -1,4 +1,4 @@
-/** What `show`, `backup`, `restore` and `force` share: their client, and the rules for waiting. */
+/** What `show`, `backup`, `restore`, `force` and `reset-time` share: their client, and the rules for waiting. */
 import { setTimeout } from "node:timers/promises";
 import { CsError } from "@corosync/client";
 import { AdminClient } from "@corosync/service/internal";

@@ -8,6 +8,7 @@ import { CallFailure } from "./call-failure.ts";
 import { force } from "./force.ts";
 import { list } from "./list.ts";
 import { printValue } from "./print-value.ts";
+import { resetTime } from "./reset-time.ts";
 import { restore } from "./restore.ts";
 import { show } from "./show.ts";
 import { status } from "./status.ts";
@@ -23,6 +24,7 @@ const SUBCOMMANDS = {
   backup,
   restore,
   force,
+  "reset-time": resetTime,
 };
 
 /**

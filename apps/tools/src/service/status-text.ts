@@ -26,7 +26,9 @@ export function listText(services: readonly DetailedServiceStatus[]): string {
   ]);
   const remarks = services.flatMap((service) => [
     ...(service.state === "serving" ? [] : [unavailability(service)!]),
-    ...service.problems.map(({ text }) => `Service ${service.name} has a problem. ${text}`),
+    ...service.problems.map(
+      ({ kind, text }) => `Service ${service.name}${kind === "restore" ? ":" : " has a problem."} ${text}`,
+    ),
   ]);
   return paragraphs([
     table([["NAME", "STATUS", "VERSION", "MEMBERS", "SIZE", "TIMERS"], ...rows]),
@@ -45,7 +47,7 @@ export function statusText(status: DetailedServiceStatus, { localId, names }: No
     ["Status:", `${status.state} on node ${localId}`],
     ...(status.reason === null ? [] : [["Reason:", status.reason]]),
     ...(waitingFor.length === 0 ? [] : [["Waiting for:", describeNodes(waitingFor)]]),
-    ...status.problems.map(({ text }) => ["Problem:", text]),
+    ...status.problems.map(({ kind, text }) => [kind === "restore" ? "Information:" : "Problem:", text]),
     [
       "Version:",
       version === declaredVersion ? running : `${running}; this node's code has ${declaredVersion}`,

@@ -33,8 +33,8 @@ export const SERVICE_METRICS: readonly Metric[] = [
     "Supported size of a service's state",
     ({ limitBytes }) => limitBytes,
   ),
-  perService("gauge", "problem", "Whether a service reports a problem", ({ problem }) =>
-    Number(problem !== null),
+  perService("gauge", "problem", "Whether a service reports a problem", ({ problem, isInformation }) =>
+    Number(problem !== null && !isInformation),
   ),
   perService(
     "gauge",

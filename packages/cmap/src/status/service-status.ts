@@ -35,6 +35,7 @@ export const serviceSchema = v.object({
   errors: number,
   reason: v.nullable(text),
   problem: v.nullable(text),
+  isInformation: v.exactOptional(v.literal(true)),
 });
 
 const histogram = v.object({

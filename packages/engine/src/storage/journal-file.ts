@@ -10,16 +10,25 @@ export interface JournalFile {
   /** Reads up to `length` bytes at `offset`. The result is empty at the end of the file, or if there is no file. */
   read(offset: number, length: number, done: (result: Uint8Array | Error) => void): void;
   /**
-   * Discards everything from `offset` on, and writes `bytes` there. Calls `done` with null once the whole file would
-   * survive a power cut. The file must have been created with `replace`. It may have zeros after `bytes`.
+   * Discards everything from `offset` on, and writes `bytes` there. Calls `done` with null once the file's name and
+   * these bytes would survive a power cut. The file must have been created with `replace`. It may have zeros after `bytes`.
    */
   append(offset: number, bytes: Uint8Array, done: (error: Error | null) => void): void;
+  /**
+   * Writes bytes again that `read` has returned, and calls `done` with null once they would survive a power cut. After a
+   * restart, do this with the last append before you append behind it. If that append has failed, its bytes can be
+   * readable without being on disk, and no sync would write them.
+   */
+  rewrite(offset: number, bytes: Uint8Array, done: (error: Error | null) => void): void;
   /**
    * Atomically replaces the file's contents. After an error, the old contents are unchanged. A power cut may bring the
    * old contents back until the next `append` has finished.
    */
   replace(chunks: Iterable<Uint8Array>, done: (error: Error | null) => void): void;
-  /** Renames the file, so that `replace` does not overwrite it. The result is the new name, or null without a file. */
+  /**
+   * Gives the file a second name, so that `replace` does not destroy its contents. The file also keeps its own name, so a
+   * crash before `replace` loses nothing. The result is the second name, or null without a file.
+   */
   setAside(done: (result: string | null | Error) => void): void;
   /** Releases the file's descriptor once the current call has finished. A later call opens the file again. */
   close(): void;
@@ -59,6 +68,15 @@ export class MemoryJournalFile implements JournalFile {
     done(null);
   }
 
+  rewrite(offset: number, bytes: Uint8Array, done: (error: Error | null) => void): void {
+    if (this.#buffer === null || offset + bytes.length > this.#length) {
+      done(new Error(`${this.name} is missing or has been truncated`));
+      return;
+    }
+    this.#buffer.set(bytes, offset);
+    done(null);
+  }
+
   replace(chunks: Iterable<Uint8Array>, done: (error: Error | null) => void): void {
     this.#buffer = concatenate([...chunks]);
     this.#length = this.#buffer.length;
@@ -66,9 +84,11 @@ export class MemoryJournalFile implements JournalFile {
   }
 
   setAside(done: (result: string | null | Error) => void): void {
-    const hadFile = this.#buffer !== null;
+    done(this.#buffer === null ? null : `${this.name}.unused-${++this.setAsideCount}`);
+  }
+
+  remove(): void {
     this.#buffer = null;
-    done(hadFile ? `${this.name}.unused-${++this.setAsideCount}` : null);
   }
 
   close(): void {

@@ -58,6 +58,12 @@ export interface ServiceStorage {
    */
   save(text: string, done: (error: Error | null) => void): void;
   /**
+   * Calls `done` with the names of the short text's file and of the journal, if something else has removed, truncated or
+   * replaced them since this node has used them. Each change is reported once. Call it only between the calls of `save` and
+   * of the journal. Storage in memory lacks this method.
+   */
+  findDisplaced?(done: (names: readonly string[]) => void): void;
+  /**
    * Atomically replaces the snapshot with a sequence of strings. Resolves once the new snapshot would survive a power
    * cut.
    */

@@ -78,11 +78,13 @@ describe("the file of tracked expected votes (spec services-quorum-cmap-cfg 3.12
     const store = file();
     store.load();
     rmSync(folder, { recursive: true });
+    writeFileSync(folder, "");
     store.save(5);
     await store.written();
     expect(warnings).toEqual([
-      expect.stringContaining(`Cannot save the expected votes in ${join(folder, "ev_tracking")}: ENOENT`),
+      expect.stringContaining(`Cannot save the expected votes in ${join(folder, "ev_tracking")}: ENOTDIR`),
     ]);
+    rmSync(folder);
     mkdirSync(folder);
     store.save(6);
     await store.written();

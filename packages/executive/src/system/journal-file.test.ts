@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setUsesThreadPool, syncDirectory } from "@corosync/support/system";
+import { files, setUsesThreadPool, syncDirectory } from "@corosync/support/system";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { DiskJournalFile } from "./journal-file.ts";
 import { StateDirectory } from "./state-directory.ts";
@@ -151,7 +151,7 @@ describe("append", () => {
     expect([await append(0, "a"), fs.readdirSync(folder)]).toMatchObject([{ code: "ENOENT" }, []]);
     await create("ab");
     for (let count = 0; count < 2; count++)
-      expect(await append(3, "d")).toEqual(new Error(`${path} has been truncated`));
+      expect(await append(3, "d")).toEqual(new Error(`${path} has been truncated or replaced`));
     expect(textOf()).toBe("ab");
   });
 });
@@ -176,20 +176,92 @@ describe("replace", () => {
 });
 
 describe("setAside", () => {
-  it("keeps each file under a new name, and later writes do not reach that file", async () => {
+  it("keeps each file under a second name, which its replacement does not reach", async () => {
     const kept: unknown[] = [];
     for (const text of ["a", "b"]) {
       await create(text);
       await append(1, "+");
       kept.push(await setAside());
-      expect(await append(2, "late")).toMatchObject({ code: "ENOENT" });
+      expect(textOf()).toBe(`${text}+`);
     }
+    await create("c");
     expect(kept).toEqual(new Array(2).fill(expect.stringMatching(/\/jobs\.journal\.unused-[0-9a-f]{8}$/)));
     expect((kept as string[]).map((name) => textOf(name))).toEqual(["a+", "b+"]);
   });
 
+  it("syncs the directory before the file can be replaced", async () => {
+    await create("a");
+    vi.mocked(syncDirectory).mockRejectedValueOnce(FULL);
+    expect(await setAside()).toBe(FULL);
+  });
+
+  it("copies the file if the file system has no hard links", async () => {
+    await create("a");
+    vi.spyOn(files, "link").mockRejectedValueOnce(new Error("EPERM"));
+    const kept = (await setAside()) as string;
+    await create("b");
+    expect(textOf(kept)).toBe("a");
+  });
+
   it("returns null without a file", async () => {
     expect(await setAside()).toBeNull();
+  });
+});
+
+it("rewrite writes the bytes in their place, and discards nothing", async () => {
+  await create("abcd");
+  expect(await new Promise((done) => file.rewrite(1, Buffer.from("BC"), done))).toBeNull();
+  expect(textOf()).toBe("aBCd");
+});
+
+describe("isDisplaced", () => {
+  const START = "x".repeat(100);
+
+  it("is false for the node's own writes, a new mode and a second name", async () => {
+    expect(await file.isDisplaced()).toBe(false);
+    for (const text of [START, "short"]) {
+      await create(text);
+      expect(await file.isDisplaced()).toBe(false);
+      for (const next of ["first", "other"]) {
+        file.close();
+        await append(text.length, next);
+        expect(await file.isDisplaced()).toBe(false);
+      }
+      await setAside();
+      fs.chmodSync(path, 0o640);
+      expect(await file.isDisplaced()).toBe(false);
+    }
+  });
+
+  it.each([
+    ["removed", () => fs.rmSync(path)],
+    ["truncated", () => fs.truncateSync(path, 10)],
+    ["replaced with another file", () => fs.renameSync(`${path}.old`, path)],
+    ["overwritten with an older copy of the same size", () => fs.copyFileSync(`${path}.old`, path)],
+  ])("is true once for a file that has been %s, even after further writes", async (_, change) => {
+    await create(START);
+    await append(100, "a");
+    fs.copyFileSync(path, `${path}.old`);
+    await append(101, "b");
+    expect(await file.isDisplaced()).toBe(false);
+    change();
+    await append(102, "c");
+    expect([await file.isDisplaced(), await file.isDisplaced()]).toEqual([true, false]);
+  });
+
+  it("is true for a file that has only been read, and no write reaches its replacement", async () => {
+    fs.writeFileSync(path, "own");
+    await read(0, 3);
+    fs.writeFileSync(`${path}.old`, "other");
+    fs.renameSync(`${path}.old`, path);
+    expect(await append(3, "d")).toBeInstanceOf(Error);
+    expect([await file.isDisplaced(), textOf()]).toEqual([true, "other"]);
+  });
+
+  it("is followed by a replacement that creates the directory again", async () => {
+    await create("a");
+    fs.rmSync(folder, { recursive: true });
+    expect([await file.isDisplaced(), await create("b"), textOf()]).toEqual([true, null, "b"]);
   });
 });
 

@@ -2,7 +2,14 @@ import { randomBytes } from "node:crypto";
 import { constants } from "node:fs";
 import { basename, dirname } from "node:path";
 import type { JournalFile } from "@corosync/engine";
-import { files, type OpenFile, syncDirectory, writeNewFile } from "@corosync/support/system";
+import {
+  type FileStats,
+  files,
+  isDisplaced,
+  type OpenFile,
+  syncDirectory,
+  writeNewFile,
+} from "@corosync/support/system";
 import type { StateDirectory } from "./state-directory.ts";
 
 /** A large file is synced in portions of this size, so that no single sync looks like a stalled disk. */
@@ -12,6 +19,15 @@ const SYNC_BYTES = 8 * 1024 * 1024;
  * writes then change no metadata, which makes their syncs about twice as fast.
  */
 const PADDING = { share: 0.25, bytesMax: 1024 * 1024 };
+
+/** The number of bytes by which a write is recognized. */
+const MARK_BYTES = 32;
+
+/** The beginning of a write. */
+interface Mark {
+  readonly offset: number;
+  readonly bytes: Buffer;
+}
 
 /** A file that is open for appending. Its data ends at `length`, and is followed by zeros up to `paddedLength`. */
 interface Writer {
@@ -30,6 +46,11 @@ export function nullIfMissing(error: unknown): null {
   throw error;
 }
 
+/** Returns undefined for a missing file. */
+export async function statOrMissing(path: string): Promise<FileStats | undefined> {
+  return (await files.stat(path).catch(nullIfMissing)) ?? undefined;
+}
+
 /** A service's journal in the state directory. */
 export class DiskJournalFile implements JournalFile {
   readonly name: string;
@@ -37,6 +58,11 @@ export class DiskJournalFile implements JournalFile {
   #writer: Writer | null = null;
   /** Settles when the current call has finished. */
   #current: Promise<unknown> = Promise.resolve();
+  /** The file that this node has last used, and its least size. Null if no file is expected. */
+  #expected: Pick<FileStats, "ino" | "size"> | null = null;
+  /** The last write before the previous check, and the last write since. An older copy of the file lacks them. */
+  #checkedMark: Mark | null = null;
+  #lastMark: Mark | null = null;
 
   constructor(
     readonly directory: StateDirectory,
@@ -54,18 +80,27 @@ export class DiskJournalFile implements JournalFile {
     this.#report(this.directory.watch(this.path, this.#append(offset, bytes)), done);
   }
 
+  rewrite(offset: number, bytes: Uint8Array, done: (error: Error | null) => void): void {
+    this.#report(this.directory.watch(this.path, this.#rewrite(offset, bytes)), done);
+  }
+
   // The directory does not watch this write, because a large snapshot takes seconds on a healthy disk.
   replace(chunks: Iterable<Uint8Array>, done: (error: Error | null) => void): void {
     this.#report(this.#replace(chunks), done);
   }
 
   setAside(done: (result: string | null | Error) => void): void {
-    const keptPath = keptPathOf(this.path);
-    const renamed = this.#closeWriter().then(() => files.rename(this.path, keptPath));
-    this.#report(
-      renamed.then(() => keptPath, nullIfMissing),
-      done,
-    );
+    this.#report(this.#setAside().catch(nullIfMissing), done);
+  }
+
+  /** Resolves with true, once, if something else has removed, truncated or replaced the file. */
+  async isDisplaced(): Promise<boolean> {
+    if (this.#expected === null) return false;
+    const now = await statOrMissing(this.path);
+    if (!isDisplaced(this.#expected, now) && (await this.#hasLastWrites())) return false;
+    await this.#closeWriter();
+    this.#expect(null);
+    return true;
   }
 
   close(): void {
@@ -79,7 +114,58 @@ export class DiskJournalFile implements JournalFile {
   async #read(offset: number, length: number): Promise<Uint8Array> {
     const file = await files.open(this.path, "r").catch(nullIfMissing);
     if (file === null) return new Uint8Array(0);
-    return await file.read(length, offset).finally(() => file.close());
+    try {
+      this.#expected ??= { ino: (await file.stat()).ino, size: 0n };
+      return await file.read(length, offset);
+    } finally {
+      await file.close();
+    }
+  }
+
+  #expect(file: Pick<FileStats, "ino" | "size"> | null): void {
+    this.#expected = file;
+    this.#checkedMark = this.#lastMark = null;
+  }
+
+  /** Detects a copy over the file, as by `cp`, which keeps the inode. The zeros at the end can give it the same size. */
+  async #hasLastWrites(): Promise<boolean> {
+    for (const mark of new Set([this.#checkedMark, this.#lastMark]))
+      if (mark !== null && !mark.bytes.equals(await this.#read(mark.offset, mark.bytes.length))) return false;
+    this.#checkedMark = this.#lastMark;
+    return true;
+  }
+
+  /** @throws Error if the path no longer leads to this node's file, which a write would damage or not continue */
+  async #openInPlace(length: number): Promise<OpenFile> {
+    const file = await files.open(this.path, constants.O_WRONLY | constants.O_DSYNC);
+    try {
+      const now = await file.stat();
+      this.#expected = { ino: this.#expected?.ino ?? now.ino, size: BigInt(length) };
+      if (isDisplaced(this.#expected, now)) throw new Error(`${this.path} has been truncated or replaced`);
+      return file;
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
+  }
+
+  async #rewrite(offset: number, bytes: Uint8Array): Promise<null> {
+    const file = await this.#openInPlace(offset + bytes.length);
+    await writeAtLeast(file, bytes, bytes.length, offset).finally(() => file.close());
+    return null;
+  }
+
+  /** The second name must be on disk before the first name leads to another file. */
+  async #setAside(): Promise<string> {
+    const keptPath = keptPathOf(this.path);
+    // Some file systems have no hard links.
+    await files.link(this.path, keptPath).catch(async () => {
+      await files.copyFile(this.path, keptPath);
+      const copy = await files.open(keptPath, "r");
+      await copy.sync().finally(() => copy.close());
+    });
+    await syncDirectory(dirname(this.path));
+    return keptPath;
   }
 
   async #append(offset: number, bytes: Uint8Array): Promise<null> {
@@ -90,10 +176,9 @@ export class DiskJournalFile implements JournalFile {
       const padding =
         length > writer.paddedLength ? Math.min(Math.ceil(PADDING.share * length), PADDING.bytesMax) : 0;
       const padded = padding === 0 ? bytes : Buffer.concat([bytes], bytes.length + padding);
-      // With O_DSYNC, one system call both writes and syncs. It writes less than it was given if the disk is full.
-      let written = 0;
-      while (written < bytes.length)
-        written += await writer.file.write(padded.subarray(written), offset + written);
+      const written = await writeAtLeast(writer.file, padded, bytes.length, offset);
+      this.#expected = { ino: this.#expected!.ino, size: BigInt(length) };
+      this.#lastMark = { offset, bytes: Buffer.from(bytes.subarray(0, MARK_BYTES)) };
       writer.length = length;
       writer.paddedLength = Math.max(writer.paddedLength, offset + written);
       return null;
@@ -109,9 +194,9 @@ export class DiskJournalFile implements JournalFile {
    */
   async #openWriter(length: number): Promise<void> {
     await this.#closeWriter();
-    const file = await files.open(this.path, constants.O_WRONLY | constants.O_DSYNC);
+    const file = await this.#openInPlace(length);
     this.#writer = { file, length, paddedLength: length };
-    if ((await file.stat()).size < length) throw new Error(`${this.path} has been truncated`);
+    this.#expect(this.#expected);
     await file.truncate(length);
     await file.sync();
     await syncDirectory(dirname(this.path));
@@ -127,6 +212,7 @@ export class DiskJournalFile implements JournalFile {
   /** Unlike `replaceFile`, this leaves the directory's sync to the next append, so that an error means "unchanged". */
   async #replace(chunks: Iterable<Uint8Array>): Promise<null> {
     const temporary = `${this.path}.new`;
+    let written: FileStats | null = null;
     const writeChunks = async (file: OpenFile) => {
       let unsyncedBytes = 0;
       for (const chunk of chunks) {
@@ -136,11 +222,15 @@ export class DiskJournalFile implements JournalFile {
         await file.datasync();
         unsyncedBytes = 0;
       }
+      written = await file.stat();
     };
     await this.#closeWriter();
     try {
+      // The chunks can be read only once, so a removed directory is created again before the write.
+      await this.directory.withDirectory(() => files.stat(dirname(this.path)).then(() => undefined));
       await writeNewFile(temporary, writeChunks, this.mode);
       await files.rename(temporary, this.path);
+      this.#expect(written);
       return null;
     } catch (error) {
       // A partial file would keep a full disk full.
@@ -148,4 +238,19 @@ export class DiskJournalFile implements JournalFile {
       throw error;
     }
   }
+}
+
+/**
+ * Writes at least `count` of the bytes, and returns how many it has written. With O_DSYNC, one system call both writes and
+ * syncs. That call writes less than it was given if the disk is full.
+ */
+async function writeAtLeast(
+  file: OpenFile,
+  bytes: Uint8Array,
+  count: number,
+  offset: number,
+): Promise<number> {
+  let written = 0;
+  while (written < count) written += await file.write(bytes.subarray(written), offset + written);
+  return written;
 }

@@ -220,3 +220,17 @@ it("loads all lines of a file that does not begin with its inode", () => {
   fs.writeFileSync(join(path, "service_jobs_1"), "one\ntwo");
   expect(storageOf([]).load()).toBe("one\ntwo");
 });
+
+it("findDisplaced names the files that have been removed, once", async () => {
+  const storage = storageOf([]);
+  const findDisplaced = () => new Promise((done) => storage.findDisplaced!(done));
+  expect(await findDisplaced()).toEqual([]);
+  for (const text of ["a longer text", "short"]) {
+    await saveAll(storage, text);
+    expect(await findDisplaced()).toEqual([]);
+  }
+  for (const name of [storage.fileName, storage.journal.name]) {
+    fs.rmSync(join(path, name));
+    expect(await findDisplaced()).toEqual([name]);
+  }
+});

@@ -35,15 +35,13 @@ export class StateDirectory {
   #pending = 0;
   #map: Icmap | null = null;
 
-  /** @param ifRemoved what `write` does when the directory is gone */
   constructor(
     readonly path: string,
     log: ExecutiveLog,
-    ifRemoved: "fail" | "create" = "fail",
   ) {
     this.#log = log;
     this.#realPath = orNull(() => realpathSync(path));
-    const mode = ifRemoved === "create" ? orNull(() => statSync(path).mode & PERMISSION_BITS) : null;
+    const mode = orNull(() => statSync(path).mode & PERMISSION_BITS);
     this.#replacement = this.#realPath === null || mode === null ? null : { path: this.#realPath, mode };
   }
 
@@ -68,9 +66,14 @@ export class StateDirectory {
     this.#publish();
   }
 
-  /** Runs and watches a write. With `ifRemoved: "create"`, a failed one is repeated after creating the directory. */
+  /** Runs and watches a write; see `withDirectory`. */
   write(path: string, attempt: () => Promise<void>): Promise<void> {
-    const written = attempt().catch(async (error: unknown) => {
+    return this.watch(path, this.withDirectory(attempt));
+  }
+
+  /** Runs a write. A failed one is repeated after creating the directory, which may have been removed. */
+  withDirectory(attempt: () => Promise<void>): Promise<void> {
+    return attempt().catch(async (error: unknown) => {
       if (this.#replacement === null) throw error;
       const warning = `The state directory ${this.path} was removed, and has been created again.`;
       await files.mkdir(this.#replacement.path, { mode: this.#replacement.mode }).then(
@@ -80,7 +83,6 @@ export class StateDirectory {
       );
       await attempt();
     });
-    return this.watch(path, written);
   }
 
   /** Returns the result of a write to the file `path`. If it stalls, the log and the map say so. */

@@ -8,6 +8,7 @@ import {
   type FileIdentity,
   fileIdentity,
   files,
+  isDisplaced,
   lockDirectory,
   probeBirthTimes,
   readBoundedSync,
@@ -230,15 +231,14 @@ export class StoreDirectory implements Directory {
     if (isFirst) await syncDirectory(this.path);
   }
 
-  /** Writes to an open file succeed even when it has lost its name or its content, but the next start would fail. */
   checkInPlace(): void {
     for (const name of [DATABASE, WAL]) {
-      const [before, now] = [this.#seen.get(name), this.#stat(name)];
-      if (now === undefined || (before !== undefined && (now.ino !== before.ino || now.size < before.size)))
+      const now = this.#stat(name);
+      if (isDisplaced(this.#seen.get(name), now))
         throw new Error(
           `The file "${name}" was deleted, moved, truncated or replaced while it was in use, as by VACUUM or a checkpoint from outside. Keep the directory as it is, and restart the program, which then checks the database`,
         );
-      this.#seen.set(name, now);
+      this.#seen.set(name, now!);
     }
   }
 

@@ -26,6 +26,7 @@ import type { Round } from "../rounds/round.ts";
 import type { Rounds } from "../rounds/rounds.ts";
 import type { Serving } from "../serving/serving.ts";
 import type { Availability } from "../status/service-status.ts";
+import type { CopySurvey } from "./copy-survey.ts";
 import { decideForced, forecastOf } from "./forecast.ts";
 import { HAS_DATA, Restoration, type RestoreParts } from "./restoration.ts";
 import { type ExportParts, StateExport } from "./state-export.ts";
@@ -36,6 +37,10 @@ const BUSY: AdminReply = {
   kind: "notYet",
   text: `This node is already transferring ${TRANSFERS_MAX} states of the service for other commands.`,
 };
+const FORBIDDEN: AdminReply = {
+  kind: "forbidden",
+  text: "Only root and the node's own user may show, back up, restore or force a service, or reset its time.",
+};
 const DONE: AdminReply = { kind: "result", text: "" };
 
 const envelope = v.pipe(v.string(), v.parseJson(), v.looseObject({ format: v.number() }));
@@ -45,6 +50,7 @@ type AdminParts = ExportParts &
     readonly rules: PlanRules;
     readonly host: Pick<ServiceHost, "isAdministrator">;
     readonly rounds: Pick<Rounds, "current" | "force">;
+    readonly survey: Pick<CopySurvey, "ask">;
     availability(): Availability;
   };
 
@@ -54,6 +60,8 @@ interface Session {
   /** The pieces of a backup that the client has written. */
   backup: { readonly pieces: Piece[]; characters: number } | null;
   restoration: Restoration | null;
+  /** Answers a request that depends on the current round, if that round ends first. */
+  interrupt: (() => void) | null;
 }
 
 /** Handles the requests of `corosync-service` that are not calls. Each connection has one such request at a time. */
@@ -75,6 +83,7 @@ export class Administration {
       exported: null,
       backup: null,
       restoration: null,
+      interrupt: null,
     }));
     const stamped = v.safeParse(envelope, text);
     if (!stamped.success || session.isAnswering)
@@ -97,28 +106,28 @@ export class Administration {
 
   /** Called when a round has begun, is waiting or is exchanging, and with null when the ring has ended. */
   roundChanged(round: Round | null): void {
-    this.#cancelExports();
+    this.#interruptRequests();
     this.restoration?.roundChanged(round);
   }
 
   /** Called when the other members have their rounds without this node. */
   excluded(): void {
-    this.#cancelExports();
+    this.#interruptRequests();
     this.restoration?.interrupt();
   }
 
-  #cancelExports(): void {
-    for (const { exported } of this.#sessions.values()) exported?.cancel();
+  #interruptRequests(): void {
+    for (const { exported, interrupt } of this.#sessions.values()) {
+      exported?.cancel();
+      interrupt?.();
+    }
   }
 
   #handle(connection: ServerConnection, session: Session, request: AdminRequest, respond: Respond): void {
-    if (request.type === "export") this.#export(session, request, respond);
+    if (!this.parts.host.isAdministrator(connection.credentials)) respond(FORBIDDEN);
+    else if (request.type === "export") this.#export(connection, session, request, respond);
     else if (request.type === "read") respond(this.#read(session));
-    else if (!this.parts.host.isAdministrator(connection.credentials))
-      respond({
-        kind: "forbidden",
-        text: "Only root and the node's own user may restore or force a service.",
-      });
+    else if (request.type === "resetTime") this.#resetTime(session, request.isDryRun, respond);
     else if (request.type === "write") respond(this.#write(session, request.text));
     else if (request.type === "force") respond(this.#force(request.forecastId));
     else this.#restore(session, request, respond);
@@ -131,21 +140,56 @@ export class Administration {
     return others.toArray().length >= TRANSFERS_MAX;
   }
 
-  #export(session: Session, request: Extract<AdminRequest, { type: "export" }>, respond: Respond): void {
+  #export(
+    connection: ServerConnection,
+    session: Session,
+    request: Extract<AdminRequest, { type: "export" }>,
+    respond: Respond,
+  ): void {
+    const { rounds, replica, survey } = this.parts;
+    const state = rounds.current?.state;
+    const availability = this.parts.availability();
+    const isHeldUp = state?.name === "waiting" || availability.state === "stopped";
+    const begin = (serving: Serving | null) => {
+      if (this.#isBusyFor(session)) respond(BUSY);
+      else
+        session.exported = new StateExport(this.parts, request.path, serving, (reply) => {
+          if (reply.kind !== "result") session.exported = null;
+          respond(reply);
+        });
+    };
+    const { copy } = replica;
+    if (copy === null) respond(notYet(availability));
+    else if (request.isLocal && (isHeldUp || state?.name === "serving")) begin(null);
+    else if (availability.state === "serving" && state?.name === "serving") begin(state.serving);
+    else if (!isHeldUp) respond(notYet(availability));
+    else
+      survey.ask((doubt) => {
+        if (doubt !== null) respond({ kind: "notYet", text: doubt });
+        else if (replica.copy === copy && this.#sessions.has(connection)) begin(null);
+        else respond(notYet(this.parts.availability()));
+      });
+  }
+
+  #resetTime(session: Session, isDryRun: boolean, respond: Respond): void {
     const state = this.parts.rounds.current?.state;
     const availability = this.parts.availability();
-    const hasCopy =
-      (state?.name === "serving" || state?.name === "waiting") && this.parts.replica.copy !== null;
-    const begin = (serving: Serving | null) => {
-      session.exported = new StateExport(this.parts, request.path, serving, (reply) => {
-        if (reply.kind !== "result") session.exported = null;
-        respond(reply);
-      });
-    };
-    if (this.#isBusyFor(session)) respond(BUSY);
-    else if (request.isLocal && hasCopy) begin(null);
-    else if (availability.state === "serving" && state?.name === "serving") begin(state.serving);
-    else respond(notYet(availability));
+    if (availability.state !== "serving" || state?.name !== "serving") {
+      respond(notYet(availability));
+      return;
+    }
+    const { clocks, confirmations, commit, copy } = state.serving;
+    const reply = resultOf({ aheadMs: clocks.aheadMs });
+    if (isDryRun || clocks.aheadMs === 0) {
+      respond(reply);
+      return;
+    }
+    // A second request changes nothing if the first one has taken effect.
+    session.interrupt = () => respond({ kind: "notYet", text: "The service's members have changed." });
+    clocks.requestReset();
+    confirmations.afterEarlierCommands(() =>
+      this.parts.tasks.run({ type: "ping" }, () => commit.after(copy.applied, () => respond(reply))),
+    );
   }
 
   #read(session: Session): AdminReply {

@@ -19,9 +19,10 @@
 import type { Voters } from "@corosync/engine/internal";
 import type { LocalReplica } from "../journal/local-replica.ts";
 import { formatTime } from "../node-library.ts";
+import { offsetOf } from "../plan/agreed-time.ts";
 import { noteCommand } from "../plan/history.ts";
 import type { Decision, Part } from "../plan/plan.ts";
-import { LOSS_NOTICE, type RoundFacts } from "../plan/round-facts.ts";
+import type { RoundFacts } from "../plan/round-facts.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
 import { type AdminReply, type Respond, type RestoreRequest, resultOf } from "../protocol/admin-requests.ts";
 import type { Announcement, Copy, Piece } from "../protocol/messages.ts";
@@ -117,7 +118,7 @@ export class Restoration implements RoundOverride {
   }
 
   /** Returns the fields that replace those of this node's announcement in `round`. */
-  announcement({ context: round }: Round): Pick<Announcement, "copy" | "nowMs"> | null {
+  announcement({ context: round }: Round): Pick<Announcement, "copy" | "nowMs" | "isFromDisk"> | null {
     const { replica } = this.parts;
     if (this.#stage.name !== "announcing" || this.#stage.round !== round) return null;
     const newest = this.forced ?? replica.copy;
@@ -127,7 +128,14 @@ export class Restoration implements RoundOverride {
     }
     this.#stage = { name: "announced", round };
     const copy = describeBackup(newest, this.request, round.self.nodeId);
-    return { copy, nowMs: Math.max(replica.nowMs, newest.timeMs, copy.timeMs) };
+    // The backup's timers count the time since the backup, but the agreed time does not decrease.
+    const nowMs = Math.max(0, copy.timeMs - offsetOf(copy));
+    const ownMs = replica.copy === null ? 0 : replica.nowMs + offsetOf(replica.copy);
+    return {
+      copy: { ...copy, timeMs: Math.max(ownMs, newest.timeMs, copy.timeMs) },
+      nowMs,
+      isFromDisk: true,
+    };
   }
 
   /** Returns the decision as this node must carry it out: the node sends the backup, but does not hold it as a state. */
@@ -211,7 +219,7 @@ function describeBackup(newest: Copy, backup: RestoreRequest, nodeId: number): C
   const { epoch, release, members } = newest;
   const history = newest.history.map((entry) => ({ ...entry }));
   noteCommand(history, epoch.id, members);
-  const text = `${LOSS_NOTICE}: an administrator has restored a backup from ${formatTime(backup.timeMs)} on node ${nodeId}.`;
+  const text = `An administrator has restored a backup from ${formatTime(backup.timeMs)} on node ${nodeId}, which takes back any later commands.`;
   return {
     ...newest,
     applied: newest.applied + 1,
@@ -219,10 +227,15 @@ function describeBackup(newest: Copy, backup: RestoreRequest, nodeId: number): C
     history,
     release: { ...release, version: backup.version },
     timeMs: backup.timeMs,
+    offsetMs: backup.offsetMs,
     hasTimers: backup.hasTimers,
     isRestored: false,
     isOutdated: false,
     // This epoch is later than that of every copy, and not later than that of the next round.
-    loss: { epoch: { ...epoch, round: epoch.round + 1, id: `${epoch.id}/restore/${nodeId}` }, text },
+    loss: {
+      epoch: { ...epoch, round: epoch.round + 1, id: `${epoch.id}/restore/${nodeId}` },
+      text,
+      isRestore: true,
+    },
   };
 }

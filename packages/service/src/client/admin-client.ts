@@ -5,15 +5,17 @@ import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 import * as v from "valibot";
 import { STRING_CHARACTERS_MAX } from "../node-library.ts";
 import {
-  ADMIN_FORMATS,
   ADMIN_REQUEST,
   type AdminRequest,
   type Exported,
   exportedSchema,
   type Forecast,
   forecastSchema,
+  formatOf,
   type Restored,
   restoredSchema,
+  type TimeReset,
+  timeResetSchema,
 } from "../protocol/admin-requests.ts";
 import { decompress } from "../protocol/compression.ts";
 import type { Head } from "../protocol/messages.ts";
@@ -67,8 +69,14 @@ export class AdminClient {
 
   async restore({ head, lines }: Backup, options: RestoreOptions = {}): Promise<Restored> {
     const { replacesData = false, progress } = options;
-    const { release, timeMs, hasTimers } = head.copy;
-    const request = { type: "restore", version: release.version, timeMs, hasTimers, replacesData } as const;
+    const { release, timeMs, offsetMs, hasTimers } = head.copy;
+    const backup = {
+      version: release.version,
+      timeMs,
+      ...(offsetMs !== undefined && { offsetMs }),
+      hasTimers,
+    };
+    const request = { type: "restore", ...backup, replacesData } as const;
     // A refusal need not wait for the transfer.
     await this.#ask({ ...request, isDryRun: true });
     const pieces = lines.flatMap(piecesOf);
@@ -89,6 +97,11 @@ export class AdminClient {
   /** Forces the service, unless the forecast is out of date. */
   async force({ id }: Forecast): Promise<void> {
     await this.#ask({ type: "force", forecastId: id });
+  }
+
+  /** Sets the agreed time back to the nodes' clocks. */
+  resetTime({ isDryRun = false } = {}): Promise<TimeReset> {
+    return this.#askFor(timeResetSchema, { type: "resetTime", isDryRun });
   }
 
   #export(path: string[] | null, { isLocal = false }: ExportOptions): Promise<Exported> {
@@ -118,7 +131,7 @@ export class AdminClient {
 
   async #ask(request: AdminRequest): Promise<string> {
     const connection = await this.connector.shared();
-    const json = JSON.stringify({ format: ADMIN_FORMATS.newest, ...request });
+    const json = JSON.stringify({ format: formatOf(request), ...request });
     const response = await connection.request(encodeCall(ADMIN_REQUEST, json, OPERATION));
     const error = responseError(response);
     if (error === CS_OK) return textOf(response);

@@ -55,6 +55,11 @@ export class JournalEnd {
     return line;
   }
 
+  /** Returns the line that precedes this end, given its text. */
+  encodeLast(text: string): Uint8Array {
+    return encodeUtf8(`${hex(this.checksum)} ${hex(encodeUtf8(text).length)} ${text}\n`);
+  }
+
   advance(text: string, length: number, checksum: number): void {
     this.bytes += HEADER_BYTES + length + 1;
     this.checksum = checksum;

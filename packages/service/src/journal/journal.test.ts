@@ -189,7 +189,6 @@ describe("a replacement", () => {
     const kept: string[] = [];
     disk.error = FULL;
     journal.setAside((name) => kept.push(name));
-    expect(journal.exists).toBe(false);
     disk.error = null;
     journal.replace(["new"], sampleHead());
     expect([restored(disk).lines, journal.exists]).toEqual([["old"], true]);

@@ -6,6 +6,9 @@
  * The caller's answer waits for the write (commit.ts), so nothing acknowledged is lost.
  *
  * All entries that finish while the disk is busy share the next write. journal-format.ts has the file's layout.
+ *
+ * A write to an open file succeeds even if the file has been deleted. So the journal checks twice a second that the
+ * service's files are still in place. If the journal is not, no entry counts as stored until the file has been replaced.
  */
 import type { ServiceHost } from "@corosync/engine";
 import type { Head } from "../protocol/messages.ts";
@@ -25,6 +28,7 @@ const BATCH_BYTES = 1024 * 1024;
  */
 const COUNTED_ENTRY_BYTES_MAX = 32 * 1024 * 1024;
 const READ_BYTES = 256 * 1024;
+const CHECK_PERIOD_MS = 500;
 
 /** A batch that is waiting for the disk. */
 interface WaitingBatch {
@@ -65,17 +69,28 @@ export class Journal {
   recordCharacters = 0;
   /** The size of the batches when a snapshot was last attempted on the current file. */
   #attemptedAtBytes = 0;
+  /**
+   * The last line of a file that has been loaded, until the next write. That line may be only in the kernel's cache, even
+   * after a sync: if its own write has failed, Linux keeps the page and counts it as clean.
+   */
+  #unsureLine: Uint8Array | null = null;
+  /** Null while the file is in place. Otherwise the functions that wait for their entries to be stored. */
+  #unstored: (() => void)[] | null = null;
+  #cancelCheck: (() => void) | null = null;
 
   /**
    * @param exists whether the file exists. This class keeps the value up to date with the queued operations.
    * @param blocked called when the disk fails, stalls or falls too far behind; see `DiskQueue`
+   * @param displaced called with the names of the service's files that something else has removed or replaced
    */
   constructor(
     private readonly host: Pick<ServiceHost, "storage" | "nowMs" | "setTimer">,
     public exists: boolean,
     blocked: (cause: string) => void,
+    private readonly displaced: (names: readonly string[]) => void = () => undefined,
   ) {
     this.#queue = new DiskQueue(host, blocked);
+    this.#checkLater();
   }
 
   get isBlocked(): boolean {
@@ -148,15 +163,16 @@ export class Journal {
         if (error === null) {
           this.#end = end;
           this.#attemptedAtBytes = 0;
+          this.#unsureLine = null;
+          for (const stored of this.#takeUnstored()) stored();
         } else failed?.(error);
         done(failed === undefined ? error : null);
       });
     });
   }
 
-  /** Renames the file, so that the next `replace` does not overwrite it. Calls `kept` with the new name. */
+  /** Gives the file a second name, so that the next `replace` does not destroy it. Calls `kept` with that name. */
   setAside(kept: (name: string) => void): void {
-    this.exists = false;
     this.enqueue((done) =>
       this.host.storage.journal.setAside((result) => {
         if (typeof result === "string") kept(result);
@@ -197,7 +213,23 @@ export class Journal {
     });
   }
 
+  /** Like `afterWrites`, but also waits while the file is not in place. */
+  whenStored(stored: () => void): void {
+    this.afterWrites(() => this.#noteStored(stored));
+  }
+
+  /** Called when the state in memory is gone. The entries that a displaced file has missed will never be stored. */
+  forgetUnstored(): void {
+    this.#unstored?.splice(0);
+  }
+
+  /** Checks that the service's files are in place, after everything that has been added so far. */
+  checkFiles(): void {
+    this.enqueue((done) => this.#check(() => done(null)));
+  }
+
   close(): void {
+    this.#cancelCheck?.();
     this.#queue.close();
     this.host.storage.journal.close();
   }
@@ -207,20 +239,71 @@ export class Journal {
     this.#open = batch;
     this.#queue.add((done) => {
       if (this.#open === batch) this.#closeBatch();
-      const end = this.#end.clone();
-      const bytes = end.encode(batch.json);
-      const startedMs = this.host.nowMs();
-      this.host.storage.journal.append(this.#end.bytes, bytes, (error) => {
-        this.syncs.add(this.host.nowMs() - startedMs);
+      const finish = (error: Error | null) => {
         if (error === null && !this.#queue.isClosed) {
-          this.#end = end;
           this.#queue.addBytes(-batch.bytes);
-          batch.stored();
+          this.#noteStored(batch.stored);
         }
         done(error);
-      });
+      };
+      // Repeating the write would not help if the file is gone.
+      const written = (error: Error | null) =>
+        error === null ? finish(null) : this.#check(() => finish(this.#unstored === null ? error : null));
+      if (this.#unstored === null) this.#write(batch.json, written);
+      else finish(null);
     });
     return batch;
+  }
+
+  #write(text: string, done: (error: Error | null) => void): void {
+    const { journal } = this.host.storage;
+    const unsure = this.#unsureLine;
+    if (unsure !== null) {
+      journal.rewrite(this.#end.bytes - unsure.length, unsure, (error) => {
+        if (error !== null) return done(error);
+        this.#unsureLine = null;
+        this.#write(text, done);
+      });
+      return;
+    }
+    const end = this.#end.clone();
+    const bytes = end.encode(text);
+    const startedMs = this.host.nowMs();
+    journal.append(this.#end.bytes, bytes, (error) => {
+      this.syncs.add(this.host.nowMs() - startedMs);
+      if (error === null) this.#end = end;
+      done(error);
+    });
+  }
+
+  #noteStored(stored: () => void): void {
+    if (this.#unstored === null) stored();
+    else this.#unstored.push(stored);
+  }
+
+  #takeUnstored(): (() => void)[] {
+    const unstored = this.#unstored ?? [];
+    this.#unstored = null;
+    return this.#queue.isClosed ? [] : unstored;
+  }
+
+  #checkLater(): void {
+    if (this.host.storage.findDisplaced === undefined) return;
+    this.#cancelCheck = this.host.setTimer(CHECK_PERIOD_MS, () => {
+      this.checkFiles();
+      this.afterWrites(() => this.#checkLater());
+    });
+  }
+
+  #check(done: () => void): void {
+    const { storage } = this.host;
+    if (storage.findDisplaced === undefined) done();
+    else
+      storage.findDisplaced((names) => {
+        if (names.includes(storage.journal.name)) this.#unstored ??= [];
+        if (names.length > 0 && !this.#queue.isClosed) this.displaced(names);
+        done();
+      });
   }
 
   #closeBatch(): void {
@@ -237,8 +320,12 @@ export class Journal {
       offset += bytes.length;
       if (bytes.length > 0) return { lines: parser.push(bytes), head: null, isOld: parser.isOld };
       const head = parser.finish();
-      if (limit === null) this.#end = parser.end;
-      else if (parser.end.bytes !== limit.bytes) throw new Error("the end of the file is missing or damaged");
+      if (limit === null) {
+        this.#end = parser.end;
+        this.#unsureLine = parser.end.encodeLast(parser.lastBatch!);
+        this.#unstored = null;
+      } else if (parser.end.bytes !== limit.bytes)
+        throw new Error("the end of the file is missing or damaged");
       return { lines: [], head, isOld: parser.isOld };
     };
     return (take) =>

@@ -17,14 +17,12 @@ const KEEPS_FILE = "The node keeps the file, and takes the state from the other 
 export interface FileRules {
   /** True if a node without a copy serves alone, from the initial state, instead of waiting for the other nodes. */
   readonly servesAlone: boolean;
-  /** Returns the agreed time from which a copy continues when it is read from disk. */
-  restoredTimeMs(storedMs: number, timeOfDayMs: number): number;
 }
 
 type FileParts = ConversionParts & {
   readonly outline: Pick<ServiceOutline, "name" | "version" | "waitsAfterLoss">;
   readonly rules: FileRules;
-  readonly host: Pick<ServiceHost, "map" | "timeOfDayMs">;
+  readonly host: Pick<ServiceHost, "map">;
   readonly tasks: Pick<TaskQueue, "run">;
   readonly status: Pick<ServiceStatus, "reportIncident" | "reportKeptFile">;
 };
@@ -137,6 +135,12 @@ export class LocalFiles {
       done();
       return;
     }
+    replica.journal.checkFiles();
+    replica.journal.afterWrites(() => this.#saveLastRecord(done));
+  }
+
+  #saveLastRecord(done: () => void): void {
+    const { replica } = this.parts;
     replica.afterTasksAndWrites(() => {
       const { copy, record } = replica;
       const isIntact = copy !== null && record !== null && coversRecord(copy, record) && !hasFormat3(record);
@@ -208,8 +212,7 @@ export class LocalFiles {
   }
 
   #adopt({ copy, nowMs }: Head, loaded: Loaded): void {
-    const { replica, host, rules, status } = this.parts;
-    const startMs = rules.restoredTimeMs(nowMs, host.timeOfDayMs());
+    const { replica, host, status } = this.parts;
     const { record } = replica;
     if (record !== null && !record.isCopied && !hasFormat3(record) && !coversRecord(copy, record))
       status.reportIncident("damage", [
@@ -219,7 +222,7 @@ export class LocalFiles {
     // The first record is written after the journal, and before any command.
     const isUnused = record === null && copy.history.length === 0;
     const isOutdated = copy.isOutdated || !(isUnused || coversRecord(copy, record));
-    replica.accept({ ...copy, isRestored: true, isOutdated }, startMs - host.nowMs(), loaded);
+    replica.accept({ ...copy, isRestored: true, isOutdated }, nowMs - host.nowMs(), loaded);
     replica.isFromDisk = true;
   }
 

@@ -22,7 +22,7 @@ export interface Loaded {
 }
 
 /**
- * Tracks this node's copy of the state from the ring's thread: the copy's description, the agreed time, and the files
+ * Tracks this node's copy of the state from the ring's thread: the copy's description, the monotonic time, and the files
  * that hold the copy. The state itself is in the state machine. This object lasts across rounds.
  */
 export class LocalReplica {
@@ -32,9 +32,13 @@ export class LocalReplica {
   checksums: ChecksumLog = new ChecksumLog(0, [FIRST_CHECKSUM]);
   /** The record as it is on disk. Null if the node has no valid record. */
   record: EpochRecord | null;
+  /** The last record that has been passed to `saveRecord`, which may not be on disk yet. */
+  #lastRecord: EpochRecord | null = null;
   readonly journal: Journal;
-  /** True if the journal may hold data that the next state lacks, so that it must be renamed instead of replaced. */
+  /** True if the journal may hold data that the next state lacks, so that it must be kept when it is replaced. */
   mustKeepJournal = false;
+  /** True once this node has kept a journal because its copy has differed from that of the other nodes. */
+  hasKeptDiffering = false;
   /** The name under which the node has last kept a journal on disk, or null. */
   keptFile: string | null = null;
   /** True if the copy has been read from disk, and no round has accepted it yet. It may be outdated. */
@@ -44,7 +48,7 @@ export class LocalReplica {
    * their round ended.
    */
   #withheld: (() => void)[] = [];
-  /** The agreed time minus this node's monotonic clock. */
+  /** The service's monotonic time minus this node's monotonic clock. */
   #clockOffsetMs = 0;
 
   /**
@@ -53,21 +57,21 @@ export class LocalReplica {
    */
   constructor(
     private readonly host: Pick<ServiceHost, "storage" | "nowMs" | "timeOfDayMs" | "setTimer">,
-    private readonly tasks: Pick<TaskQueue, "run" | "repeat" | "loseMachine">,
-    private readonly status: Pick<ServiceStatus, "log" | "reportKeptFile">,
+    private readonly tasks: Pick<TaskQueue, "run" | "repeat" | "loseMachine" | "failMachine">,
+    private readonly status: Pick<ServiceStatus, "log" | "reportKeptFile" | "reportIncident">,
     diskBlocked: (cause: string) => void,
   ) {
     this.record = parseRecord(host.storage.load(), host.storage.fileName);
-    this.journal = new Journal(host, false, diskBlocked);
+    this.journal = new Journal(host, false, diskBlocked, (names) => this.#writeFilesAgain(names));
   }
 
-  /** This node's estimate of the agreed time, in ms since 1970. A node without a state uses its time of day. */
+  /** This node's estimate of the service's monotonic time. A node without a state uses its time of day. */
   get nowMs(): number {
     const nowMs = this.copy === null ? this.host.timeOfDayMs() : this.host.nowMs() + this.#clockOffsetMs;
     return Math.max(0, Math.floor(nowMs));
   }
 
-  /** Advances this node's estimate of the agreed time to `nowMs`, the time of an entry, if the estimate is behind. */
+  /** Advances this node's estimate of the monotonic time to `nowMs`, the time of an entry, if the estimate is behind. */
   observeTime(nowMs: number): void {
     this.#clockOffsetMs = Math.max(this.#clockOffsetMs, nowMs - this.host.nowMs());
   }
@@ -76,6 +80,7 @@ export class LocalReplica {
   loseMachine(): void {
     this.copy = null;
     this.#withheld = [];
+    this.journal.forgetUnstored();
     this.tasks.loseMachine();
   }
 
@@ -95,14 +100,14 @@ export class LocalReplica {
    * Makes the state that the `prepare` task has built this node's current state.
    *
    * @param copy the description of the new state
-   * @param clockOffsetMs the agreed time minus this node's monotonic clock. It is used only if the state differs from
-   *   the node's previous state.
+   * @param clockOffsetMs the service's monotonic time minus this node's monotonic clock. It is not used if this node has
+   *   been counting the time of the same state.
    * @param prepared the result of that task
    */
   accept(copy: Copy, clockOffsetMs: number, prepared: Loaded = {}): void {
     const { checksums, recordCharacters = this.journal.recordCharacters } = prepared;
     this.journal.recordCharacters = recordCharacters;
-    if (this.copy === null || stateIdOf(this.copy) !== stateIdOf(copy)) {
+    if (this.copy === null || this.isFromDisk || stateIdOf(this.copy) !== stateIdOf(copy)) {
       this.#withheld = [];
       this.#clockOffsetMs = clockOffsetMs;
     }
@@ -123,7 +128,7 @@ export class LocalReplica {
   /** Replaces the journal with the lines of a state transfer, which hold `copy`. */
   replaceJournal(lines: readonly string[], copy: Copy, failed?: (error: Error) => void): void {
     if (this.mustKeepJournal) this.journal.setAside((name) => this.#kept(name));
-    // Once the old journal has been set aside, the node cannot continue without the new journal.
+    // A journal that must be kept is not fit for further entries, so the node cannot continue without the new journal.
     const head = { ...this.#headOf(copy), checksums: this.checksums.encode() };
     this.journal.replace(lines, head, this.mustKeepJournal ? undefined : failed);
     this.mustKeepJournal = false;
@@ -164,6 +169,7 @@ export class LocalReplica {
   /** Writes the record after the journal, so that a record which is ahead of the journal reveals lost data. */
   saveRecord(fields: Omit<EpochRecord, "format">): void {
     const record: EpochRecord = { ...fields, format: RECORD_FORMATS.newest };
+    this.#lastRecord = record;
     this.journal.enqueue((done) =>
       this.host.storage.save(JSON.stringify(record), (error) => {
         if (error === null) this.record = record;
@@ -175,6 +181,27 @@ export class LocalReplica {
   /** Calls `work` when the pending tasks have finished, and their entries are on disk. */
   afterTasksAndWrites(work: () => void): void {
     this.tasks.run({ type: "ping" }, () => this.journal.afterWrites(work));
+  }
+
+  /**
+   * Called when files of the service have been removed or replaced. The state is still in memory, so the node stays in its
+   * round. The journal counts no entry as stored until the snapshot is on disk.
+   */
+  #writeFilesAgain(names: readonly string[]): void {
+    const { host, tasks, status, record } = this;
+    const hasLostJournal = names.includes(host.storage.journal.name);
+    status.reportIncident("damage", [
+      `Something has removed or replaced ${names.join(" and ")} in the state directory while this node was running.`,
+      "The node writes its state again. Stop a node before you change its files.",
+    ]);
+    // Whatever has taken the journal's place may be somebody's only copy.
+    if (hasLostJournal) this.mustKeepJournal = true;
+    if (this.copy === null) return;
+    if (hasLostJournal)
+      this.saveSnapshot("required", (failure) => {
+        if (failure !== null) tasks.failMachine(`The state cannot be serialized: ${failure}.`);
+      });
+    if (record !== null) this.afterTasksAndWrites(() => this.saveRecord(this.#lastRecord ?? record));
   }
 
   #kept(name: string): void {

@@ -71,12 +71,16 @@ export class EntryRunner {
   /** The commands whose timers are set aside for now; see plan/held-timers.ts. */
   #heldCommands: readonly string[] = [];
 
-  /** @param running called before each command, timer or callback, and with null after the timers and each callback */
+  /**
+   * @param running called before each command, timer or callback, and with null after the timers and each callback
+   * @param offsetMs the agreed time minus the monotonic time. Each round sets it anew, so no snapshot holds it.
+   */
   constructor(
     readonly definition: ServiceDefinition,
     readonly snapshot: Snapshot,
     view: RoundView,
     readonly running: (activity: Activity | null) => void,
+    private offsetMs = 0,
   ) {
     this.#allCommands = { ...definition.commands, ...definition.timerCommands };
     this.#view = view;
@@ -93,6 +97,7 @@ export class EntryRunner {
     const record = new EntryRecord(snapshot);
     const step = { effects, record, random: new SeededRandom(entry.seed) };
     beginEntry(snapshot, entry);
+    if (entry.type === "tick") this.offsetMs = entry.offsetMs ?? this.offsetMs;
     // Run `membersChanged` before the timers, so that it can cancel an overdue timer for a node that has returned.
     if (entry.type === "start") {
       this.#view = entry.view;
@@ -234,6 +239,7 @@ export class EntryRunner {
       transaction.assertOpen();
       return this.#hasCommand(name);
     });
+    const nowMs = snapshot.nowMs + this.offsetMs;
     const emitted: Effects = {};
     let eventsHash = 0;
     const context: CommandContext<TypedEvent> = {
@@ -241,14 +247,14 @@ export class EntryRunner {
       nodeId: nodeOfCaller(caller),
       members: this.#memberIds,
       version: snapshot.version,
-      now: snapshot.nowMs,
+      now: nowMs,
       timers: timers.timers,
       emit: (event) => {
         transaction.assertOpen();
         eventsHash = mix(eventsHash, this.emit(emitted, event));
       },
     };
-    const { outcome, commits } = this.attempt(transaction, { nowMs: snapshot.nowMs, random }, () =>
+    const { outcome, commits } = this.attempt(transaction, { nowMs, random }, () =>
       requireSynchronous(work(snapshot.state, context)),
     );
     if (!commits) {

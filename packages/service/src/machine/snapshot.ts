@@ -13,6 +13,7 @@ export interface Snapshot {
   /** The author's state, which is guarded; see transaction.ts. */
   state: object;
   version: number;
+  /** The monotonic time of the last entry; see plan/agreed-time.ts. */
   nowMs: number;
   /** The callers that have run a command, and for which `callerLeft` has not run since. */
   readonly callers: Set<Caller>;

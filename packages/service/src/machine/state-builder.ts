@@ -17,6 +17,8 @@ import { SeededRandom } from "./transaction/seeded-random.ts";
 export interface ReceivedPart {
   readonly snapshot: Snapshot;
   readonly members: readonly number[];
+  /** What must be added to the part's monotonic times. */
+  readonly shiftMs: number;
 }
 
 /**
@@ -36,7 +38,9 @@ export function initialSnapshot(
     callers: new Set<string>(),
     timers: emptyTimerQueue(),
   };
-  const state = setUp(definition, snapshot, "initial", (context) => definition.initial(settings, context));
+  const state = setUp(definition, snapshot, "initial", (timers) =>
+    definition.initial(settings, { now: nowMs, timers }),
+  );
   return { ...snapshot, state: guardedCopyOf(state) };
 }
 
@@ -59,17 +63,17 @@ export class StateBuilder {
 
   upgraded(old: Snapshot): Snapshot {
     const { definition } = this;
-    const { version, startMs } = this.task;
+    const { version, startMs, offsetMs = 0 } = this.task;
     const steps = Object.entries(definition.upgrades ?? {}).filter(
       ([to]) => Number(to) > old.version && Number(to) <= version,
     );
     if (steps.length === 0) return { ...old, version };
     const { state, timers } = plainCopyOf({ state: old.state, timers: old.timers });
     const snapshot = { ...old, state, timers, version, nowMs: Math.max(old.nowMs, startMs) };
-    const world = { nowMs: snapshot.nowMs, random: this.#random };
+    const world = { nowMs: snapshot.nowMs + offsetMs, random: this.#random };
     for (const [to, upgrade] of steps)
-      snapshot.state = setUp(definition, snapshot, `upgrades.${to}`, (context) =>
-        runIn(world, () => upgrade(snapshot.state, context)),
+      snapshot.state = setUp(definition, snapshot, `upgrades.${to}`, (timers) =>
+        runIn(world, () => upgrade(snapshot.state, { now: world.nowMs, timers })),
       );
     return { ...snapshot, state: guardedCopyOf(snapshot.state) };
   }
@@ -88,7 +92,8 @@ export class StateBuilder {
         if (!merged.timers.byKey.has(timer.key)) setTimer(merged.timers, timer);
     }
     const otherStates = rest.map((part) => ({ state: part.state, members: part.members }));
-    const world = { nowMs: Math.max(merged.nowMs, this.task.startMs), random: this.#random };
+    const { startMs, offsetMs = 0 } = this.task;
+    const world = { nowMs: Math.max(merged.nowMs, startMs) + offsetMs, random: this.#random };
     const state = runIn(world, () =>
       this.definition.merge?.([{ state: merged.state, members }, ...otherStates]),
     );
@@ -97,13 +102,28 @@ export class StateBuilder {
 
   #readyToMerge(part: ReceivedPart): Snapshot & Pick<ReceivedPart, "members"> {
     dropCulprits(part.snapshot, this.task.culprits ?? [], new EntryRecord(part.snapshot));
-    const snapshot = this.upgraded(part.snapshot);
+    const snapshot = this.upgraded(shifted(part));
     // Remove absent callers first. Otherwise `merge` might keep an absent caller's data instead of a present caller's
     // data.
-    const runner = new EntryRunner(this.definition, snapshot, this.task.view, this.running);
+    const runner = new EntryRunner(
+      this.definition,
+      snapshot,
+      this.task.view,
+      this.running,
+      this.task.offsetMs,
+    );
     for (const mistake of runner.removeAbsentCallers(this.#random)) this.failedCallbacks.push(mistake);
     return { ...snapshot, state: plainCopyOf(snapshot.state), members: part.members };
   }
+}
+
+/** Returns the part's snapshot with its times moved, so that its timers keep their remaining times in the merged state. */
+function shifted({ snapshot, shiftMs }: ReceivedPart): Snapshot {
+  if (shiftMs === 0) return snapshot;
+  const timers = emptyTimerQueue();
+  for (const timer of snapshot.timers.byKey.values())
+    setTimer(timers, { ...timer, atMs: Math.max(0, timer.atMs + shiftMs) });
+  return { ...snapshot, timers, nowMs: snapshot.nowMs + shiftMs };
 }
 
 /** Runs `initial` or an upgrade, adds its timers to the snapshot, and returns its state. */
@@ -111,11 +131,11 @@ function setUp(
   { commands, timerCommands }: ServiceDefinition,
   snapshot: Snapshot,
   name: string,
-  work: (context: SetupContext) => unknown,
+  work: (timers: SetupContext["timers"]) => unknown,
 ): object {
   const allCommands = { ...commands, ...timerCommands };
   const changes = new TimerChanges(snapshot, NO_CALLER, (command) => Object.hasOwn(allCommands, command));
-  const state = requireObject(work({ now: snapshot.nowMs, timers: changes.timers }), name);
+  const state = requireObject(work(changes.timers), name);
   changes.apply(new EntryRecord(snapshot));
   return state;
 }

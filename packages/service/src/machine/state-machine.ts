@@ -154,16 +154,17 @@ export class StateMachine {
   }
 
   #prepare(task: Prepare): TaskResult<Prepare> {
-    const [first, ...others] = task.parts.map(({ source, members }) => ({
+    const [first, ...others] = task.parts.map(({ source, members, shiftMs = 0 }) => ({
       snapshot: source === null ? this.snapshot : this.#ensureReader(source).finish(),
       members,
+      shiftMs,
       reader: source === null ? undefined : this.#readers.get(source),
     }));
     if (first === undefined) return invariantViolated("a state is prepared from no parts");
     const isMerge = others.length > 0;
     const builder = new StateBuilder(this.definition, task, this.running);
     const prepared = (snapshot: Snapshot) => {
-      this.#prepared = new EntryRunner(this.definition, snapshot, task.view, this.running);
+      this.#prepared = new EntryRunner(this.definition, snapshot, task.view, this.running, task.offsetMs);
       const isChanged =
         isMerge || snapshot.state !== first.snapshot.state || first.reader?.hasOldEntries === true;
       const recordCharacters = first.reader?.recordCharacters ?? 0;

@@ -2,7 +2,7 @@ import type { Caller } from "../definition/definition.ts";
 
 export interface Timer {
   readonly key: string;
-  /** The agreed time at which the timer is due, in ms since 1970. */
+  /** The monotonic time at which the timer is due; see plan/agreed-time.ts. */
   readonly atMs: number;
   /** The command that the timer runs, in the format of a call: its name, a space, and the serialized argument. */
   readonly text: string;

@@ -1,11 +1,12 @@
 import type { DetailedServiceStatus, ServiceHost } from "@corosync/engine";
 import { Administration } from "../admin/administration.ts";
+import { CopySurvey } from "../admin/copy-survey.ts";
 import type { ServiceOutline } from "../definition/definition.ts";
 import { LocalFiles } from "../journal/local-files.ts";
 import { LocalReplica } from "../journal/local-replica.ts";
 import type { Runner, RunnerListener } from "../process/runner.ts";
 import { TaskQueue } from "../process/task-queue.ts";
-import { decodeDatagram } from "../protocol/messages.ts";
+import { decodeDatagram } from "../protocol/datagrams.ts";
 import { BacklogWatch } from "../rounds/backlog-watch.ts";
 import { Culprits } from "../rounds/culprits.ts";
 import { Departure } from "../rounds/departure.ts";
@@ -40,6 +41,7 @@ export class ServiceMember {
   readonly #backlog: BacklogWatch;
   readonly #culprits: Culprits;
   readonly #admin: Administration;
+  readonly #survey: CopySurvey;
   readonly #calls: Calls;
   readonly #subscribers: Subscribers;
   readonly #replica: LocalReplica;
@@ -62,6 +64,7 @@ export class ServiceMember {
       {
         membersChanged: () => this.#participation.membersChanged(),
         roundWaits: () => this.#participation.roundWaits(),
+        surveyed: (nodeId, message) => this.#survey.deliver(nodeId, message),
         deliver: (sender, message) => this.rounds.deliver(sender, message),
       },
     );
@@ -89,7 +92,8 @@ export class ServiceMember {
     );
     const availabilityParts = { rules, host, departure, participation, rounds, channel, replica };
     const availability = () => availabilityOf(availabilityParts);
-    const admin = new Administration({ rules, host, rounds, tasks, replica, availability });
+    const survey = new CopySurvey({ outline, rules, self, channel, describe: () => rounds.describe() });
+    const admin = new Administration({ rules, host, rounds, tasks, replica, survey, availability });
 
     this.channel = channel;
     this.rounds = rounds;
@@ -99,6 +103,7 @@ export class ServiceMember {
     this.#backlog = new BacklogWatch({ host, channel, tasks }, () => participation.fallBehind());
     this.#culprits = culprits;
     this.#admin = admin;
+    this.#survey = survey;
     this.#calls = calls;
     this.#subscribers = subscribers;
     this.#replica = replica;
@@ -133,6 +138,7 @@ export class ServiceMember {
   ringEnded(): void {
     this.channel.ringEnded();
     this.#participation.ringEnded();
+    this.#survey.ringEnded();
   }
 
   /** Returns false if the ring's send queue is full. */

@@ -1,26 +1,23 @@
 import { expect, it } from "vitest";
-import { estimateTimeMs, startTimeMs } from "./agreed-time.ts";
+import { estimateTimeMs, majorityRange } from "./agreed-time.ts";
 
-const clocks = (timesMs: number[]) => timesMs.map((ms) => ({ nowMs: ms, timeOfDayMs: ms }));
 const voters = (length: number) => Array.from({ length }, (_, at) => ({ nodeId: at + 1, votes: 1 }));
 
 it.each([
-  [[20, 90, 10], 20],
-  [[10, 20], 20],
-  [[10], 10],
-])("a new state starts at the median of the times of day %j", (timesOfDayMs, startMs) => {
-  expect(startTimeMs(clocks(timesOfDayMs), [], voters(5))).toBe(startMs);
-});
-
-it.each([
-  ["the latest state, if the clocks are behind", [1, 1, 1], 3, 7],
-  ["the time that a majority has reached", [20, 90, 10], 3, 20],
-  ["the time that a majority of all nodes has reached", [20, 90, 10], 5, 10],
-  ["the latest state, if most nodes are absent", [90, 90], 5, 7],
-  ["the time that most members have reached, without a nodelist", [20, 90, 10], 0, 20],
-])("a round starts at %s", (_, timesOfDayMs, voterCount, startMs) => {
-  expect(startTimeMs(clocks(timesOfDayMs), clocks([5, 7]), voters(voterCount))).toBe(startMs);
-});
+  [[20, 90, 10], 3, 20, 20],
+  [[20, 90, 10], 5, 10, 90],
+  [[20, 90, 10], 0, 20, 20],
+  [[10, 20], 2, 10, 20],
+  [[10, 20], 3, 10, 20],
+  [[10, 20, 30, 40], 4, 20, 30],
+  [[80, 90], 5, 80, 90],
+  [[10], 3, 10, 10],
+])(
+  "the clocks %j of %i nodes put the time between %i and %i",
+  (timesMs, voterCount, earliestMs, latestMs) => {
+    expect(majorityRange(timesMs, voters(voterCount))).toEqual({ earliestMs, latestMs });
+  },
+);
 
 it.each([
   [50, 100],

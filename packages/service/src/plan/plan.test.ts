@@ -200,7 +200,9 @@ describe("the parts of a merge", () => {
 
   it("start at the latest time at which a command may have been answered", () => {
     const unused = member(3, inRing(16, { history: [] }), { nowMs: 900 });
-    expect(plan([member(1, active), member(2, idle, { nowMs: 7 }), unused], MERGING).nowMs).toBe(7);
+    expect(
+      plan([member(1, active, { nowMs: 7 }), member(2, idle, { nowMs: 9 }), unused], MERGING).nowMs,
+    ).toBe(7);
   });
 });
 

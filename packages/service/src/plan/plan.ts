@@ -17,12 +17,14 @@ import {
   type Copy,
   type Culprit,
   compareEpochs,
+  type Epoch,
+  type Loss,
   NEVER_QUORATE,
   type Piece,
   type Release,
   stateIdOf,
 } from "../protocol/messages.ts";
-import { startTimeMs } from "./agreed-time.ts";
+import { type StartTime, startTimeOf } from "./agreed-time.ts";
 import { heldCommandsOf } from "./held-timers.ts";
 import { joinHistories } from "./history.ts";
 import {
@@ -57,7 +59,12 @@ export interface Plan {
   readonly parts: readonly [Part, ...Part[]];
   /** The description of the state that every member will have after the state exchange. */
   readonly copy: Copy;
+  /** The monotonic time at which the round starts. */
   readonly nowMs: number;
+  /** For each part, what a merge adds to its monotonic times. */
+  readonly shiftsMs: readonly number[];
+  /** The values with which serving/clock-watch.ts begins, by node id. */
+  readonly clockOffsetsMs: ReadonlyMap<number, number>;
   /** The seed for the random values of `upgrades`, `merge` and the entry that starts the round. */
   readonly seed: string;
   readonly voters: Voters;
@@ -101,16 +108,17 @@ export function decide(facts: RoundFacts, rules: PlanRules): Decision {
 }
 
 function planOf(facts: RoundFacts, selection: Selection): Decision {
-  const { members, chosen, served, loss, passedOver, difference, isKeptByMajority = false } = selection;
+  const { members, chosen, served, passedOver, difference, isKeptByMajority = false } = selection;
   const { clusterId, isIdRecorded = false, isOutdated = false } = selection;
   const { voters, formerVoters } = votersFor(members, chosen[0]);
   const isComplete = absentOf(facts, voters).length === 0;
   const [first = initialPart(members), ...others] = chosen.map((holder) => partOf(holder, members));
   const conflict = versionConflict(members, first, others);
   if (conflict !== null) return conflict;
-  const nowMs = startTimeMs(members, served, voters);
+  const time = startTimeOf(members, chosen, served, voters);
+  const { nowMs, offsetMs, shiftsMs } = time;
   const isRestored = !isComplete && chosen.length > 0 && chosen.every(({ copy }) => copy.isRestored);
-  const result = resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss);
+  const result = resultOf(facts, chosen, releaseOf(members, chosen, isComplete));
   return {
     type: "serve",
     parts: [first, ...others],
@@ -118,11 +126,18 @@ function planOf(facts: RoundFacts, selection: Selection): Decision {
       ...result,
       clusterId,
       voterLists: [voters, ...formerVoters],
-      timeMs: nowMs,
+      timeMs: nowMs + offsetMs,
+      ...(offsetMs !== 0 && { offsetMs }),
+      loss: lossOf(selection, result.epoch, time),
       isRestored,
       isOutdated,
     },
     nowMs,
+    shiftsMs,
+    // A clock may only seem to be ahead, because its member has announced late. If it is ahead, the member reports that.
+    clockOffsetsMs: new Map(
+      members.map(({ nodeId, timeOfDayMs }) => [nodeId, Math.min(timeOfDayMs - nowMs, offsetMs)]),
+    ),
     seed: members[0]!.seed,
     voters,
     formerVoters,
@@ -216,8 +231,7 @@ function resultOf(
   { members, epoch: ofRing }: RoundFacts,
   chosen: readonly Holder[],
   release: Release,
-  loss: string | null,
-): Omit<Copy, "timeMs"> {
+): Omit<Copy, "timeMs" | "loss"> {
   let epoch = ofRing;
   // The new epoch must be higher than every epoch that a member knows, even if the members have lost their ring id
   // files and the ring sequence number has gone back.
@@ -239,6 +253,19 @@ function resultOf(
     quorateSequence: isRingQuorate ? ofRing.sequence : earlierQuorateSequence,
     history: joinHistories(histories, epoch.id, idsOf(members)),
     hasTimers: chosen.some(({ copy }) => copy.hasTimers),
-    loss: loss === null ? (first?.loss ?? null) : { epoch, text: loss },
   };
+}
+
+/** Returns the loss that the round accepts, or else the latest loss in the past of its parts. */
+function lossOf({ chosen, loss }: Selection, epoch: Epoch, { nowMs, shiftsMs }: StartTime): Loss | null {
+  const earlier = chosen.flatMap(({ copy }, at) =>
+    copy.loss?.atMs === undefined
+      ? (copy.loss ?? [])
+      : { ...copy.loss, atMs: copy.loss.atMs + shiftsMs[at]! },
+  );
+  // A restore gets its epoch and its time from the first round that starts from the backup.
+  const restore = earlier.find(({ isRestore, atMs }) => isRestore && atMs === undefined);
+  if (restore !== undefined) return { ...restore, epoch, atMs: nowMs };
+  if (loss !== null) return { epoch, text: loss, atMs: nowMs };
+  return earlier.sort((a, b) => compareEpochs(b.epoch, a.epoch))[0] ?? null;
 }

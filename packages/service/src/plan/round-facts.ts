@@ -11,7 +11,7 @@ export const LOSS_NOTICE = "The newest state may be lost";
 
 export const NO_QUORUM = "The cluster is not quorate on this node.";
 
-const AGE_UNITS = [
+const DURATION_UNITS = [
   ["days", 86_400_000],
   ["hours", 3_600_000],
   ["minutes", 60_000],
@@ -166,7 +166,11 @@ export function hasCommands({ copy }: Holder): boolean {
 export function describeRemainder(holder: Holder | undefined): string {
   if (holder === undefined) return "its initial state";
   const { nodeId, copy, timeOfDayMs } = holder;
-  const ageMs = Math.max(0, timeOfDayMs - copy.timeMs);
-  const [unit, unitMs] = AGE_UNITS.find(([, ms]) => ageMs >= 2 * ms) ?? ["seconds", 1000];
-  return `the copy on node ${nodeId}, which is from ${formatTime(copy.timeMs)} (${Math.floor(ageMs / unitMs)} ${unit} old)`;
+  const age = describeDuration(Math.max(0, timeOfDayMs - copy.timeMs));
+  return `the copy on node ${nodeId}, which is from ${formatTime(copy.timeMs)} (${age} old)`;
+}
+
+export function describeDuration(durationMs: number): string {
+  const [unit, unitMs] = DURATION_UNITS.find(([, ms]) => durationMs >= 2 * ms) ?? ["seconds", 1000];
+  return `${Math.floor(durationMs / unitMs)} ${unit}`;
 }

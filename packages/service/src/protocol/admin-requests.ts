@@ -1,5 +1,5 @@
 /**
- * The requests with which `corosync-service` reads, restores and forces a service. They have a format number of their
+ * The requests with which `corosync-service` reads, restores and forces a service, and resets its time. They have a format number of their
  * own, because no program's client sends them. See docs/protocol/defined-services.md.
  */
 import * as v from "valibot";
@@ -7,7 +7,7 @@ import { headSchema } from "./messages.ts";
 
 /** The id of all these requests. It follows the ids in `REQUEST`. */
 export const ADMIN_REQUEST = 4;
-export const ADMIN_FORMATS = { oldest: 1, newest: 1 } as const;
+export const ADMIN_FORMATS = { oldest: 1, newest: 2 } as const;
 
 /** The most text that a node holds for one restore. A state of the supported size needs less than a fifth of this. */
 export const RESTORE_CHARACTERS_MAX = 2 * 1024 ** 3;
@@ -27,13 +27,21 @@ export const adminRequestSchema = v.variant("type", [
     type: v.literal("restore"),
     version: count,
     timeMs: count,
+    offsetMs: v.optional(v.pipe(v.number(), v.safeInteger())),
     hasTimers: v.boolean(),
     replacesData: v.boolean(),
     isDryRun: v.boolean(),
   }),
   // The answer is a `Forecast`. The service is forced only if `forecastId` is the id of the current forecast.
   v.object({ type: v.literal("force"), forecastId: v.nullable(v.string()) }),
+  // Sets the agreed time back to the nodes' clocks. The answer is a `TimeReset`.
+  v.object({ type: v.literal("resetTime"), isDryRun: v.boolean() }),
 ]);
+
+/** Returns the oldest format that has the request, so that as many nodes as possible understand the request. */
+export function formatOf(request: AdminRequest): number {
+  return request.type === "resetTime" || "offsetMs" in request ? 2 : 1;
+}
 
 export const exportedSchema = v.object({ head: headSchema, characters: count });
 
@@ -52,6 +60,12 @@ export const forecastSchema = v.object({
   loss: v.nullable(v.string()),
 });
 
+export const timeResetSchema = v.object({
+  /** How far the agreed time was ahead of the clocks. If it is 0, nothing has changed. */
+  aheadMs: count,
+});
+
+export type TimeReset = v.InferOutput<typeof timeResetSchema>;
 export type AdminRequest = v.InferOutput<typeof adminRequestSchema>;
 export type RestoreRequest = Extract<AdminRequest, { type: "restore" }>;
 export type Exported = v.InferOutput<typeof exportedSchema>;
@@ -81,6 +95,6 @@ export interface AdminReply {
 /** Answers one request. Only the first call has an effect. */
 export type Respond = (reply: AdminReply) => void;
 
-export function resultOf(value: Exported | Restored | Forecast): AdminReply {
+export function resultOf(value: Exported | Restored | Forecast | TimeReset): AdminReply {
   return { kind: "result", text: JSON.stringify(value) };
 }

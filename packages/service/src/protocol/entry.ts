@@ -13,7 +13,7 @@ export interface RoundView {
 
 /**
  * A task that may change the state. All members of a round apply the same entries in the same order. `nowMs` is the
- * agreed time that the entry proposes. The entry's random values derive from `seed`.
+ * monotonic time that the entry proposes. The entry's random values derive from `seed`.
  */
 export type Entry = { readonly nowMs: number; readonly seed: string } & (
   | {
@@ -24,9 +24,11 @@ export type Entry = { readonly nowMs: number; readonly seed: string } & (
     }
   | CommandEntry
   | { readonly type: "callerLeft"; readonly caller: Caller }
-  | { readonly type: "tick"; readonly endsHold?: true | undefined }
+  /** `offsetMs` is set if the agreed time is stepped; see plan/agreed-time.ts. */
+  | { readonly type: "tick"; readonly endsHold?: true | undefined; readonly offsetMs?: number }
 );
 
+/** Here `firstSentMs` is a monotonic time. */
 export interface CommandEntry extends Omit<RequestOptions, "local"> {
   readonly type: "command";
   readonly text: string;

@@ -2,14 +2,13 @@ import { ByteSpan } from "@corosync/codec";
 import * as v from "valibot";
 import { expect, it } from "vitest";
 import { sampleCopy } from "../../test/sample-copy.ts";
+import { decodeDatagram, encodeDatagram } from "./datagrams.ts";
 import {
   type CommandHeader,
   coversRecord,
-  decodeDatagram,
   decodeMessage,
   type EpochRecord,
   encodeCommandHeader,
-  encodeDatagram,
   encodeMessage,
   headSchema,
   MESSAGE,
@@ -84,6 +83,7 @@ it.each<ProtocolMessage>([
     randomId: "random",
     seed,
     nowMs: 1,
+    isFromDisk: true,
     timeOfDayMs: 2,
     hasCallers: true,
     waitsAfterLoss: true,
@@ -96,6 +96,8 @@ it.each<ProtocolMessage>([
   { type: "snapshot", isDone: true },
   { type: "callerLeft", caller: "1.1.1", nowMs: 1, seed },
   { type: "tick", nowMs: 1, seed },
+  { type: "clock", offsetMs: -2, resets: true, nowMs: 1, seed },
+  { type: "survey", number: 1 },
   { type: "confirm", number: 1 },
   LAST_PIECE,
   { type: "piece", text: "text" },

@@ -19,18 +19,9 @@ const RING_AT = 16;
 const ROUND_AT = 20;
 const TEXT_AT = 24;
 const COMMAND = { numberAt: 24, nowAt: 32, connectionAt: 40, seedAt: 44, textAt: 44 + SEED_DIGITS } as const;
-const DATAGRAM = {
-  ringAt: 0,
-  roundAt: 4,
-  incarnationAt: 8,
-  numberAt: 12,
-  typeAt: 20,
-  checksumAt: 21,
-  bytes: 25,
-} as const;
-const DATAGRAM_TYPES = ["stored", "question", "answer"] as const;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const integer = v.pipe(v.number(), v.safeInteger());
 const u32 = v.pipe(count, v.maxValue(0xffff_ffff));
 
 const epoch = v.object({ sequence: count, round: count, id: v.string() });
@@ -84,6 +75,8 @@ const copy = v.object({
   baseId: v.string(),
   /** The agreed time of the last entry, in ms since 1970. */
   timeMs: count,
+  /** The agreed time minus the monotonic time, unless that is 0; see agreed-time.ts. */
+  offsetMs: v.optional(integer),
   release,
   /** The ids of the members of the round that `epoch` names. */
   members: v.array(u32),
@@ -113,13 +106,16 @@ const copy = v.object({
   /** The id of this copy's node, if the copy is a backup, or was interrupted in format 3. */
   divergedOn: v.optional(u32),
   /**
-   * The most recent state loss in this state's past: the epoch of the round that accepted the loss, and the text of the
-   * report. Null if there was no loss.
+   * The most recent state loss in this state's past: the epoch of the round that accepted the loss, the text of the
+   * report, and the monotonic time of that round. Null if there was no loss. `isRestore` is set if an administrator has
+   * restored a backup.
    */
-  loss: v.nullable(v.object({ epoch, text: v.string() })),
+  loss: v.nullable(
+    v.object({ epoch, text: v.string(), atMs: v.optional(integer), isRestore: v.optional(v.literal(true)) }),
+  ),
 });
 
-/** The description of the copy in a journal, and the agreed time at which the copy was written. */
+/** The description of the copy in a journal, and the monotonic time at which the copy was written. */
 export const headSchema = v.object({ copy, nowMs: count });
 
 /** A timer or callback that has hung or killed a state machine; see culprits.ts. */
@@ -160,8 +156,10 @@ const announcement = v.object({
   randomId: v.string(),
   /** A random text, which becomes the seed of the round's start if the sender is the lowest member. */
   seed: v.string(),
-  /** The sender's estimate of the agreed time, or its time of day if it has no copy. */
+  /** The sender's estimate of the monotonic time, or its time of day if it has no copy. */
   nowMs: count,
+  /** True if the copy has been read from a file, so that `nowMs` lacks the time since the file was written. */
+  isFromDisk: v.boolean(),
   timeOfDayMs: count,
   /** True if the service defines `callerLeft`, and a client that has sent commands is connected to the sender. */
   hasCallers: v.boolean(),
@@ -187,6 +185,9 @@ export const controlSchema = v.variant("type", [
   v.object({ type: v.literal("rejoin") }),
   v.object({ type: v.literal("waiting") }),
   v.object({ type: v.literal("backlog"), isFull: v.boolean() }),
+  // These messages are also sent by nodes that are not members; see copy-survey.ts.
+  v.object({ type: v.literal("survey"), number: count }),
+  v.object({ type: v.literal("surveyReply"), to: u32, number: count, announcement }),
   // These messages begin a round, and establish its state.
   v.object({ type: v.literal("nextRound") }),
   announcement,
@@ -200,6 +201,13 @@ export const controlSchema = v.variant("type", [
     nowMs: count,
     seed: v.string(),
     endsHold: v.optional(v.literal(true)),
+  }),
+  v.object({
+    type: v.literal("clock"),
+    offsetMs: integer,
+    resets: v.boolean(),
+    nowMs: count,
+    seed: v.string(),
   }),
   v.object({ type: v.literal("confirm"), number: count }),
 ]);
@@ -220,6 +228,7 @@ export type EpochRecord = v.InferOutput<typeof recordSchema>;
 export type History = v.InferOutput<typeof history>;
 /** Describes a node's copy of the state. */
 export type Copy = v.InferOutput<typeof copy>;
+export type Loss = NonNullable<Copy["loss"]>;
 export type Head = v.InferOutput<typeof headSchema>;
 export type Culprit = v.InferOutput<typeof culprit>;
 /**
@@ -253,6 +262,7 @@ export interface CommandMessage extends CommandHeader, Request {
 
 export type ProtocolMessage = v.InferOutput<typeof controlSchema> | Piece;
 export type Message = ProtocolMessage | CommandMessage;
+export type SurveyMessage = Extract<Message, { type: "survey" | "surveyReply" }>;
 
 /**
  * Identifies the ring and the round in which a message was sent. Receivers use it to ignore messages from other rings
@@ -262,21 +272,6 @@ export interface RoundTag {
   /** The low 32 bits of the ring sequence number. */
   readonly ring: number;
   readonly round: number;
-}
-
-/**
- * A message that goes directly to one member.
- *
- * - `stored`: the sender has stored the round's entries up to the position `number`, with `checksum`; see commit.ts.
- * - `question`: asks whether the receiver is still in the round; see confirmations.ts.
- * - `answer`: affirms the question with the same `number`.
- */
-export interface Datagram extends RoundTag {
-  readonly type: (typeof DATAGRAM_TYPES)[number];
-  /** The sender's incarnation. In an answer, it is the incarnation of the member that has asked. */
-  readonly incarnation: number;
-  readonly number: number;
-  readonly checksum?: number;
 }
 
 export function compareEpochs(a: Epoch, b: Epoch): number {
@@ -360,40 +355,4 @@ function decodeOther(fn: number, bytes: ByteSpan): ProtocolMessage | null {
   if (fn !== MESSAGE.control) return { type: "piece", text };
   const parsed = v.safeParse(controlText, text);
   return parsed.success ? parsed.output : null;
-}
-
-export function encodeDatagram({
-  type,
-  ring,
-  round,
-  incarnation,
-  number,
-  checksum = 0,
-}: Datagram): Uint8Array {
-  const bytes = new Uint8Array(DATAGRAM.bytes);
-  const view = new DataView(bytes.buffer);
-  view.setUint32(DATAGRAM.ringAt, ring, true);
-  view.setUint32(DATAGRAM.roundAt, round, true);
-  view.setUint32(DATAGRAM.incarnationAt, incarnation, true);
-  view.setFloat64(DATAGRAM.numberAt, number, true);
-  view.setUint8(DATAGRAM.typeAt, DATAGRAM_TYPES.indexOf(type));
-  view.setUint32(DATAGRAM.checksumAt, checksum, true);
-  return bytes;
-}
-
-/** Returns null if the datagram is malformed. */
-export function decodeDatagram(bytes: Uint8Array): Datagram | null {
-  if (bytes.length !== DATAGRAM.bytes) return null;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  const number = view.getFloat64(DATAGRAM.numberAt, true);
-  const type = DATAGRAM_TYPES[view.getUint8(DATAGRAM.typeAt)];
-  if (!Number.isSafeInteger(number) || type === undefined) return null;
-  return {
-    type,
-    ring: view.getUint32(DATAGRAM.ringAt, true),
-    round: view.getUint32(DATAGRAM.roundAt, true),
-    incarnation: view.getUint32(DATAGRAM.incarnationAt, true),
-    number,
-    ...(type === "stored" && { checksum: view.getUint32(DATAGRAM.checksumAt, true) }),
-  };
 }

@@ -29,7 +29,7 @@ export interface Effects {
   mistakes?: string[];
   /** The first of `mistakes` of which no caller is told. */
   failedCallback?: string;
-  /** The agreed time at which the state's earliest timer is due. */
+  /** The monotonic time at which the state's earliest timer is due. */
   nextTimerMs?: number;
   /** The number of timers in the state after an entry. */
   pendingTimers?: number;
@@ -84,13 +84,19 @@ export interface Prepare {
   readonly type: "prepare";
   /**
    * The parts to build the state from. `source` is the number that the part's `read` tasks carried, or null for this
-   * node's current state.
+   * node's current state. A merge adds `shiftMs` to the part's monotonic times.
    */
-  readonly parts: readonly { readonly source: number | null; readonly members: readonly number[] }[];
+  readonly parts: readonly {
+    readonly source: number | null;
+    readonly members: readonly number[];
+    readonly shiftMs?: number;
+  }[];
   readonly version: number;
   readonly view: RoundView;
-  /** The agreed time at which the round starts. The `upgrades` functions see it as `now`. */
+  /** The monotonic time at which the round starts. */
   readonly startMs: number;
+  /** The agreed time minus the monotonic time, until a `tick` changes it. Defaults to 0. */
+  readonly offsetMs?: number;
   /** The seed for the random values of `upgrades` and `merge`. */
   readonly seed: string;
   /** The culprits that the round drops. A merge must not run their `callerLeft` either. */

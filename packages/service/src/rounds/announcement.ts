@@ -14,7 +14,7 @@ export type Conditions = Pick<Announcement, "isQuorate" | "voters" | "isForced">
 export interface AnnouncementParts {
   readonly outline: Pick<ServiceOutline, "version" | "operations" | "hasCallerLeft" | "waitsAfterLoss">;
   readonly host: Pick<ServiceHost, "random" | "timeOfDayMs">;
-  readonly replica: Pick<LocalReplica, "copy" | "checksums" | "record" | "nowMs">;
+  readonly replica: Pick<LocalReplica, "copy" | "checksums" | "record" | "nowMs" | "isFromDisk">;
   readonly files: Pick<LocalFiles, "hasBegunAnew" | "unusedNodeIds">;
   readonly calls: Pick<Calls, "clients">;
   readonly culprits: Pick<Culprits, "list">;
@@ -47,6 +47,7 @@ export function announcementOf(
     randomId: `${low32Bits(host.random()).toString(16)}-${low32Bits(host.random()).toString(16)}`,
     seed: drawSeed(host),
     nowMs: replica.nowMs,
+    isFromDisk: replica.isFromDisk,
     timeOfDayMs: Math.max(0, Math.floor(host.timeOfDayMs())),
     hasCallers: outline.hasCallerLeft && [...calls.clients.values()].some((each) => each.hasSentCommands),
     waitsAfterLoss: outline.waitsAfterLoss,

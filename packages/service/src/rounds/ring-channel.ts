@@ -2,7 +2,13 @@ import type { ByteSpan } from "@corosync/codec";
 import { Outbox, type ServiceHost, type SyncStart } from "@corosync/engine";
 import type { ServiceOutline } from "../definition/definition.ts";
 import type { Member } from "../protocol/caller.ts";
-import { decodeMessage, encodeMessage, type Message, type ProtocolMessage } from "../protocol/messages.ts";
+import {
+  decodeMessage,
+  encodeMessage,
+  type Message,
+  type ProtocolMessage,
+  type SurveyMessage,
+} from "../protocol/messages.ts";
 import type { Calls } from "../serving/calls.ts";
 import type { ServiceStatus } from "../status/service-status.ts";
 import { BEFORE_FIRST_RING, RingView } from "./ring-view.ts";
@@ -20,6 +26,8 @@ export interface ChannelListener {
   membersChanged(): void;
   /** Called when a round is waiting, and may need the nodes that are not its members. */
   roundWaits(): void;
+  /** Called with a survey's message, which any node that runs the service may send. */
+  surveyed(nodeId: number, message: SurveyMessage): void;
   /** Called with a member's message of the last round that this node has begun. */
   deliver(sender: Member, message: Message): void;
 }
@@ -117,6 +125,10 @@ export class RingChannel {
     if (message.type === "rejoin") {
       view.members.set(nodeId, sender);
       this.listener.membersChanged();
+      return;
+    }
+    if (message.type === "survey" || message.type === "surveyReply") {
+      this.listener.surveyed(nodeId, message);
       return;
     }
     if (!view.members.has(nodeId)) return;

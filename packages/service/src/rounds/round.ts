@@ -5,13 +5,8 @@ import { type Decision, decide, type Plan, type PlanRules, type Waiting } from "
 import { type Announced, NO_QUORUM, type RoundFacts } from "../plan/round-facts.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
 import type { Member } from "../protocol/caller.ts";
-import {
-  type Announcement,
-  type Copy,
-  type Datagram,
-  encodeDatagram,
-  type Message,
-} from "../protocol/messages.ts";
+import { type Datagram, encodeDatagram } from "../protocol/datagrams.ts";
+import type { Announcement, Copy, Message } from "../protocol/messages.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
 import type { Calls } from "../serving/calls.ts";
 import { Serving, type ServingParts } from "../serving/serving.ts";

@@ -103,10 +103,19 @@ export class Rounds {
     const conditions = this.#conditionsIn(round);
     this.#knownConditions = JSON.stringify(conditions);
     round.announce(() => ({
-      ...announcementOf(this.parts, this.#plannedEpochs),
+      ...this.describe(),
       ...conditions,
       ...listener.override()?.announcement(round),
     }));
+  }
+
+  /** Returns what this node would announce in a round that is not forced. */
+  describe(): Announcement {
+    return {
+      ...announcementOf(this.parts, this.#plannedEpochs),
+      ...this.#conditionsIn(null),
+      isForced: false,
+    };
   }
 
   end(): void {
@@ -152,13 +161,13 @@ export class Rounds {
     this.checkConditions();
   }
 
-  #conditionsIn(round: Round): Conditions {
+  #conditionsIn(round: Round | null): Conditions {
     const { host, channel, rules } = this.parts;
     const { isForced, nodeIds } = channel.view;
     return {
       isQuorate: rules.announcedQuorum(host.quorum),
       voters: votersOf(host.map, nodeIds),
-      isForced: isForced || this.listener.override()?.isForcing(round) === true,
+      isForced: isForced || (round !== null && this.listener.override()?.isForcing(round) === true),
     };
   }
 }

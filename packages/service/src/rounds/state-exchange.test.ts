@@ -12,7 +12,7 @@ import { StateExchange } from "./state-exchange.ts";
 const PIECE: Piece = { type: "piece", text: "state\n" };
 const UNCHANGED = { prepare: { upgradeFailure: null, isChanged: false } };
 const UPGRADED = sampleCopy({ release: releaseOf(2) });
-const LOSS = { epoch: epochOf(8), text: "The state is lost." };
+const LOSS = { epoch: epochOf(8), text: "The state is lost.", atMs: 0 };
 
 /** Returns a part that the first of its holders sends. */
 const partOf = (...holders: number[]): Part => ({

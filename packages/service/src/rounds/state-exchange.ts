@@ -3,11 +3,11 @@ import type { ServiceOutline } from "../definition/definition.ts";
 import { FIRST_VERSION } from "../definition/definition.ts";
 import { hasFormat3 } from "../journal/format-3.ts";
 import type { Loaded, LocalReplica } from "../journal/local-replica.ts";
-import { estimateTimeMs } from "../plan/agreed-time.ts";
+import { estimateTimeMs, offsetOf } from "../plan/agreed-time.ts";
 import { commonRelease, type Part, type Plan } from "../plan/plan.ts";
 import { backlogBytesOf, type TaskQueue } from "../process/task-queue.ts";
 import type { Member } from "../protocol/caller.ts";
-import { type Copy, compareEpochs, type Message, type Piece } from "../protocol/messages.ts";
+import { type Copy, compareEpochs, type Loss, type Message, type Piece } from "../protocol/messages.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
 import { LAST_PIECE, linesOf } from "../protocol/transfer-lines.ts";
 import type { Subscribers } from "../serving/subscribers.ts";
@@ -29,12 +29,26 @@ export type ExchangeParts = SenderParts & {
   readonly tasks: Pick<TaskQueue, "run" | "addBacklog" | "failMachine">;
   readonly replica: Pick<
     LocalReplica,
-    "copy" | "record" | "mustKeepJournal" | "accept" | "saveSnapshot" | "replaceJournal"
+    | "copy"
+    | "record"
+    | "isFromDisk"
+    | "mustKeepJournal"
+    | "hasKeptDiffering"
+    | "accept"
+    | "saveSnapshot"
+    | "replaceJournal"
   >;
-  readonly subscribers: Pick<Subscribers, "stateAccepted">;
+  readonly subscribers: Pick<Subscribers, "stateAccepted" | "stateReplaced">;
   readonly status: Pick<
     ServiceStatus,
-    "log" | "setNumber" | "setProblem" | "reportIncident" | "reportMistake" | "reportFailedCallback"
+    | "log"
+    | "listLoss"
+    | "logLoss"
+    | "setNumber"
+    | "setProblem"
+    | "reportIncident"
+    | "reportMistake"
+    | "reportFailedCallback"
   >;
 };
 
@@ -63,7 +77,7 @@ export class StateExchange {
   /** The parts whose last piece has not arrived yet. In a merge these are all parts, because no member holds two. */
   readonly #awaited: Part[];
   #sender: PartSender | null = null;
-  /** The agreed time minus this node's monotonic clock. */
+  /** The service's monotonic time minus this node's monotonic clock. */
   readonly #clockOffsetMs: number;
   /** The texts of the pieces that become this node's journal. They are not needed for a merge. */
   readonly #received: string[] = [];
@@ -79,8 +93,8 @@ export class StateExchange {
     const { beganAtMs, members } = round;
     const { host } = parts;
     this.#awaited = plan.parts.filter(({ holders }) => holders.length < members.size);
-    const agreedMs = estimateTimeMs(plan.nowMs, host.nowMs() - beganAtMs, host.timeOfDayMs());
-    this.#clockOffsetMs = agreedMs - host.nowMs();
+    const clockMs = host.timeOfDayMs() - offsetOf(plan.copy);
+    this.#clockOffsetMs = estimateTimeMs(plan.nowMs, host.nowMs() - beganAtMs, clockMs) - host.nowMs();
   }
 
   start(): void {
@@ -157,6 +171,7 @@ export class StateExchange {
     const parts = this.plan.parts.map(({ copy }, index) => ({
       source: this.#keepsOwnState ? null : index,
       members: copy?.members ?? [],
+      shiftMs: this.plan.shiftsMs[index] ?? 0,
     }));
     const view = { epochId: epoch.id, members: [...members.values()], operations: release.operations };
     tasks.run(
@@ -166,6 +181,7 @@ export class StateExchange {
         version: release.version,
         view,
         startMs: this.plan.nowMs,
+        offsetMs: offsetOf(this.plan.copy),
         seed: this.plan.seed,
         culprits: this.plan.culprits,
       },
@@ -205,7 +221,8 @@ export class StateExchange {
     }
     const loss = this.#newLoss();
     this.parts.subscribers.stateAccepted(copy.loss, loss !== null);
-    if (loss !== null) status.reportIncident("loss", loss);
+    status.listLoss(copy.loss, this.plan.nowMs);
+    if (loss !== null) status.logLoss(loss);
     else if (parts[0].copy === null)
       status.log("notice", `Service ${outline.name} is starting with its initial state.`);
     else if (copy.release.version > before.version)
@@ -219,6 +236,7 @@ export class StateExchange {
     const { isChanged } = prepared;
     const { replica, tasks, status } = this.parts;
     if (!this.#holdsFirstPart) this.#keepPassedOverJournal();
+    if (!this.#keepsOwnState || replica.isFromDisk) this.parts.subscribers.stateReplaced();
     if (isChanged || !this.#keepsOwnState) status.setNumber("bytes", NOT_MEASURED);
     replica.accept(copy, this.#clockOffsetMs, prepared);
     if (isChanged)
@@ -237,23 +255,25 @@ export class StateExchange {
     const isPassedOver = this.plan.passedOver.includes(self.nodeId);
     // The files of format 3 are kept in any case.
     if (hasFormat3(replica.record)) return;
-    // A node that keeps differing would fill its disk with journals.
-    const isCompared = replica.copy?.epoch.id === this.plan.difference?.epochId;
-    const isLost = replica.copy !== null && this.#newLoss() !== null && !isCompared;
-    if (isPassedOver || isLost) replica.mustKeepJournal = true;
+    const isLost = replica.copy !== null && this.#newLoss() !== null;
+    // A node that keeps differing would fill its disk with journals, so it keeps only the first one.
+    const hasDiffered = isLost && replica.copy?.epoch.id === this.plan.difference?.epochId;
+    if (isPassedOver || (isLost && !(hasDiffered && replica.hasKeptDiffering)))
+      replica.mustKeepJournal = true;
+    replica.hasKeptDiffering ||= hasDiffered;
     const problem = isPassedOver ? rules.describePassedOver(outline.name) : null;
     if (problem !== null) status.reportIncident("backup", problem);
   }
 
   /**
-   * Returns the text of a state loss that is new to this node, or null. The loss is new if this round accepts it, or if
+   * Returns the state loss that is new to this node, or null. The loss is new if this round accepts it, or if
    * it happened since this node last took part in a round.
    */
-  #newLoss(): string | null {
+  #newLoss(): Loss | null {
     const { loss, epoch } = this.plan.copy;
     if (loss === null) return null;
     const known = this.parts.replica.copy ?? this.parts.replica.record;
     const isNew = known === null ? loss.epoch.id === epoch.id : compareEpochs(loss.epoch, known.epoch) > 0;
-    return isNew ? loss.text : null;
+    return isNew ? loss : null;
   }
 }

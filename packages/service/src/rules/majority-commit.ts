@@ -1,7 +1,7 @@
 import { isMajority, type Voters } from "@corosync/engine/internal";
 import type { Plan } from "../plan/plan.ts";
 import { isCommitMajority } from "../plan/round-facts.ts";
-import { encodeDatagram } from "../protocol/messages.ts";
+import { encodeDatagram } from "../protocol/datagrams.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
 import { Commit, type CommitParts, type StoredReport } from "../serving/commit.ts";
 

@@ -26,8 +26,6 @@ export const MERGE_RULES: ServiceRules = {
   mayBeApplied: ({ isOrdered }) => isOrdered,
 
   servesAlone: true,
-  // The node may run alone at first, and `merge` may compare times.
-  restoredTimeMs: (storedMs, timeOfDayMs) => Math.max(storedMs, timeOfDayMs),
 
   // The state of an absent node could later be merged with the backup.
   nodesMissingForRestore: absentOf,

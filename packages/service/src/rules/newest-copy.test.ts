@@ -162,7 +162,7 @@ describe("a loss", () => {
     ],
   ])('is reported with "%s" (case %#)', (text, members, facts) => {
     const { loss } = plan(members, facts).copy;
-    expect(loss).toEqual({ epoch: epochOf(100), text: expect.stringContaining(text) });
+    expect(loss).toEqual({ epoch: epochOf(100), text: expect.stringContaining(text), atMs: 0 });
     expect(loss?.text).toContain(LOSS_NOTICE);
   });
 

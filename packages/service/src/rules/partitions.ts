@@ -1,4 +1,5 @@
 import { describeNodes } from "@corosync/engine/internal";
+import { withoutMinorityAhead } from "../plan/agreed-time.ts";
 import { contains } from "../plan/history.ts";
 import {
   type Announced,
@@ -49,11 +50,14 @@ function selectAmong(facts: RoundFacts, holders: readonly Holder[]): Omit<Select
   );
   const isLastResort = hasLostFiles && !current.some(hasCommands);
   const chosen = partitionsOf(isLastResort ? holders : current);
+  const { voters } = votersFor(members, chosen[0]);
+  const leftOut = holders.filter(
+    ({ copy }) => !chosen.some((part) => contains(part.copy.history, copy.history)),
+  );
   // A state that is left out of the merge has served callers too.
-  const served = [...chosen, ...holders.filter(hasCommands)];
-  const isContained = ({ copy }: Holder) => chosen.some((part) => contains(part.copy.history, copy.history));
-  const passedOver = idsOf(holders.filter((holder) => holder.copy.isOutdated && !isContained(holder)));
-  const isComplete = absentOf(facts, votersFor(members, chosen[0]).voters).length === 0;
+  const served = withoutMinorityAhead(members, [...chosen, ...leftOut.filter(hasCommands)], voters);
+  const passedOver = idsOf(leftOut.filter(({ copy }) => copy.isOutdated));
+  const isComplete = absentOf(facts, voters).length === 0;
   // The other copies may be older than the lost one, even if they have commands.
   const lacksRound = members
     .flatMap((member) => lostEpochOf(member) ?? [])
@@ -77,11 +81,15 @@ function lostEpochOf(member: Announced): Epoch | null {
 
 /**
  * Compares two states to order them for `merge`. The most recently quorate state comes first. Ties go to the state with
- * more members, and then to the state with more applied entries.
+ * more members, then to a state that has been in use, and then to the state with more applied entries. A state that has
+ * only been read from disk may have run its timers by a wrong clock.
  */
 function compareForMerge({ copy: a }: Holder, { copy: b }: Holder): number {
   return (
-    b.quorateSequence - a.quorateSequence || b.members.length - a.members.length || compareProgress(a, b)
+    b.quorateSequence - a.quorateSequence ||
+    b.members.length - a.members.length ||
+    Number(a.isRestored ?? false) - Number(b.isRestored ?? false) ||
+    compareProgress(a, b)
   );
 }
 

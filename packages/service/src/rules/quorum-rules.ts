@@ -1,13 +1,18 @@
-import { isMajority } from "@corosync/engine/internal";
+import { describeNodes, isMajority } from "@corosync/engine/internal";
+import { contains } from "../plan/history.ts";
 import type { Waiting } from "../plan/plan.ts";
 import {
+  describeRemainder,
+  type Holder,
   hasCommands,
   idsOf,
   isHolder,
+  LOSS_NOTICE,
   type RoundFacts,
   type Selection,
   votersFor,
 } from "../plan/round-facts.ts";
+import type { Copy } from "../protocol/messages.ts";
 import { MajorityCommit } from "./majority-commit.ts";
 import { chooseNewest } from "./newest-copy.ts";
 import type { ServiceRules } from "./service-rules.ts";
@@ -33,8 +38,6 @@ export const QUORUM_RULES: ServiceRules = {
   mayBeApplied: ({ number }, lastAppliedNumber) => lastAppliedNumber !== null && number <= lastAppliedNumber,
 
   servesAlone: false,
-  // One clock that is ahead must not move the agreed time, so the round catches up with the majority's clocks instead.
-  restoredTimeMs: (storedMs) => storedMs,
 
   nodesMissingForRestore: () => [],
   // A later round may continue from the backup, and its state then has the backup's loss report.
@@ -44,9 +47,15 @@ export const QUORUM_RULES: ServiceRules = {
 function selectNewest(facts: RoundFacts): Selection | Waiting {
   const choice = chooseNewest(facts);
   if ("reason" in choice) return { type: "wait", ...choice, isInactive: isInactive(facts) };
-  const { members, newest, intact, loss, recordedId, difference } = choice;
+  const { members, newest, intact, recordedId, difference } = choice;
+  const forked = members
+    .filter(isHolder)
+    .filter(({ copy }) => copy.loss?.epoch.id !== newest?.copy.loss?.epoch.id);
+  const loss = choice.loss ?? (newest === undefined ? null : describeForkLoss(newest, forked));
   const chosen = newest === undefined ? [] : [newest];
-  const doubtful = facts.members.filter(({ nodeId }) => loss !== null || !intact.includes(nodeId));
+  const doubtful = facts.members.filter(
+    ({ nodeId }) => loss !== null || !intact.includes(nodeId) || idsOf(forked).includes(nodeId),
+  );
   const { voters, formerVoters } = votersFor(members, newest);
   const hasMajority = isMajority(voters, idsOf(members));
   const proposedId = hasMajority ? members[0]?.randomId : undefined;
@@ -62,6 +71,25 @@ function selectNewest(facts: RoundFacts): Selection | Waiting {
     isKeptByMajority:
       loss === null && [voters, ...formerVoters].every((list) => isMajority(list, difference?.kept ?? [])),
   };
+}
+
+/**
+ * Returns a loss report if another copy has commands that the newest copy lacks, and that may have been acknowledged.
+ *
+ * Majorities keep a service to one history. Only a round that accepts a loss can begin a second history, so two copies
+ * with the same last loss belong to one history. For example, node 1 is forced to serve alone and is then stopped. Nodes 2
+ * and 3 start, are a majority, and know nothing of that loss. When all three meet, one side's commands are lost.
+ *
+ * @param forked the holders whose last loss differs from that of the newest copy
+ */
+function describeForkLoss(newest: Holder, forked: readonly Holder[]): string | null {
+  const { history, loss } = newest.copy;
+  // The newest copy's own report covers a copy that has not served since that loss.
+  const isReported = ({ timeMs, offsetMs = 0 }: Copy) =>
+    loss !== null && timeMs - offsetMs <= (loss.atMs ?? 0);
+  const lost = forked.filter(({ copy }) => !contains(history, copy.history) && !isReported(copy));
+  if (lost.length === 0) return null;
+  return `${LOSS_NOTICE}: since a forced start or an earlier loss, the service has had two histories, and it lacks the commands of ${describeNodes(idsOf(lost))}. The former journal is kept there. The service is continuing with ${describeRemainder(newest)}.`;
 }
 
 /**

@@ -19,7 +19,7 @@
 import type { ServiceHost } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
 import type { LocalReplica } from "../journal/local-replica.ts";
-import { encodeDatagram } from "../protocol/messages.ts";
+import { encodeDatagram } from "../protocol/datagrams.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
 import type { Commit } from "./commit.ts";
 

@@ -1,5 +1,6 @@
 import { namesAllNodes } from "@corosync/engine/internal";
 import { invariantViolated } from "@corosync/support";
+import { offsetOf } from "../plan/agreed-time.ts";
 import { dropEarlierStates, noteCommand } from "../plan/history.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { Member } from "../protocol/caller.ts";
@@ -30,7 +31,9 @@ export class CopyUpdater {
     if (position !== copy.applied + 1)
       invariantViolated(`entry ${position} is applied after entry ${copy.applied}`);
     copy.applied = position;
-    copy.timeMs = Math.max(copy.timeMs, entry.nowMs);
+    const monotonicMs = Math.max(copy.timeMs - offsetOf(copy), entry.nowMs);
+    if (entry.type === "tick" && entry.offsetMs !== undefined) copy.offsetMs = entry.offsetMs;
+    copy.timeMs = monotonicMs + offsetOf(copy);
     if (entry.type === "command") {
       copy.isRestored = false;
       copy.isOutdated = false;

@@ -160,24 +160,23 @@ it("the start of a round reports the callers of this node that are no longer con
 
 describe("events", () => {
   it.each([
-    ["another node's command", COMMAND, 0],
-    ["a timer", TICK, 1],
-  ])(
-    "of %s reach a client that subscribes after the delivery only if they are a timer's",
-    (_, message, count) => {
-      const { serving, subscribers, connect, start, commit, answer } = setUp();
-      const subscriber = connect();
-      start();
-      serving.deliver(OTHER, message);
-      subscribers.add(subscriber);
-      answer({ [message.type]: { events: ["event"] } });
-      commit(2);
-      expect(subscriber.events).toHaveLength(count);
-    },
-  );
+    ["another node's command", COMMAND],
+    ["a timer", TICK],
+  ])("of %s reach only the clients that had subscribed at the delivery", (_, message) => {
+    const { serving, subscribers, connect, start, commit, answer } = setUp();
+    const [earlier, subscriber] = [connect(), connect()];
+    start();
+    subscribers.add(earlier);
+    serving.deliver(OTHER, message);
+    subscribers.add(subscriber);
+    answer({ [message.type]: { events: ["event"] } });
+    commit(2);
+    expect([earlier.events.length, subscriber.events.length]).toEqual([1, 0]);
+  });
 
   it("count towards the backlog until they are committed", () => {
-    const { serving, tasks, start, answer } = setUp();
+    const { serving, subscribers, connect, tasks, start, answer } = setUp();
+    subscribers.add(connect());
     start();
     serving.deliver(OTHER, TICK);
     answer({ tick: { events: ["x".repeat(BACKLOG_BYTES)] } });
@@ -190,7 +189,8 @@ describe("a serving round asserts that", () => {
   const releaseAtOnce = ({ commit }: Serving) => Object.assign(commit, { after: (_, output) => output() });
 
   it("no event leaves before its entry is committed", () => {
-    const { serving, start, commit, answer } = setUp();
+    const { serving, subscribers, connect, start, commit, answer } = setUp();
+    subscribers.add(connect());
     start();
     commit(START_POSITION);
     releaseAtOnce(serving);

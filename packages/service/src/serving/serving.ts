@@ -6,8 +6,9 @@ import type { LocalReplica } from "../journal/local-replica.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
 import { callerOf, isCallerOn, type Member } from "../protocol/caller.ts";
+import type { Datagram } from "../protocol/datagrams.ts";
 import { type Entry, formatEntry } from "../protocol/entry.ts";
-import type { CommandMessage, Copy, Datagram, Message } from "../protocol/messages.ts";
+import type { CommandMessage, Copy, Message } from "../protocol/messages.ts";
 import { eventBytesOf } from "../protocol/requests.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
 import { drawSeed } from "../protocol/seed.ts";
@@ -16,12 +17,13 @@ import type { ServiceStatus } from "../status/service-status.ts";
 import { Agreement } from "./agreement.ts";
 import { CallIntake, type IntakeParts, type IntakeRules } from "./call-intake.ts";
 import type { Call, Calls, Client, SentCommand } from "./calls.ts";
+import { type ClockParts, ClockWatch } from "./clock-watch.ts";
 import { type Commit, type CommitParts, START_POSITION } from "./commit.ts";
 import { type ConfirmationParts, Confirmations } from "./confirmations.ts";
 import { CopyUpdater } from "./copy-updater.ts";
 import { type SizeParts, SizeWatch } from "./size-watch.ts";
 import { type SnapshotParts, SnapshotTurns } from "./snapshot-turns.ts";
-import type { Subscribers } from "./subscribers.ts";
+import type { Audience, Subscribers } from "./subscribers.ts";
 import { Ticker, type TickerParts } from "./ticker.ts";
 
 /** How long after a write the record is brought up to date, so that the record reveals a journal that has lost its end. */
@@ -48,6 +50,7 @@ export interface ServingRules extends IntakeRules {
 
 /** What `Serving` passes on to its components, and what it uses itself. */
 export type ServingParts = CommitParts &
+  ClockParts &
   ConfirmationParts &
   SizeParts &
   SnapshotParts &
@@ -61,7 +64,7 @@ export type ServingParts = CommitParts &
       "copy" | "checksums" | "nowMs" | "observeTime" | "store" | "saveRecord" | "releaseWithheld" | "journal"
     >;
     readonly calls: Calls;
-    readonly subscribers: Pick<Subscribers, "isEmpty" | "emit" | "lose">;
+    readonly subscribers: Pick<Subscribers, "audience" | "emit" | "lose">;
     readonly status: Pick<
       ServiceStatus,
       "pendingTimers" | "setMissingCommands" | "reportMistake" | "reportFailedCallback"
@@ -97,6 +100,7 @@ export class Serving {
   readonly #snapshots: SnapshotTurns;
   readonly #size: SizeWatch;
   readonly #ticker: Ticker;
+  readonly clocks: ClockWatch;
   readonly confirmations: Confirmations;
   readonly intake: CallIntake;
   readonly #updater: CopyUpdater;
@@ -123,11 +127,12 @@ export class Serving {
     this.#snapshots = new SnapshotTurns(round, parts, this.commit);
     this.#size = new SizeWatch(parts);
     this.#ticker = new Ticker(round, parts);
+    this.clocks = new ClockWatch(round, plan, parts);
     this.confirmations = new Confirmations(round, parts, this.commit);
     this.intake = new CallIntake(round, parts, this, {
       isCongested: () => listener.isCongested(),
       uncommitted: () => this.#delivered - this.commit.committed,
-      answer: (position, effects, call) => this.#output(position, effects, call),
+      answer: (position, effects, call) => this.#output(position, effects, call, []),
     });
     this.#updater = new CopyUpdater(copy, round, plan);
   }
@@ -150,6 +155,7 @@ export class Serving {
     this.#size.end();
     this.#cancelRecordTimer?.();
     this.#ticker.end();
+    this.clocks.end();
     this.confirmations.end();
     this.intake.end();
   }
@@ -167,6 +173,12 @@ export class Serving {
       case "tick":
         this.#apply(message);
         break;
+      case "clock": {
+        const offsetMs = this.clocks.deliver(sender.nodeId, message);
+        if (offsetMs !== null)
+          this.#apply({ type: "tick", nowMs: message.nowMs, seed: message.seed, offsetMs });
+        break;
+      }
       case "stored":
         this.#agreement.receive(sender.nodeId, message);
         break;
@@ -212,7 +224,7 @@ export class Serving {
     const { replica } = this.parts;
     replica.store(entry, this.copy, () => undefined);
     this.#saveRecord();
-    replica.journal.afterWrites(() => {
+    replica.journal.whenStored(() => {
       this.listener.recorded();
       this.#storedHere(START_POSITION, checksum);
     });
@@ -246,6 +258,7 @@ export class Serving {
     this.#concludeEarlierCalls();
     this.isEstablished = true;
     if (this.plan.heldCommands.length > 0) this.#ticker.endHoldLater();
+    this.clocks.start();
     this.listener.established();
   }
 
@@ -270,8 +283,20 @@ export class Serving {
     const { calls } = this.parts;
     const own = sender.nodeId === self.nodeId ? calls.commands.get(number) : undefined;
     const caller = callerOf(sender, connection);
+    const { firstSentMs } = options;
+    const repetition =
+      firstSentMs === undefined ? null : { firstSentMs: this.clocks.monotonicTimeOf(firstSentMs) };
     this.#apply(
-      { type: "command", text, caller, nowMs, seed, needsReply: own !== undefined, ...options },
+      {
+        type: "command",
+        text,
+        caller,
+        nowMs,
+        seed,
+        needsReply: own !== undefined,
+        ...options,
+        ...repetition,
+      },
       { sender, number, own },
     );
     if (own === undefined) return;
@@ -282,6 +307,7 @@ export class Serving {
 
   #apply(entry: Entry, command?: DeliveredCommand): void {
     const { replica, tasks, calls, rules } = this.parts;
+    const { audience } = this.parts.subscribers;
     if (replica.copy !== this.copy)
       invariantViolated(`an entry of epoch ${this.copy.epoch.id} is applied to another copy of the state`);
     if (this.#hasEnded)
@@ -295,9 +321,7 @@ export class Serving {
     replica.observeTime(entry.nowMs);
     const isUnwatched = command !== undefined && own === undefined && !this.#watchesAllCommands();
     const applied = (effects: Effects) => {
-      // There were no subscribers when this command was delivered. A client that has subscribed since must not get its
-      // events.
-      if (isUnwatched) delete effects.events;
+      if (audience.length === 0) delete effects.events;
       this.#updater.noteApplied(entry, position, effects);
       const checksum = this.#agreement.noteApplied(entry, effects);
       replica.journal.recordCharacters += effects.recordCharacters ?? 0;
@@ -321,7 +345,7 @@ export class Serving {
           position,
           () => {
             if (own !== undefined) calls.commands.delete(own.number);
-            this.#output(position, effects, own?.call);
+            this.#output(position, effects, own?.call, audience);
           },
           effects.events?.reduce((sum, text) => sum + eventBytesOf(text), 0),
         );
@@ -335,17 +359,17 @@ export class Serving {
    * for their events, or if it watches the timers that those commands may set.
    */
   #watchesAllCommands(): boolean {
-    return !this.parts.subscribers.isEmpty || (this.copy.hasTimers && this.#ticker.isWatching);
+    return this.parts.subscribers.audience.length > 0 || (this.copy.hasTimers && this.#ticker.isWatching);
   }
 
   /** Sends the answer and the events of the entry at `position`, or the answer to a query that has seen that entry. */
-  #output(position: number, effects: Effects, call: Call | undefined): void {
+  #output(position: number, effects: Effects, call: Call | undefined, audience: Audience): void {
     const { calls, subscribers, status } = this.parts;
     if (!this.commit.mayReveal(position))
       invariantViolated(
         `entry ${position} is revealed, but the committed position is ${this.commit.committed}`,
       );
-    if (effects.events !== undefined) subscribers.emit(effects.events);
+    if (effects.events !== undefined) subscribers.emit(effects.events, audience);
     if (effects.lostEvent !== undefined) subscribers.lose(effects.lostEvent);
     for (const mistake of effects.mistakes ?? []) status.reportMistake(mistake);
     if (effects.failedCallback !== undefined) status.reportFailedCallback(effects.failedCallback);

@@ -96,8 +96,8 @@ it("the queue holds the most that one entry may emit", () => {
 });
 
 it("knows whether anyone has subscribed", () => {
-  expect(setUp(0).subscribers.isEmpty).toBe(true);
-  expect(setUp(1).subscribers.isEmpty).toBe(false);
+  expect(setUp(0).subscribers.audience).toHaveLength(0);
+  expect(setUp(1).subscribers.audience).toHaveLength(1);
 });
 
 it("subscribers learn of the first state and of each new or later loss, and a late one of the last", () => {

@@ -26,12 +26,14 @@ const WRITE_BYTES = 512;
  */
 const QUEUE_BYTES_MAX = 2 * ENTRY_EVENT_BYTES_MAX;
 
+/** The connections that were subscribed at one moment. */
+export type Audience = readonly ServerConnection[];
+
 /** The serialized events of one entry. */
 interface Batch {
   readonly events: readonly string[];
   readonly bytes: number;
-  /** The connections that were subscribed when the entry emitted its events. */
-  readonly receivers: readonly ServerConnection[];
+  readonly receivers: Audience;
   /**
    * The number of completed writes, out of events × receivers. Each event is written to all receivers before the next
    * event.
@@ -49,11 +51,17 @@ interface SubscriberParts {
 /**
  * Sends a service's events to the subscribers on this node. Large bursts are spread over several turns of the event
  * loop, so that the ring keeps running.
+ *
+ * After its first event, a subscriber gets every event, or `synchronized` before the first event that follows a gap. Two
+ * rules ensure that. An entry's events go only to the connections that were subscribed when the entry was delivered. And
+ * after the node's state has been replaced, no entry's events are sent before `synchronized`.
  */
 export class Subscribers {
   readonly #connections = new Set<ServerConnection>();
   /** A copy of `#connections` that queued batches share, or null if the subscribers have changed since the last batch. */
-  #receivers: readonly ServerConnection[] | null = null;
+  #receivers: Audience | null = null;
+  /** True from a gap in the events until the next `synchronized`. */
+  #hasGap = false;
   #first: Batch | null = null;
   #last: Batch | null = null;
   #queuedBytes = 0;
@@ -79,8 +87,9 @@ export class Subscribers {
     private readonly queued: (bytes: number) => void,
   ) {}
 
-  get isEmpty(): boolean {
-    return this.#connections.size === 0;
+  get audience(): Audience {
+    this.#receivers ??= [...this.#connections];
+    return this.#receivers;
   }
 
   add(connection: ServerConnection): void {
@@ -98,7 +107,8 @@ export class Subscribers {
    */
   servingStarted(members: readonly number[]): void {
     this.#unavailable = null;
-    this.emit([serialize({ type: "synchronized", members } satisfies Synchronized)]);
+    this.#hasGap = false;
+    this.#queue([serialize({ type: "synchronized", members } satisfies Synchronized)]);
   }
 
   /**
@@ -108,7 +118,7 @@ export class Subscribers {
   servingStopped(reason: string): void {
     const wasServing = this.#unavailable === null;
     this.#unavailable = serialize({ type: "unavailable", reason } satisfies Unavailable);
-    if (wasServing) this.emit([this.#unavailable]);
+    if (wasServing) this.#queue([this.#unavailable]);
   }
 
   /**
@@ -123,23 +133,31 @@ export class Subscribers {
     const isLater = loss !== null && (!last || compareEpochs(loss.epoch, last.epoch) > 0);
     if (last !== undefined && !isNew && !isLater) return;
     this.#lastLoss = loss;
-    this.emit([lossReport(loss, isNew)]);
+    this.#queue([lossReport(loss, isNew)]);
   }
 
   remove(connection: ServerConnection): void {
     if (this.#connections.delete(connection)) this.#receivers = null;
   }
 
-  /** Queues serialized events for all current subscribers, behind the events that are already queued. */
-  emit(events: readonly string[]): void {
-    if (this.isEmpty || events.length === 0) return;
+  /** Called when this node takes a state whose last entries it has not applied itself. */
+  stateReplaced(): void {
+    this.#hasGap = true;
+  }
+
+  /** Queues the serialized events of an entry, behind the events that are already queued. */
+  emit(events: readonly string[], audience = this.audience): void {
+    if (!this.#hasGap) this.#queue(events, audience);
+  }
+
+  #queue(events: readonly string[], receivers = this.audience): void {
+    if (receivers.length === 0 || events.length === 0) return;
     if (this.#queuedBytes > QUEUE_BYTES_MAX) {
       this.lose("The service is emitting events faster than they can be written to the subscribers.");
       return;
     }
     const bytes = events.reduce((sum, text) => sum + eventBytesOf(text), 0);
-    this.#receivers ??= [...this.#connections];
-    const batch: Batch = { events, bytes, receivers: this.#receivers, written: 0, next: null };
+    const batch: Batch = { events, bytes, receivers, written: 0, next: null };
     if (this.#last === null) this.#first = batch;
     else this.#last.next = batch;
     this.#last = batch;

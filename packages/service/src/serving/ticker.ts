@@ -23,7 +23,7 @@ export interface TickerParts {
 
 /**
  * Fires the service's timers. Only the member with the lowest node id watches the timers. When a timer is due, that
- * member multicasts a `tick`, which advances the agreed time on all members.
+ * member multicasts a `tick`, which advances the monotonic time on all members.
  */
 export class Ticker {
   #state: State;
@@ -46,7 +46,7 @@ export class Ticker {
   }
 
   /**
-   * Schedules a `tick` for the agreed time `atMs`, unless an earlier tick is scheduled or another member watches the
+   * Schedules a `tick` for the monotonic time `atMs`, unless an earlier tick is scheduled or another member watches the
    * timers. An unnecessary tick, for a timer that has been cancelled, does no harm.
    */
   tickAt(atMs: number): void {

@@ -37,7 +37,6 @@ it("lists the newest problem first, and logs each once", () => {
 it.each([
   ["restart", HOUR_MS],
   ["damage", HOUR_MS],
-  ["loss", 24 * HOUR_MS],
 ] as const)("logs each %s, and lists it for %i ms after the last one", (kind, listedMs) => {
   const { node, status, text } = setUp();
   for (let count = 0; count < 2; count++) {

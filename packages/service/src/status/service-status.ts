@@ -2,6 +2,7 @@ import type { ServiceHost, ServiceProblem, ServiceStatus as Summary } from "@cor
 import type { LogLevel } from "@corosync/support";
 import { escapeControls } from "@corosync/support";
 import type { ServiceOutline } from "../definition/definition.ts";
+import type { Loss } from "../protocol/messages.ts";
 import { CallStatistics } from "./call-statistics.ts";
 
 /** The value of `version` until the first round has agreed on a version. */
@@ -28,12 +29,13 @@ type Text = string | readonly string[];
 type ProblemKind = ServiceProblem["kind"];
 
 const HOUR_MS = 3_600_000;
+/** How long a state loss or a restore stays listed. */
+const LOSS_MS = 24 * HOUR_MS;
 /**
  * How long each kind of incident stays listed as a problem. An incident ends only by expiring, because the service has
  * already recovered from it.
  */
 const INCIDENT_MS = {
-  loss: 24 * HOUR_MS,
   restart: HOUR_MS,
   lag: HOUR_MS,
   callback: HOUR_MS,
@@ -54,7 +56,7 @@ export class ServiceStatus {
   readonly #numbers = { version: NO_VERSION_YET, bytes: NOT_MEASURED, errors: 0 };
   #availability: Availability = { state: "joining", reason: "" };
   readonly #problems = new Map<ProblemKind, string>();
-  readonly #cancelExpiry = new Map<IncidentKind, () => void>();
+  readonly #cancelExpiry = new Map<IncidentKind | "loss", () => void>();
 
   constructor(
     readonly outline: ServiceOutline,
@@ -77,6 +79,7 @@ export class ServiceStatus {
       reason: availability.state === "serving" ? null : printable(availability.reason) || null,
       // The newest problem comes first, because the text may be truncated.
       problem: printable([...this.#problems.values()].reverse().join(" ")) || null,
+      ...(this.#problems.size === 1 && this.#problems.has("restore") && { isInformation: true }),
     };
   }
 
@@ -165,6 +168,34 @@ export class ServiceStatus {
     this.#cancelExpiry.set(kind, this.host.setTimer(INCIDENT_MS[kind], end));
     end();
     this.setProblem(kind, text);
+  }
+
+  logLoss({ text, isRestore }: Loss): void {
+    this.log(isRestore ? "notice" : "error", text);
+    if (!isRestore) this.#warn("has a problem", text);
+  }
+
+  /**
+   * Lists the last loss in the state's past until that loss is a day old. The loss is stored with the state, so a restart
+   * does not end the report.
+   *
+   * @param nowMs the service's monotonic time
+   */
+  listLoss(loss: Loss | null, nowMs: number): void {
+    const end = () => {
+      this.#problems.delete("restore");
+      this.setProblem("loss", null);
+    };
+    this.#cancelExpiry.get("loss")?.();
+    const remainingMs = loss?.atMs === undefined ? 0 : Math.min(loss.atMs - nowMs, 0) + LOSS_MS;
+    if (loss === null || remainingMs <= 0) {
+      end();
+      return;
+    }
+    this.#cancelExpiry.set("loss", this.host.setTimer(remainingMs, end));
+    this.#problems.delete(loss.isRestore ? "loss" : "restore");
+    this.#problems.set(loss.isRestore ? "restore" : "loss", loss.text);
+    this.#publish();
   }
 
   #warn(event: string, text: string): void {

@@ -142,6 +142,10 @@ export class ServiceFiles implements JournalFile {
     this.#add({ finish, interrupt });
   }
 
+  rewrite(offset: number, bytes: Uint8Array, done: (error: Error | null) => void): void {
+    this.#add({ finish: () => this.#journal.rewrite(offset, bytes, done) });
+  }
+
   replace(chunks: Iterable<Uint8Array>, done: (error: Error | null) => void): void {
     const contents = [...chunks];
     const write = (): Error | null => {
@@ -155,11 +159,7 @@ export class ServiceFiles implements JournalFile {
   }
 
   setAside(done: (result: string | null | Error) => void): void {
-    const rename = (renamed: typeof done) => {
-      this.#otherJournals.push(this.#journal.bytes);
-      this.#journal.setAside(renamed);
-    };
-    this.#add({ finish: () => rename(done), interrupt: () => rename(() => undefined) });
+    this.#add({ finish: () => this.#journal.setAside(done) });
   }
 
   close(): void {
@@ -186,7 +186,7 @@ export class ServiceFiles implements JournalFile {
   }
 
   #setJournal(bytes: Uint8Array | null): void {
-    if (bytes === null) this.#journal.setAside(() => undefined);
+    if (bytes === null) this.#journal.remove();
     else this.#journal.replace([bytes], () => undefined);
   }
 

@@ -35,3 +35,17 @@ export async function probeBirthTimes(path: string): Promise<boolean> {
   await files.utimes(path, new Date(), new Date());
   return (await files.stat(path)).birthtimeNs === birthtimeNs;
 }
+
+/**
+ * Returns true if a file that is in use has been deleted, moved, truncated or replaced. Writes to an open file succeed even
+ * then, but the next start would not find them.
+ *
+ * @param before what the path led to earlier, if that is known
+ * @param now what the path leads to now, or undefined if there is no file
+ */
+export function isDisplaced(
+  before: Pick<FileStats, "ino" | "size"> | undefined,
+  now: Pick<FileStats, "ino" | "size"> | undefined,
+): boolean {
+  return now === undefined || (before !== undefined && (now.ino !== before.ino || now.size < before.size));
+}

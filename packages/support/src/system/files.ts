@@ -74,6 +74,8 @@ export const files = {
     new OpenFile(await fileCall<number>("open", path, flags, mode)),
   /** Takes a descriptor that the caller has opened itself. */
   fdatasync: (descriptor: number): Promise<void> => fileCall("fdatasync", descriptor),
+  copyFile: (from: string, to: string): Promise<void> => fileCall("copyFile", from, to),
+  link: (from: string, to: string): Promise<void> => fileCall("link", from, to),
   mkdir: (path: string, options: { recursive?: boolean; mode?: number }): Promise<string | undefined> =>
     fileCall("mkdir", path, options),
   readdir: (path: string): Promise<string[]> => fileCall("readdir", path),

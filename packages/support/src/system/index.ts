@@ -7,9 +7,15 @@ export { lockDirectory } from "./directory-lock.ts";
 export { emitWarning } from "./emit-warning.ts";
 export { endProcessIfBlocked, exitImmediately, exitWithoutWaiting } from "./exit.ts";
 export { requireFfi } from "./ffi.ts";
-export { type FileIdentity, fileIdentity, isSameFile, probeBirthTimes } from "./file-identity.ts";
+export {
+  type FileIdentity,
+  fileIdentity,
+  isDisplaced,
+  isSameFile,
+  probeBirthTimes,
+} from "./file-identity.ts";
 export { hasFileThreadCalls, prepareFileThread, setUsesThreadPool } from "./file-threads.ts";
-export { files, type OpenFile } from "./files.ts";
+export { type FileStats, files, type OpenFile } from "./files.ts";
 export { isListening } from "./listening.ts";
 export { endNameLookups, lookUpName } from "./name-lookup.ts";
 export { checkSyncIsAllowed } from "./permission-model.ts";

@@ -1,0 +1,121 @@
+import { describe, expect, it } from "vitest";
+import { command, resumeDisk, UNANSWERED } from "./direct-calls.ts";
+import { JournalRing, type journal } from "./journal-ring.ts";
+import { changeStorage, crash, expectLines, KINDS, lossReports, startAgain } from "./recovery-steps.ts";
+import { TestDisk } from "./test-disk.ts";
+
+async function watchedRing(service?: ReturnType<typeof journal>): Promise<JournalRing> {
+  const ring = new JournalRing(service);
+  for (const nodeId of ring.nodeIds) ring.start(nodeId, { disk: new TestDisk(true) });
+  ring.form(1, 2, 3);
+  await ring.on(1).add("first");
+  ring.run(3000);
+  return ring;
+}
+
+function purge(ring: JournalRing, nodeIds = ring.nodeIds): void {
+  for (const nodeId of nodeIds) ring.disk(nodeId).purge();
+}
+
+describe.each(KINDS)("files that are deleted under a service $kind", ({ service }) => {
+  it("are reported and written again within a second", async () => {
+    const ring = await watchedRing(service);
+    purge(ring);
+    ring.run(1000);
+    expect(ring.status(2, "problem")).toContain("has removed or replaced journal and journal.journal");
+    await startAgain(ring, ring.nodeIds);
+    await expectLines(ring, ["first"]);
+    expect(lossReports(ring)).toEqual([]);
+  });
+
+  it("fail no call", async () => {
+    const ring = await watchedRing(service);
+    purge(ring);
+    expect(await ring.on(1).add("second")).toBe(2);
+    await startAgain(ring, ring.nodeIds);
+    await expectLines(ring, ["first", "second"]);
+  });
+
+  it("store no entry until they have been written again", async () => {
+    const ring = await watchedRing(service);
+    purge(ring, [1, 2]);
+    for (const nodeId of [1, 2]) ring.stall(nodeId, "write");
+    const answer = command(ring, 1, "add", "second");
+    ring.run(1000);
+    expect(answer()).toBe(UNANSWERED);
+    ring.resume(1);
+    expect(answer()).toBe(2);
+  });
+
+  it("are written again before a clean stop", async () => {
+    const ring = await watchedRing(service);
+    purge(ring);
+    await ring.stop(1, 2, 3);
+    await startAgain(ring, ring.nodeIds);
+    await expectLines(ring, ["first"]);
+  });
+
+  it("are fetched from the other nodes if the process dies first", async () => {
+    const ring = await watchedRing(service);
+    purge(ring, [3]);
+    ring.stall(3, "write");
+    await ring.on(1).add("second");
+    ring.killProcess(3);
+    ring.run(1000);
+    expect(await ring.on(3).add("third")).toBe(3);
+    await startAgain(ring, ring.nodeIds);
+    await expectLines(ring, ["first", "second", "third"]);
+  });
+});
+
+it("a node that is waiting for quorum writes its deleted files again", async () => {
+  const ring = await watchedRing();
+  await startAgain(ring, [1], "waiting");
+  purge(ring, [1]);
+  ring.run(1000);
+  await startAgain(ring, [1, 2]);
+  await expectLines(ring, ["first"], [1, 2]);
+});
+
+it("a file that has taken the journal's place is kept", async () => {
+  const ring = await watchedRing();
+  purge(ring, [1]);
+  ring.disk(1).journal.replace([Uint8Array.of(1)], () => undefined);
+  ring.run(1000);
+  expect(ring.disk(1).journal.setAsideCount).toBe(1);
+});
+
+it("a restarted node writes its last line again before it stores more, even if that fails at first", async () => {
+  const ring = JournalRing.formed(undefined, [1]);
+  await ring.on(1).add("maybe only in the cache");
+  const before = Buffer.from(ring.disk(1).journal.bytes!);
+  const lastLineAt = before.lastIndexOf("\n", -2) + 1;
+  const rewritten: unknown[] = [];
+  ring.disk(1).error = new Error("EIO");
+  changeStorage(ring, 1, ({ journal: file }) => ({
+    journal: {
+      ...file,
+      rewrite(offset, bytes, done) {
+        rewritten.push([offset, Buffer.from(bytes), ring.disk(1).journal.bytes!.length]);
+        file.rewrite(offset, bytes, done);
+      },
+    },
+  }));
+  ring.disk(1).error = null;
+  ring.run(2000);
+  expect(await ring.on(1).add("next")).toBe(2);
+  expect(rewritten).toEqual(new Array(2).fill([lastLineAt, before.subarray(lastLineAt), before.length]));
+});
+
+it("a crash after any write of the repair leaves the state on the other nodes in use", async () => {
+  for (let writes = 0; writes < 4; writes++) {
+    const ring = await watchedRing();
+    purge(ring, [1]);
+    ring.disk(1).stallAfter(writes);
+    ring.run(1000);
+    crash(ring, 1);
+    resumeDisk(ring, 1);
+    ring.form(1, 2, 3);
+    await expectLines(ring, ["first"]);
+  }
+});
