@@ -31,7 +31,7 @@ export class PartSender {
   #read: JournalReader | null = null;
   #hasEnded = false;
 
-  /** @param nowMs the agreed time at which the round starts */
+  /** @param nowMs the monotonic time at which the round starts */
   constructor(
     private readonly round: RoundContext,
     private readonly parts: SenderParts,
