@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { root } from "./commands.mjs";
 
 const ONLY_IMPORTS = "packages/totem/src/ring/rtt-estimator.test.ts";
-const STARTS_PROCESS = "apps/tools/src/closed-pipe.test.ts";
+const STARTS_PROCESS = "apps/tools/test/closed-pipe.test.ts";
 const LONG = "packages/replica/test/exit.long.test.ts";
 
 it("npm run test-file builds only for the files that may use the build", { tags: "slow" }, () => {

@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
 import { escapeControls } from "@corosync/support";
-import { disableDebugSignal } from "@corosync/support/system";
+import { checkStandardOutput, disableDebugSignal } from "@corosync/support/system";
 import { parseCommandLine } from "./command-line.ts";
 import { EXIT } from "./exit.ts";
 import { starterOfThisProcess, startInBackground } from "./process/background.ts";
@@ -17,6 +17,9 @@ const args = process.argv.slice(2);
 const entryPath = fileURLToPath(import.meta.url);
 const command = parseCommandLine(args);
 const refusal = setIdRefusal(processIds());
+
+// A daemon that runs a node prints nothing on standard output, and must not end because of it.
+if (command.kind !== "run" || command.testOnly) checkStandardOutput();
 
 if (command.kind === "run")
   for (const argument of command.ignored)

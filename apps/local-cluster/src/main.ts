@@ -1,13 +1,10 @@
 #!/usr/bin/env node
 import { escapeControls } from "@corosync/support";
-import { disableDebugSignal } from "@corosync/support/system";
+import { checkStandardOutput, disableDebugSignal } from "@corosync/support/system";
 import { parseArguments } from "./command-line.ts";
 import { runLocalCluster } from "./run.ts";
 
 disableDebugSignal();
-
-const terminal = process.stdin.isTTY && process.stdout.isTTY;
-const args = parseArguments(process.argv.slice(2), terminal);
 
 const interrupt = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
@@ -17,8 +14,12 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     interrupt.abort();
   });
 }
-// Stop when the reader closes the pipe, as `| head` does.
-process.stdout.on("error", () => interrupt.abort());
+// Stop the daemons in order, also when the reader closes the pipe, as `| head` does.
+const stop = () => interrupt.abort();
+checkStandardOutput({ onFailure: stop, onClosedPipe: stop });
+
+const terminal = process.stdin.isTTY && process.stdout.isTTY;
+const args = parseArguments(process.argv.slice(2), terminal);
 
 try {
   process.exitCode = await runLocalCluster(args, interrupt.signal);

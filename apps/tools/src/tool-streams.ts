@@ -1,6 +1,6 @@
 import { styleText } from "node:util";
 import { escapeControls } from "@corosync/support";
-import { endWithClosedPipe } from "./closed-pipe.ts";
+import { checkStandardOutput, type OutputCheckOptions } from "@corosync/support/system";
 
 /** The interval at which the waiting indicator is updated. Shorter waits are not shown. */
 const TICK_MS = 1000;
@@ -25,9 +25,9 @@ export function printable(text: string): string {
   return escapeControls(text, "\n\t");
 }
 
-/** Returns the streams of this process, and makes it exit when its output pipe is closed. */
-export function toolStreams(): ToolStreams {
-  endWithClosedPipe();
+/** Returns the streams of this process, and makes it exit when its standard output is closed or fails. */
+export function toolStreams(options?: OutputCheckOptions): ToolStreams {
+  checkStandardOutput(options);
   return streamsWith(process.stdout, process.stderr, showsColour(process.stderr));
 }
 

@@ -20,6 +20,7 @@ function start(args: string[], stdin: string | Buffer = "") {
     waitFor: () => undefined,
     stdin: () => Readable.from([Buffer.from(stdin)]),
     drained: async () => undefined,
+    beginChange: () => undefined,
   }).then((code) => ({ code, ...output, stdout: checkedOutput("corosync-service", args, output.stdout) }));
   return { output, ended };
 }

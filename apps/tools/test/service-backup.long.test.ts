@@ -28,6 +28,7 @@ async function run({ socketDirectory }: PairedDaemon, ...args: string[]) {
     waitFor: () => undefined,
     stdin: () => Readable.from([]),
     drained: async () => undefined,
+    beginChange: () => undefined,
     isTerminal: (descriptor) => descriptor === 2,
   });
   return { code, ...output, stdout: checkedOutput("corosync-service", args, output.stdout) };

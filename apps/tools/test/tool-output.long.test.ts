@@ -1,12 +1,14 @@
 import { spawnSync } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
+import { closeSync, globSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { LabProcess } from "@corosync/lab-process";
-import { describe, expect, it } from "vitest";
+import { afterAll, describe, expect, it } from "vitest";
 import { checkLine } from "./json-lines.ts";
 import { run } from "./sam-run.ts";
 
 const BIN = join(import.meta.dirname, "../bin");
+const ROOT = join(import.meta.dirname, "../../..");
 
 /** Runs a tool that is expected to fail, and returns its exit code and the name of the error. */
 function failure(program: string, ...args: string[]): [number | null, string] {
@@ -33,6 +35,32 @@ it.each([
   const command = [join(BIN, `corosync-${tool}.cjs`), ...args];
   const { stderr } = spawnSync(process.execPath, command, { encoding: "utf8", timeout: 20_000 });
   expect(stderr).toContain("a\\nforged\\tline");
+});
+
+describe("a program fails if the file on its standard output has no room for the last bytes", () => {
+  const folder = mkdtempSync(join(tmpdir(), "tool-output-"));
+  afterAll(() => rmSync(folder, { recursive: true }));
+  const programs = globSync("{apps,packages}/*/bin/*", { cwd: ROOT });
+  const EXIT_CODES: Record<string, number> = { "corosync-map.js": 2, "corosync-sam.cjs": 125 };
+
+  it.each([
+    ...programs.map((program) => [program, basename(program) === "corosync.js" ? "--help" : "-h"]),
+    ["apps/corosync/bin/corosync.js", "-v"],
+    ["apps/corosync/bin/corosync.js", "-t", "--json", "-c", "/dev/null"],
+  ])("%s %s", (program, ...args) => {
+    const output = openSync(join(folder, "output"), "w");
+    const { status, stderr } = spawnSync(
+      "prlimit",
+      ["--fsize=10", process.execPath, join(ROOT, program!), ...args],
+      {
+        stdio: ["ignore", output, "pipe"],
+        encoding: "utf8",
+      },
+    );
+    closeSync(output);
+    expect(stderr).toMatch(/Cannot write to standard output: EFBIG.* The output is incomplete\.\n$/);
+    expect(status).toBe(EXIT_CODES[basename(program!)] ?? 1);
+  });
 });
 
 describe("the schema of what the tools print with --json", () => {

@@ -3,13 +3,15 @@
 import { connectStream, serviceAddress } from "@corosync/ipc";
 import { START_THE_DAEMON } from "@corosync/ipc/internal";
 import { escapeControls } from "@corosync/support";
-import { disableDebugSignal } from "@corosync/support/system";
+import { checkStandardOutput, disableDebugSignal } from "@corosync/support/system";
 import { Argument, Command } from "commander";
 import { parsePeers } from "./peer-list.ts";
 import { awaitedPeers } from "./peer-messages.ts";
 import { listLines, PeersClient } from "./peers-client.ts";
 
 disableDebugSignal();
+// A reader such as `head` may end first.
+checkStandardOutput({ onClosedPipe: () => undefined });
 
 const HELP = `
 Commands:

@@ -5,7 +5,7 @@ import { createReadStream } from "node:fs";
 import { inspect } from "node:util";
 import { connect } from "@corosync/client";
 import { escapeControls } from "@corosync/support";
-import { disableDebugSignal } from "@corosync/support/system";
+import { checkStandardOutput, disableDebugSignal } from "@corosync/support/system";
 import { Argument, Command } from "commander";
 import { CheckedDump } from "./api/checked-dump.ts";
 import type { Namespace } from "./api/namespace.ts";
@@ -156,7 +156,7 @@ async function main(): Promise<number> {
 }
 
 // A reader such as `head` may end first.
-process.stdout.on("error", (error: NodeJS.ErrnoException) => process.exit(error.code === "EPIPE" ? 0 : 2));
+checkStandardOutput({ failedExitCode: () => 2, onClosedPipe: () => process.exit(0) });
 process.exitCode = await main().catch((error: Error) => {
   console.error(`corosync-map: ${escapeControls(error.message)}`);
   return 2;

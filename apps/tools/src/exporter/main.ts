@@ -2,13 +2,14 @@ import { isIPv6 } from "node:net";
 import { CommanderError } from "@commander-js/extra-typings";
 import { type CsErrorName, connect } from "@corosync/client";
 import { escapeControls } from "@corosync/support";
-import { disableDebugSignal } from "@corosync/support/system";
+import { checkStandardOutput, disableDebugSignal } from "@corosync/support/system";
 import { toolCommand, usageExitCode } from "../tool-command.ts";
 import { failureJson } from "../tool-failure.ts";
 import { printable } from "../tool-streams.ts";
 import { type ExporterSettings, readExporterOptions } from "./exporter-options.ts";
 
 disableDebugSignal();
+checkStandardOutput();
 
 // This is read before the other options, so that a wrong command line is reported as JSON too.
 const json = process.argv.includes("--json");

@@ -11,7 +11,7 @@ import { CheckError, type ProgramHealth, readChecks } from "./checks.ts";
 const PROGRAM = "corosync-sam";
 
 /** The exit codes for failures outside the command itself, the same as in env(1) and timeout(1). */
-const EXIT_OWN_FAILURE = 125;
+export const EXIT_OWN_FAILURE = 125;
 const EXIT_NOT_EXECUTABLE = 126;
 const EXIT_NOT_FOUND = 127;
 

@@ -32,6 +32,7 @@ export const call: Subcommand = (command, context) =>
           throw new ToolFailure(text, "CS_ERR_INVALID_PARAM", EXIT.usage);
         }
         const options = { signal: service.signal, local, ...(hasKey && { idempotencyKey: key }) };
+        if (kind === "command") context.streams.beginChange();
         const answer = clientOf(service)[operation]!(argument, options);
         const result = await explainWait(context, service, answer).catch((error) => {
           throw callFailureOf(error, { operation, kind, hasKey });

@@ -24,6 +24,7 @@ export const force: Subcommand = (command, context) =>
           const asks = !yes && !options.json && streams.isTerminal(0);
           if (asks && !(await confirm(`Force service ${name} to continue?`)))
             throw new ToolFailure("The service was not forced.", "CS_ERR_INTERRUPT");
+          streams.beginChange();
           await admin.force(forecast);
           await whenReady(async () => {
             const services = await readServices({ ...service, signal: timeoutSignal(context) });

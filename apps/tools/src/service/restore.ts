@@ -34,6 +34,7 @@ export const restore: Subcommand = (command, context) =>
           isSent = done === total;
           if (isSent) streams.waitFor("the nodes to load the backup");
         };
+        streams.beginChange();
         const { keptFile } = await whenReady(() =>
           admin.restore(backup, { replacesData: force, progress: sent }).catch(adviseForce(described)),
         );

@@ -12,6 +12,8 @@ export interface ServiceStreams extends ToolStreams {
   drained(): Promise<void>;
   /** Returns true if standard input (0), output (1) or error (2) is a terminal. */
   isTerminal(descriptor: 0 | 1 | 2): boolean;
+  /** Notes that something may have changed, so that a failure of standard output has the exit code `mayBeApplied`. */
+  beginChange(): void;
 }
 
 /** The options that all subcommands have. */

@@ -23,5 +23,6 @@ export { processExists, processName } from "./processes.ts";
 export { InputTooLargeError, readBounded, readBoundedSync } from "./read-bounded.ts";
 export { forEachLine, LineTooLongError, readLines } from "./read-lines.ts";
 export { setRunningTimeout } from "./running-timeout.ts";
+export { checkStandardOutput, type OutputCheckOptions } from "./standard-output.ts";
 export { childEnvironment, startThread, threadFile } from "./start-thread.ts";
 export { inVirtualTime, TimeSlice } from "./time-slice.ts";
