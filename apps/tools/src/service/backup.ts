@@ -1,14 +1,16 @@
-import { randomUUID } from "node:crypto";
-import { createWriteStream, fstatSync, statSync } from "node:fs";
-import { realpath, stat } from "node:fs/promises";
+import { createWriteStream, fstatSync, statSync, writeFileSync } from "node:fs";
 import { pipeline } from "node:stream/promises";
-import { replaceFile } from "@corosync/support/system";
+import { OutputFile, replaceablePath } from "@corosync/support/system";
 import { jsonLine, ToolFailure } from "../tool-failure.ts";
-import { administer, isoTime } from "./administer.ts";
-import { type Context, EXIT, type Subcommand } from "./subcommand.ts";
+import { type Administered, administer, isoTime } from "./administer.ts";
+import { type Context, EXIT, note, type Subcommand } from "./subcommand.ts";
 
 /** A backup has all of the service's data. */
 const PRIVATE_MODE = 0o600;
+
+type Chunks = AsyncIterable<Uint8Array>;
+/** Connects to the node, and passes the bytes of a backup to `write`. */
+type Transfer = (write: (chunks: Chunks) => Promise<void>) => Promise<void>;
 
 /** `corosync-service backup NAME [FILE]` */
 export const backup: Subcommand = (command, context) =>
@@ -24,24 +26,24 @@ export const backup: Subcommand = (command, context) =>
         const cause = options.json ? "--json needs standard output" : "Standard output is a terminal";
         throw new ToolFailure(`${cause}, so name a file for the backup.`, "CS_ERR_INVALID_PARAM", EXIT.usage);
       }
-      await administer(context, name, async ({ admin, whenReady, progress }) => {
-        const summary = { ok: true, service: name, version: 0, time: "", bytes: 0 };
-        // The node serializes the state only when the first chunk is needed, that is, after the file has been opened.
-        async function* chunks(): AsyncGenerator<Uint8Array> {
-          const request = { isLocal: local, progress: progress("Writing the backup") };
-          const { head, bytes } = await whenReady(() => admin.backup(request));
-          summary.version = head.copy.release.version;
-          summary.time = isoTime(head.copy.timeMs);
-          for await (const chunk of bytes) {
-            summary.bytes += chunk.length;
-            yield chunk;
-          }
+      const summary = { ok: true, service: name, version: 0, time: "", bytes: 0 };
+      // The node serializes the state only when the first chunk is needed, that is, after the file has been opened.
+      async function* chunksOf({ admin, whenReady, progress }: Administered): Chunks {
+        const request = { isLocal: local, progress: progress("Writing the backup") };
+        const { head, bytes } = await whenReady(() => admin.backup(request));
+        summary.version = head.copy.release.version;
+        summary.time = isoTime(head.copy.timeMs);
+        for await (const chunk of bytes) {
+          summary.bytes += chunk.length;
+          yield chunk;
         }
-        if (file === "-") return await print(context, chunks());
-        await save(file, chunks());
-        const text = `Wrote ${summary.bytes} bytes to ${file}: service ${name}, version ${summary.version}, last changed at ${summary.time}.\n`;
-        streams.stdout(options.json ? jsonLine(summary) : text);
-      });
+      }
+      const transfer: Transfer = (write) => administer(context, name, (service) => write(chunksOf(service)));
+      if (file === "-") return await transfer((chunks) => print(context, chunks));
+      await save(context, file, transfer);
+      const text = `Wrote ${summary.bytes} bytes to ${file}: service ${name}, version ${summary.version}, last changed at ${summary.time}.\n`;
+      streams.beginChange();
+      streams.stdout(options.json ? jsonLine(summary) : text);
     });
 
 /** Recognizes paths such as /dev/stdout, where the summary would end up in the backup. */
@@ -54,7 +56,7 @@ function isStandardOutput(path: string): boolean {
   }
 }
 
-async function print({ streams }: Context, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+async function print({ streams }: Context, chunks: Chunks): Promise<void> {
   for await (const chunk of chunks) {
     streams.stdout(chunk);
     await streams.drained();
@@ -62,19 +64,18 @@ async function print({ streams }: Context, chunks: AsyncIterable<Uint8Array>): P
 }
 
 /** Replaces an earlier file only when the new one is complete and on disk. A pipe or a device is written directly. */
-async function save(path: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+async function save(context: Context, path: string, transfer: Transfer): Promise<void> {
   try {
-    const existing = await stat(path).catch(() => null);
-    if (existing !== null && !existing.isFile()) return await pipeline(chunks, createWriteStream(path));
-    const real = existing === null ? path : await realpath(path);
-    await replaceFile(
-      real,
-      async (file) => {
-        for await (const chunk of chunks) await file.writeFile(chunk);
-      },
-      PRIVATE_MODE,
-      { temporary: `${real}.${randomUUID()}.partial` },
-    );
+    // A stream does not block while the reader of a pipe is slow.
+    if (replaceablePath(path) === null)
+      return await transfer((chunks) => pipeline(chunks, createWriteStream(path)));
+    using file = new OutputFile(path, PRIVATE_MODE);
+    await transfer(async (chunks) => {
+      for await (const chunk of chunks) writeFileSync(file.descriptor, chunk);
+    });
+    // The connection is closed by now, so no failure of the node can follow the replacement.
+    const warning = file.commit();
+    if (warning !== null) note(context, warning);
   } catch (error) {
     if (!(error instanceof Error && "syscall" in error)) throw error;
     throw new ToolFailure(`Cannot write the backup to ${path}: ${error.message}.`, "CS_ERR_FAILED_OPERATION");

@@ -18,6 +18,7 @@ export { hasFileThreadCalls, prepareFileThread, setUsesThreadPool } from "./file
 export { type FileStats, files, type OpenFile } from "./files.ts";
 export { isListening } from "./listening.ts";
 export { endNameLookups, lookUpName } from "./name-lookup.ts";
+export { OutputFile, replaceablePath } from "./output-file.ts";
 export { checkSyncIsAllowed } from "./permission-model.ts";
 export { processExists, processName } from "./processes.ts";
 export { InputTooLargeError, readBounded, readBoundedSync } from "./read-bounded.ts";
