@@ -9,9 +9,17 @@ import { RESTORE_CHARACTERS_MAX, RESTORE_LIMIT } from "../protocol/admin-request
 import type { Head } from "../protocol/messages.ts";
 import { decodeText } from "../protocol/requests.ts";
 
-const FIRST_BYTES = 26;
+/** This many bytes show which kind of file it is. */
+const FIRST_BYTES = 64;
 const FIRST_LINE = /^[0-9a-f]{8} [0-9a-f]{8} #format /;
+/** A snapshot of format 3 has a binary length, and then a header as JSON. */
+const SNAPSHOT_LENGTH_BYTES = 4;
+const SNAPSHOT_START = '{"copy":{';
+/** A record has a line with its inode and its birth time, and then JSON. */
+const RECORD_START = /^\d+ \d*\n\{"format":(\d+),/;
 const nameSchema = v.pipe(v.string(), v.parseJson(), v.object({ service: v.optional(v.string()) }));
+
+type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 export interface Backup {
   /** The service's name. It is undefined in a node's journal, whose file name has it instead. */
@@ -35,37 +43,69 @@ export async function* writeBackup(
 }
 
 /**
- * Reads and checks a whole backup or journal.
+ * Reads and checks a whole backup or journal. Reading stops as soon as the file is certain to be refused.
  *
  * @throws Error whose message begins with "the file", and says why the file cannot be used
  */
-export async function readBackup(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<Backup> {
+export async function readBackup(chunks: Chunks): Promise<Backup> {
   const parser = new JournalParser();
   const lines: string[] = [];
-  let start: Uint8Array = new Uint8Array();
   let bytes = 0;
-  /** The length of the file without the zeros at its end, which a journal may have. */
-  let usedBytes = 0;
-  for await (const chunk of chunks) {
-    if (bytes < FIRST_BYTES) start = concatenate([start, chunk.subarray(0, FIRST_BYTES)]);
-    const lastUsed = chunk.findLastIndex((byte) => byte !== 0);
-    if (lastUsed !== -1) usedBytes = bytes + lastUsed + 1;
+  let description: Omit<Backup, "lines"> | undefined;
+  for await (const chunk of withCheckedStart(chunks)) {
     bytes += chunk.length;
-    if (bytes >= FIRST_BYTES && !FIRST_LINE.test(decodeText(start))) break;
     if (bytes > RESTORE_CHARACTERS_MAX) throw new Error(`the file is larger than ${RESTORE_LIMIT}`);
     for (const line of parser.push(chunk)) lines.push(line);
+    if (!parser.isPastEnd) continue;
+    // Only zeros may follow, and only in a journal.
+    checkIsComplete(parser);
+    description ??= describe(parser);
+    if (description.service !== undefined)
+      throw new Error(`the file has other data after its end at byte ${parser.end.bytes}`);
   }
-  if (bytes === 0) throw new Error("the file is empty");
-  if (!FIRST_LINE.test(decodeText(start)))
-    throw new Error(
-      "the file is neither a backup nor a journal of a service. If it is compressed, unpack it",
-    );
-  // A node ignores an incomplete last write of its own journal. Here it is more likely that a copy was cut off.
-  if (parser.lastBatch === null || usedBytes > parser.end.bytes)
+  checkIsComplete(parser);
+  return { ...(description ?? describe(parser)), lines };
+}
+
+/** A node ignores an incomplete last write of its own journal. Here it is more likely that a copy was cut off. */
+function checkIsComplete(parser: JournalParser): void {
+  if (parser.lastBatch === null || parser.hasRemains)
     throw new Error(`the file is incomplete or damaged after byte ${parser.end.bytes}`);
+}
+
+function describe(parser: JournalParser): Omit<Backup, "lines"> {
   const head = parser.finish();
-  const { service } = v.parse(nameSchema, parser.lastBatch);
-  if (service !== undefined && bytes > parser.end.bytes)
-    throw new Error(`the file has other data after its end at byte ${parser.end.bytes}`);
-  return { service, head, lines };
+  return { service: v.parse(nameSchema, parser.lastBatch).service, head };
+}
+
+/** Yields the bytes of a file once they have begun like a journal. */
+async function* withCheckedStart(chunks: Chunks): AsyncGenerator<Uint8Array> {
+  let start: Uint8Array | null = new Uint8Array();
+  for await (const chunk of chunks) {
+    if (start === null) yield chunk;
+    else {
+      start = concatenate([start, chunk]);
+      if (start.length < FIRST_BYTES) continue;
+      yield checkedStart(start);
+      start = null;
+    }
+  }
+  if (start !== null) yield checkedStart(start);
+}
+
+/** Returns its argument if that is the start of a journal. Otherwise throws an error that names the kind of file. */
+function checkedStart(bytes: Uint8Array): Uint8Array {
+  if (bytes.length === 0) throw new Error("the file is empty");
+  const text = decodeText(bytes.subarray(0, FIRST_BYTES));
+  if (FIRST_LINE.test(text)) return bytes;
+  if (decodeText(bytes.subarray(SNAPSHOT_LENGTH_BYTES, FIRST_BYTES)).startsWith(SNAPSHOT_START))
+    throw new Error("the file is a snapshot of format 3 from an earlier build, which only a node can load");
+  const recordFormat = RECORD_START.exec(text)?.[1];
+  if (recordFormat === "3")
+    throw new Error(
+      "the file is a record of format 3 from an earlier build. The state is in the file with the suffix .snapshot, which only a node can load",
+    );
+  if (recordFormat !== undefined)
+    throw new Error("the file is the record of a service. The state is in the file with the suffix .journal");
+  throw new Error("the file is neither a backup nor a journal of a service. If it is compressed, unpack it");
 }

@@ -1,3 +1,4 @@
+import { queryObjects } from "node:v8";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { sampleHead } from "../../test/sample-copy.ts";
@@ -141,6 +142,45 @@ describe.each([0, 100])("a file that ends with %i zeros is damaged", (zeros) => 
   it.each([0, 1, 2])("if it has only %i lines, and so no batch", (count) => {
     expect(parse(...LINES.slice(0, count), Buffer.alloc(zeros))).toEqual(DAMAGED);
   });
+});
+
+describe("damage is reported before the end of the file", () => {
+  const next = linesOf([...TEXTS, batchOf(3)]).at(-1)!;
+  it.each([
+    ["a line that ends before its length", "00000000 0fffffff abc\n"],
+    ["a line that is longer than its length", "00000000 00000002 abc"],
+    ["data behind a torn line", "00000000 00000002 a\0\nx"],
+    ["a batch behind an invalid header", next.with(3, 0x7e).subarray(0, 30)],
+  ])("at %s", (_title, rest) => {
+    const parser = new JournalParser();
+    parser.push(FILE);
+    expect(() => parser.push(Buffer.from(rest))).toThrow(`the file is damaged after byte ${FILE.length}`);
+  });
+});
+
+it("the bytes of a torn write are not kept, whatever they are", { tags: "slow" }, () => {
+  // Each view of such a chunk has its class, so the heap shows how many views the parsers have kept.
+  class Chunk extends Uint8Array {}
+  const remains = [
+    ["", "text without newlines"],
+    ["", "17,alpha,3.5\n"],
+    ["", "\0"],
+    ["00000000 ffffffff ", "text behind a header that claims 4 GB"],
+    ["00000000 0fffffff ", "\0"],
+  ] as const;
+  const parsers = remains.map(([header, fill]) => {
+    const parser = new JournalParser();
+    for (const chunk of [FILE, Buffer.from(header)]) parser.push(chunk);
+    for (let count = 0; count < 20; count++) parser.push(new Chunk(Buffer.alloc(100 * fill.length, fill)));
+    return parser;
+  });
+  expect(queryObjects(Chunk, { format: "count" })).toBe(0);
+  for (const parser of parsers)
+    expect([parser.finish(), parser.end.bytes]).toEqual([WHOLE.head, FILE.length]);
+});
+
+it("a well-formed line behind unrelated data is damage", () => {
+  expect(parse(FILE, Buffer.from("stale\n".repeat(10)), LINES.at(-1)!)).toEqual(DAMAGED);
 });
 
 it("the error names the end of the last valid line", () => {

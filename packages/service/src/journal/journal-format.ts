@@ -11,11 +11,14 @@
  *
  * A power cut can tear the last write, which leaves a line that is too short or contains zeros. No caller has been told
  * of such a write, so it is ignored, and so are zeros at the end of the file. Any other invalid line is damage.
+ *
+ * A damaged file can have any size, so the parser keeps only the bytes of a line that may still turn out to be valid. It
+ * reports damage as soon as no further bytes could make the file's end look like a torn write.
  */
 
 import { unreadableFormat } from "@corosync/codec/internal";
 import * as v from "valibot";
-import { concatenate, crc32, encodeUtf8 } from "../node-library.ts";
+import { concatenate, crc32, encodeUtf8, STRING_CHARACTERS_MAX } from "../node-library.ts";
 import { type Head, headSchema } from "../protocol/messages.ts";
 import { decodeText, JOURNAL_FORMATS } from "../protocol/requests.ts";
 import { isPackedBatches, packBatches } from "../protocol/transfer-lines.ts";
@@ -26,6 +29,8 @@ const HEADER = /^([0-9a-f]{8}) ([0-9a-f]{8}) $/;
 const HEADER_BYTES = 18;
 const BATCH_START = '{"copy":';
 const NEWLINE = 0x0a;
+/** The text of a line is one string, and all but a few megabytes of a long text are base64. */
+const LINE_BYTES_MAX = HEADER_BYTES + STRING_CHARACTERS_MAX;
 /** The typical factor by which compression shrinks batches. */
 const BATCH_COMPRESSION = 8;
 
@@ -74,12 +79,22 @@ export class JournalParser {
   readonly end = new JournalEnd();
   /** True if the file has an older format, so that it must be converted before anything is appended. */
   isOld = false;
-  /** The bytes since the last newline. */
-  #partial: Uint8Array[] = [];
-  /** The invalid lines that follow the last valid line, with their newlines. */
-  readonly #invalid: Uint8Array[] = [];
+  #line = new PartialLine();
+  /** True if an invalid line with its newline follows the last valid line. */
+  #hasInvalidLine = false;
+  #remains = new Remains();
   /** The last batch so far, as JSON. */
   lastBatch: string | null = null;
+
+  /** True if no valid line can follow. The rest of the file is then a torn write, zeros, or damage. */
+  get isPastEnd(): boolean {
+    return this.#hasInvalidLine || !this.#line.mayBeValid;
+  }
+
+  /** True if anything but zeros has followed the last valid line. */
+  get hasRemains(): boolean {
+    return this.#remains.usedBytes > 0;
+  }
 
   /**
    * Takes the next bytes of the file, and returns the transfer lines that they complete.
@@ -89,12 +104,21 @@ export class JournalParser {
   push(bytes: Uint8Array): string[] {
     const texts: string[] = [];
     let start = 0;
+    let validBytes = 0;
     for (let at = bytes.indexOf(NEWLINE); at !== -1; at = bytes.indexOf(NEWLINE, start)) {
-      const text = this.#check(concatenate([...this.#partial.splice(0), bytes.subarray(start, at)]));
-      if (text !== null) texts.push(text);
+      // Garbage may have millions of lines that are too short for a header, so they get no object.
+      const line = start > 0 && at - start < HEADER_BYTES ? null : this.#takeLine(bytes.subarray(start, at));
       start = at + 1;
+      if (line?.isWellFormed) {
+        const text = this.#check(line);
+        if (text !== null) texts.push(text);
+        validBytes = start;
+      } else this.#hasInvalidLine = true;
     }
-    this.#partial.push(bytes.subarray(start));
+    this.#line.add(bytes.subarray(start));
+    if (validBytes > 0) this.#remains = new Remains();
+    this.#remains.add(bytes.subarray(validBytes));
+    if (!this.#remains.isTorn) throw this.#damage();
     const batches = texts.filter(isBatch);
     if (batches.length === 0) return texts;
     this.lastBatch = batches.at(-1)!;
@@ -107,23 +131,24 @@ export class JournalParser {
    * @throws Error if the journal is damaged
    */
   finish(): Head {
-    const rest = concatenate([...this.#invalid, ...this.#partial]);
-    if (!isTorn(rest.subarray(0, rest.findLastIndex((byte) => byte !== 0) + 1))) throw this.#damage();
     const head = v.safeParse(v.pipe(v.string(), v.parseJson(), headSchema), this.lastBatch);
     if (!head.success) throw this.#damage();
     return head.output;
   }
 
-  /** Returns the text of a line, or null if the line names the format or belongs to a torn write. */
-  #check(line: Uint8Array): string | null {
-    const header = headerOf(line);
-    if (header === null || line.length !== header.lineBytes || line.includes(0)) {
-      this.#invalid.push(line, Uint8Array.of(NEWLINE));
-      return null;
-    }
-    const { checksum } = header;
-    const body = line.subarray(HEADER_BYTES);
-    if (this.#invalid.length > 0 || checksum !== crc32(body, this.end.checksum)) throw this.#damage();
+  #takeLine(lastBytes: Uint8Array): PartialLine {
+    const line = this.#line;
+    this.#line = new PartialLine();
+    line.add(lastBytes);
+    return line;
+  }
+
+  /** Returns the text of a well-formed line, or null if the line names the format. */
+  #check(line: PartialLine): string | null {
+    if (this.#hasInvalidLine || !line.mayBeValid) throw this.#damage();
+    const body = line.body();
+    const checksum = crc32(body, this.end.checksum);
+    if (checksum !== line.header?.checksum) throw this.#damage();
     const text = decodeText(body);
     const isFirst = this.end.bytes === 0;
     this.end.advance(text, body.length, checksum);
@@ -139,24 +164,87 @@ export class JournalParser {
   }
 }
 
-/**
- * Returns true if the bytes after the last valid line can be the remains of one write. Such a write differs from the
- * intended line only by zeros and by its length, unless the file system shows unrelated data in its place.
- */
-function isTorn(rest: Uint8Array): boolean {
-  const header = headerOf(rest);
-  // A batch behind a header that is invalid without having zeros was written whole, and has changed since.
-  if (header === null) {
-    const start = decodeText(rest.subarray(HEADER_BYTES, HEADER_BYTES + BATCH_START.length));
-    return rest.subarray(0, HEADER_BYTES).includes(0) || start !== BATCH_START;
+/** The bytes since the last newline. They are kept only while they may become a valid line. */
+class PartialLine {
+  /** Null until the line is long enough, and if the header is invalid. */
+  header: Header | null = null;
+  #length = 0;
+  #hasZero = false;
+  #parts: Uint8Array[] = [];
+
+  /** True if the line has a header, the length that the header states, and no zeros. Its checksum may be wrong. */
+  get isWellFormed(): boolean {
+    return !this.#hasZero && this.#length === this.header?.lineBytes;
   }
-  const newlineAt = rest.indexOf(NEWLINE);
-  if (rest.length <= header.lineBytes) return newlineAt === -1;
-  return rest.length === header.lineBytes + 1 && newlineAt === header.lineBytes && rest.includes(0);
+
+  get mayBeValid(): boolean {
+    if (this.#hasZero) return false;
+    if (this.header === null) return this.#length < HEADER_BYTES;
+    return this.#length <= this.header.lineBytes && this.header.lineBytes <= LINE_BYTES_MAX;
+  }
+
+  add(bytes: Uint8Array): void {
+    if (bytes.length === 0) return;
+    const missing = HEADER_BYTES - this.#length;
+    if (missing > 0 && bytes.length >= missing)
+      this.header = headerOf(concatenate([...this.#parts, bytes.subarray(0, missing)]));
+    this.#length += bytes.length;
+    this.#hasZero ||= bytes.includes(0);
+    if (this.mayBeValid) this.#parts.push(bytes);
+    else this.#parts = [];
+  }
+
+  body(): Uint8Array {
+    return concatenate(this.#parts).subarray(HEADER_BYTES);
+  }
 }
 
-/** Returns null for an invalid header. `lineBytes` is the length that the line should have, without its newline. */
-function headerOf(line: Uint8Array): { checksum: number; lineBytes: number } | null {
+/** Summarizes the bytes that follow the last valid line. */
+class Remains {
+  /** The length without the zeros at the end. */
+  usedBytes = 0;
+  #length = 0;
+  /** The first bytes: a header, and the start of a batch. */
+  #start: Uint8Array = new Uint8Array();
+  /** The position of the first newline, or -1. */
+  #newlineAt = -1;
+
+  add(bytes: Uint8Array): void {
+    const missing = HEADER_BYTES + BATCH_START.length - this.#length;
+    if (missing > 0) this.#start = concatenate([this.#start, bytes.subarray(0, missing)]);
+    const newlineAt = this.#newlineAt === -1 ? bytes.indexOf(NEWLINE) : -1;
+    if (newlineAt !== -1) this.#newlineAt = this.#length + newlineAt;
+    let used = bytes.length;
+    while (used > 0 && bytes[used - 1] === 0) used--;
+    if (used > 0) this.usedBytes = this.#length + used;
+    this.#length += bytes.length;
+  }
+
+  /**
+   * True if the bytes can be the remains of one write. Such a write differs from the intended line only by zeros and by
+   * its length, unless the file system shows unrelated data in its place. Once false, the value stays false.
+   */
+  get isTorn(): boolean {
+    const header = headerOf(this.#start);
+    // A batch behind a header that is invalid without having zeros was written whole, and has changed since.
+    if (header === null) {
+      const start = decodeText(this.#start.subarray(HEADER_BYTES));
+      return this.#start.subarray(0, HEADER_BYTES).includes(0) || start !== BATCH_START;
+    }
+    if (this.usedBytes <= header.lineBytes) return this.#newlineAt === -1;
+    // A line of the right length is here only if it contains zeros.
+    return this.usedBytes === header.lineBytes + 1 && this.#newlineAt === header.lineBytes;
+  }
+}
+
+interface Header {
+  readonly checksum: number;
+  /** The length that the line should have, without its newline. */
+  readonly lineBytes: number;
+}
+
+/** Returns null for an invalid header. */
+function headerOf(line: Uint8Array): Header | null {
   const [, checksum, length = ""] = HEADER.exec(decodeText(line.subarray(0, HEADER_BYTES))) ?? [];
   if (checksum === undefined) return null;
   return { checksum: Number.parseInt(checksum, 16), lineBytes: HEADER_BYTES + Number.parseInt(length, 16) };
