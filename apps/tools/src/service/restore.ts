@@ -72,10 +72,7 @@ async function readChecked(context: Context, name: string, file: string): Promis
   streams.waitFor("the check of the file");
   const input = file === "-" ? streams.stdin() : createReadStream(file, { highWaterMark: READ_BYTES });
   const backup = await readBackup(input).catch((error: Error) => {
-    const intactBytes = /damaged after byte (\d+)/.exec(error.message)?.[1];
-    const canCut = intactBytes !== undefined && serviceOfJournal(file) === name;
-    const advice = `. To restore the journal without its later commands, copy it with "head -c ${intactBytes}" to a file of the same name`;
-    throw refuse(error.message + (canCut ? advice : ""));
+    throw refuse(error.message + adviceFor(error.message, name, file));
   });
   if (backup.service !== undefined && backup.service !== name)
     throw refuse(`the file is a backup of the service "${backup.service}"`);
@@ -89,6 +86,15 @@ async function readChecked(context: Context, name: string, file: string): Promis
       "The file is a journal. The commands in a journal of release 0.3 run again, so restore such a journal only under the code and the time zone that wrote it.",
     );
   return backup;
+}
+
+/** Returns the sentences that follow a message of `readBackup`, if there is a way to restore the file all the same. */
+function adviceFor(message: string, name: string, file: string): string {
+  if (message.includes("of format 3 from an earlier build"))
+    return `. To restore the snapshot, stop all nodes, and move the files of service ${name} out of every state directory. Copy the snapshot into one node's state directory, under the name of that node's journal with .snapshot in place of .journal. The node's user must own the copy. Start that node, and then the others. If the service waits, run "corosync-service force ${shellOperand(name)}"`;
+  const intactBytes = /damaged after byte (\d+)/.exec(message)?.[1];
+  if (intactBytes === undefined || serviceOfJournal(file) !== name) return "";
+  return `. To restore the journal without its later commands, copy it with "head -c ${intactBytes}" to a file of the same name`;
 }
 
 /** Returns the service's name in a file name such as `service_jobs_2@shop.journal.unused-1a2b`. */
