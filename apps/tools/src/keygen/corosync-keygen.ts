@@ -1,20 +1,8 @@
-import {
-  accessSync,
-  closeSync,
-  constants,
-  fchmodSync,
-  fchownSync,
-  fstatSync,
-  openSync,
-  readSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { closeSync, fchmodSync, openSync, readSync, writeSync } from "node:fs";
 import { generateAuthkey } from "@corosync/crypto";
 import { DEFAULT_AUTHKEY_BYTES, MAX_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { type FoundOption, getopt, type OptionSyntax, strerror } from "@corosync/support";
 import { DEFAULT_PATHS } from "@corosync/support/defaults";
-import { OutputFile } from "@corosync/support/system";
 import { errorLine, failureJson, ToolFailure } from "../tool-failure.ts";
 import { printable } from "../tool-streams.ts";
 
@@ -50,9 +38,7 @@ export interface KeygenIo {
   stdout(text: string): void;
   stderr(text: string): void;
   /** Opens a file, like `openSync` of node:fs. */
-  open(path: string, flags: string): number;
-  /** Opens the key file, like `createKeyFile`. */
-  create(path: string): Pick<OutputFile, "descriptor" | "commit" | typeof Symbol.dispose>;
+  open(path: string, flags: string, mode?: number): number;
 }
 
 interface KeygenOptions {
@@ -126,15 +112,11 @@ function writeNewKey({ keyFile, randomFile, sizeBytes }: KeygenOptions, io: Keyg
     closeSync(random);
   }
   try {
-    using file = attempt(2, `Cannot create ${keyFile}`, () => io.create(keyFile));
-    const { descriptor } = file;
-    attempt(3, "Cannot restrict the key file to mode 0400", () => {
-      if (fstatSync(descriptor).isFile()) fchmodSync(descriptor, 0o400);
-    });
+    const file = attempt(2, `Cannot create ${keyFile}`, () => io.open(keyFile, "w", 0o600));
+    attempt(3, "Cannot restrict the key file to mode 0400", () => fchmodSync(file, 0o400));
     io.stdout(`Writing corosync key to ${keyFile}.\n`);
-    attempt(4, `Cannot write ${keyFile}`, () => key.withBytes((bytes) => writeFileSync(descriptor, bytes)));
-    const warning = attempt(5, `Cannot save ${keyFile}`, () => file.commit());
-    if (warning !== null) io.stderr(errorLine(`${PROGRAM}: ${warning}`));
+    attempt(4, `Cannot write ${keyFile}`, () => key.withBytes((bytes) => writeAll(file, bytes)));
+    attempt(5, `Cannot close ${keyFile}`, () => closeSync(file));
   } finally {
     key.wipe();
   }
@@ -155,21 +137,9 @@ function fillFrom(random: number, randomFile: string, bytes: Uint8Array, io: Key
   }
 }
 
-/**
- * Opens a file that replaces an earlier key only when the new key is complete. As in C, which overwrites the earlier
- * file, that file must be writable, and keeps its owner.
- */
-export function createKeyFile(path: string): OutputFile {
-  const earlier = statSync(path, { throwIfNoEntry: false });
-  if (earlier !== undefined) accessSync(path, constants.W_OK);
-  const file = new OutputFile(path, 0o600);
-  try {
-    if (earlier?.isFile() && earlier.uid !== process.geteuid?.())
-      fchownSync(file.descriptor, earlier.uid, earlier.gid);
-    return file;
-  } catch (error) {
-    file[Symbol.dispose]();
-    throw error;
+function writeAll(file: number, bytes: Uint8Array): void {
+  for (let written = 0; written < bytes.length;) {
+    written += writeSync(file, bytes, written, bytes.length - written);
   }
 }
 
@@ -187,5 +157,4 @@ export const keygenProcess: KeygenIo = {
   stdout: (text) => process.stdout.write(printable(text)),
   stderr: (text) => process.stderr.write(printable(text)),
   open: openSync,
-  create: createKeyFile,
 };
