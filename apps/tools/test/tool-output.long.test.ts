@@ -41,7 +41,11 @@ describe("a program fails if the file on its standard output has no room for the
   const folder = mkdtempSync(join(tmpdir(), "tool-output-"));
   afterAll(() => rmSync(folder, { recursive: true }));
   const programs = globSync("{apps,packages}/*/bin/*", { cwd: ROOT });
-  const EXIT_CODES: Record<string, number> = { "corosync-map.js": 2, "corosync-sam.cjs": 125 };
+  const EXIT_CODES: Record<string, number> = {
+    "corosync-doctor.cjs": 2,
+    "corosync-map.js": 2,
+    "corosync-sam.cjs": 125,
+  };
 
   it.each([
     ...programs.map((program) => [program, basename(program) === "corosync.js" ? "--help" : "-h"]),

@@ -28,6 +28,14 @@ Services:
 `);
 });
 
+it("shows a restore as information", () => {
+  const restored = jobs({ problem: "A backup was restored.", isInformation: true });
+  const seen = evidence({ reports: { 1: restored, 2: restored, 3: restored } });
+  expect(reportText(diagnose(seen), seen)).toMatch(
+    /^The cluster is healthy.* on all nodes\. A backup was restored\.\n$/s,
+  );
+});
+
 it.each(["joining", "synchronizing"] as const)("finds no fault in a service that is %s", (state) => {
   expect(diagnose(evidence({ reports: { 2: jobs({ state }) } })).verdict).toBe("healthy");
 });

@@ -11,7 +11,7 @@ process.env["PATH"] = systemSearchPath();
 
 const EXIT = { healthy: 0, problem: 1, unknown: 2 } as const;
 
-const streams = toolStreams();
+const streams = toolStreams({ failedExitCode: () => EXIT.unknown });
 run()
   .catch((error) => usageExitCode(error, EXIT.unknown, process.argv.includes("--json") ? streams : null))
   .then((exitCode) => {

@@ -122,6 +122,13 @@ describe("the metrics of a cluster", () => {
     ]);
   });
 
+  it("do not count a restore as a problem", async () => {
+    const services = [serviceStatus({ problem: "A backup was restored.", isInformation: true })];
+    expect(await samples(cluster({ services }), "corosync_service_problem")).toEqual([
+      'corosync_service_problem{service_name="jobs"} 0',
+    ]);
+  });
+
   it.each(["grafana/corosync.json", "prometheus/corosync-alerts.yml"])(
     "include all that %s names",
     async (file) => {

@@ -26,6 +26,7 @@ export const resetTime: Subcommand = (command, context) =>
             !(await confirm("Set the time back? Times that the service has stored stay as they are."))
           )
             throw new ToolFailure("The time was not set back.", "CS_ERR_INTERRUPT");
+          streams.beginChange();
           await whenReady(() => admin.resetTime());
         }
         if (options.json) streams.stdout(jsonLine({ ok: true, isReset, aheadMs }));
