@@ -158,11 +158,11 @@ describe.each(KINDS)("$kind", ({ service }) => {
 });
 
 it("a command is repeated although now is ahead of the clocks", async () => {
-  const ring = JournalRing.formed();
-  for (const stepMs of [YEAR_MS, -YEAR_MS]) {
-    step(ring, ring.nodeIds, stepMs);
-    ring.run(1000);
-  }
+  const ring = new JournalRing();
+  step(ring, ring.nodeIds, YEAR_MS);
+  ring.form(1, 2, 3);
+  step(ring, ring.nodeIds, -YEAR_MS);
+  ring.run(1000);
   ring.flows = false;
   const call = ring.on(1).add("once", { idempotencyKey: "key" });
   await ring.requests(1);

@@ -109,6 +109,19 @@ describe("after node 1 has been forced to serve alone", () => {
     },
   );
 
+  it("the majority's journals are kept if it has restored a backup, although they have run no command", async () => {
+    const ring = await forkedRing(null, null, [1]);
+    ring.setNodelist(1, [1]);
+    await serve(ring, [1], null);
+    await ring.admin(1).restore(await backupWith(["restored"]), REPLACE);
+    // The majority's epoch is now later than the restore, and node 1 then gets a still later one.
+    for (let count = 0; count < 10; count++) ring.form(2, 3);
+    for (let count = 0; count < 20; count++) ring.form(1);
+    ring.form(1, 2, 3);
+    await expectLines(ring, ["restored"]);
+    expect([2, 3].map((nodeId) => keptFiles(ring, nodeId).length)).toEqual([1, 1]);
+  });
+
   it("no loss is reported if it has run no command", async () => {
     const ring = await forkedRing(null, "of the majority");
     ring.form(1, 2, 3);
