@@ -125,7 +125,7 @@ export class StoreClient {
     this.#removeHook = cluster.beforeClose(async () => {
       await Promise.all([...this.users].map((user) => user.close()));
     });
-    if (previous !== undefined) previous.#removeCheck();
+    if (previous !== undefined) previous.#giveWay();
     void Promise.resolve(previous === undefined ? null : previous.#overdue)
       .then(() => connectStore(cluster, port2, settings, lost))
       .catch((error) => {
@@ -264,8 +264,7 @@ export class StoreClient {
     if (this.users.size === 0) {
       this.#removeCheck();
       this.error ??= error;
-      this.#reader?.close();
-      this.#reader = null;
+      this.#closeReader();
       this.post({ type: "close", handsOver: true });
       const overdue = new Promise((resolve) =>
         whenAborted(limit, () => {
@@ -396,6 +395,19 @@ export class StoreClient {
         new ClosedError(new CsError("CS_ERR_FAILED_OPERATION", `storage ${file}`, { advice, cause })),
       );
     }
+  }
+
+  #closeReader(): void {
+    this.#reader?.close();
+    this.#reader = null;
+  }
+
+  /** Called when the store is opened again. */
+  #giveWay(): void {
+    this.#removeCheck();
+    // While any connection is open, SQLite remembers which pages it has copied to the database file, even if their sync
+    // has failed. It would not copy those pages again.
+    if (this.error?.code === "CS_ERR_FAILED_OPERATION") this.#closeReader();
   }
 
   #stop(error: ClosedError): void {

@@ -18,6 +18,7 @@ import {
 import { CheckpointReserve } from "./checkpoint-reserve.ts";
 import { DamageError, PAGE_BYTES } from "./database.ts";
 import { BUSY_MS, type Connection, codeOf, openSqlite } from "./sqlite.ts";
+import { WriteAheadLog } from "./write-ahead-log.ts";
 
 export const DATABASE = "store.db";
 const WAL = `${DATABASE}-wal`;
@@ -27,7 +28,7 @@ const LEAST_ROOM_BYTES = 256 * 1024;
 const NO_ROOM = ["SQLITE_FULL", "ENOSPC", "EFBIG"];
 const PROBE_BYTES = 64 * 1024;
 
-type CheckpointMode = "RESTART" | "TRUNCATE";
+type CheckpointMode = "PASSIVE" | "RESTART" | "TRUNCATE";
 
 /** The room on a volume, in bytes. */
 export interface Volume {
@@ -43,7 +44,12 @@ export interface Volume {
 export interface Directory {
   readonly path: string;
   readonly connection: Connection;
-  /** Makes all transactions that were committed before the call survive a power cut. */
+  /**
+   * Writes everything again that may be only in the page cache, where a failed sync has left it. That includes a failed
+   * sync of an earlier process.
+   */
+  rewriteIfInDoubt(): void;
+  /** Makes all transactions that were committed before the call survive a power cut. Call `rewriteIfInDoubt` first. */
   sync(): Promise<void>;
   /** @throws Error if the database's files were deleted, moved, truncated or replaced */
   checkInPlace(): void;
@@ -61,8 +67,10 @@ export class StoreDirectory implements Directory {
   readonly connection: Connection;
   /** What each file of the database was at the last check. */
   readonly #seen = new Map<string, fs.BigIntStats>();
-  /** SQLite has no locks on the write-ahead log, so a second descriptor cannot release them. */
-  #wal: number | null = null;
+  readonly #wal: WriteAheadLog;
+  #isDirectorySynced = false;
+  /** The length of the write-ahead log at which a checkpoint is due. The initial value is SQLite's default. */
+  #checkpointPages = 1000;
   readonly #pageBytes: number;
   readonly #reserve: CheckpointReserve;
   /** The database file and the reserve together have at least this size. */
@@ -83,8 +91,10 @@ export class StoreDirectory implements Directory {
       PRAGMA page_size = ${PAGE_BYTES};
       PRAGMA journal_mode = wal;
       PRAGMA synchronous = ${isTemporary ? "off" : "normal"};
+      PRAGMA wal_autocheckpoint = ${isTemporary ? this.#checkpointPages : 0};
       PRAGMA cache_size = -${CACHE_KIB}`);
     [this.#pageBytes] = this.connection.get<[number]>("PRAGMA page_size")!;
+    this.#wal = new WriteAheadLog(join(path, WAL), this.#pageBytes);
   }
 
   /**
@@ -159,9 +169,24 @@ export class StoreDirectory implements Directory {
     };
   }
 
-  /** Sets the length of the write-ahead log at which SQLite copies it to the database file, and begins it anew. */
+  /** Sets the length of the write-ahead log at which it is copied to the database file, and begun anew. */
   setCheckpointBytes(bytes: number): void {
-    this.connection.exec(`PRAGMA wal_autocheckpoint = ${Math.ceil(bytes / this.#pageBytes)}`);
+    this.#checkpointPages = Math.ceil(bytes / this.#pageBytes);
+    if (this.isTemporary) this.connection.exec(`PRAGMA wal_autocheckpoint = ${this.#checkpointPages}`);
+  }
+
+  /**
+   * Call it after each commit. It replaces SQLite's automatic checkpoint, which ignores a failed sync. The next automatic
+   * checkpoint would then succeed, and discard the write-ahead log although the database file lacks pages on disk.
+   * @throws the error of the checkpoint, unless it means that there is no room
+   */
+  checkpointIfDue(): void {
+    if (this.isTemporary || !this.#wal.hasPages(this.#checkpointPages)) return;
+    try {
+      this.#emptyWal("PASSIVE");
+    } catch (error) {
+      if (!this.probeForFullDisk(error)) throw error;
+    }
   }
 
   /** Call it before each commit; see `CheckpointReserve`. @throws the system's error if there is no room */
@@ -179,7 +204,7 @@ export class StoreDirectory implements Directory {
    * @param waitMs how long to wait for readers of an earlier state
    * @returns false if there still is such a reader
    */
-  checkpoint(mode: CheckpointMode, waitMs: number): boolean {
+  checkpoint(mode: Exclude<CheckpointMode, "PASSIVE">, waitMs: number): boolean {
     // Afterwards a log that something else has truncated would look like one that was emptied here.
     this.checkInPlace();
     this.connection.exec(`PRAGMA busy_timeout = ${waitMs}`);
@@ -223,12 +248,16 @@ export class StoreDirectory implements Directory {
     }
   }
 
+  /** The next checkpoint rewrites the database's pages, because SQLite copies the whole of a log that it has recovered. */
+  rewriteIfInDoubt(): void {
+    this.#wal.rewriteIfInDoubt();
+  }
+
   async sync(): Promise<void> {
-    const isFirst = this.#wal === null;
-    this.#wal ??= fs.openSync(join(this.path, WAL), "r+");
     // A transaction is either still in the write-ahead log, or in the database by a checkpoint, which has synced it.
-    await files.fdatasync(this.#wal);
-    if (isFirst) await syncDirectory(this.path);
+    await this.#wal.sync();
+    if (!this.#isDirectorySynced) await syncDirectory(this.path);
+    this.#isDirectorySynced = true;
   }
 
   checkInPlace(): void {
@@ -266,19 +295,40 @@ export class StoreDirectory implements Directory {
   }
 
   async close(): Promise<void> {
-    if (this.#wal !== null) fs.closeSync(this.#wal);
     try {
-      this.connection.close();
+      this.#closeConnection();
       if (this.#sizeOf(WAL) === 0) this.#releaseReserve();
     } finally {
+      this.#wal.close();
       this.unlink();
       await this.unlock();
     }
   }
 
+  /** The last connection to close makes a checkpoint, unless it is read-only. So a reader prevents an unsafe checkpoint. */
+  #closeConnection(): void {
+    let reader: Connection | undefined;
+    try {
+      this.rewriteIfInDoubt();
+    } catch {
+      if (this.#sizeOf(WAL) > 0) reader = openSqlite(join(this.path, DATABASE), "ro");
+    } finally {
+      this.connection.close();
+      reader?.close();
+    }
+  }
+
   #emptyWal(mode: CheckpointMode): boolean {
-    const [isBlocked] = this.connection.get<[number]>(`PRAGMA wal_checkpoint(${mode})`)!;
-    if (isBlocked || mode === "RESTART") return !isBlocked;
+    // If the power fails during a checkpoint, only the write-ahead log can repair the database file.
+    this.rewriteIfInDoubt();
+    let isBlocked: number;
+    try {
+      [isBlocked] = this.connection.get<[number]>(`PRAGMA wal_checkpoint(${mode})`)!;
+    } catch (error) {
+      if (codeOf(error) === "SQLITE_IOERR_FSYNC") this.#wal.failure = error;
+      throw error;
+    }
+    if (isBlocked || mode !== "TRUNCATE") return !isBlocked;
     this.#seen.delete(WAL);
     this.#releaseReserve();
     return true;

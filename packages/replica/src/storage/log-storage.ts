@@ -82,6 +82,7 @@ export class LogStorage {
   /** Adds the replica's changes to the transaction that has those of its state, commits it, and syncs if necessary. */
   commit(): void {
     const { database, persistence } = this;
+    this.directory.rewriteIfInDoubt();
     if (persistence.hasChanges) {
       const { head, prefix, from, entries } = persistence.takeRecord();
       // After the write, a file that was truncated would have its full length again.

@@ -42,6 +42,7 @@ export class SimulatedDisk {
     return {
       path: "simulated",
       connection,
+      rewriteIfInDoubt: () => undefined,
       sync: () => {
         const covered = this.#committed;
         return afterSync(() => this.#markSynced(covered));

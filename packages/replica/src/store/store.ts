@@ -434,6 +434,7 @@ export class Store {
     const { state, storage } = this.#member;
     state.tables.save();
     (storage ?? this.#database).commit();
+    this.directory.checkpointIfDue();
   }
 
   #measure(): void {

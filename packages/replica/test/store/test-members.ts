@@ -92,6 +92,7 @@ export class TestMember implements StoreListener {
       measure: () => ({ ...this.volume }),
       setCheckpointBytes: () => undefined,
       reserveForCheckpoint: () => undefined,
+      checkpointIfDue: () => undefined,
       checkpoint: () => false,
       unlink: () => undefined,
       reclaimRoom: () => this.volume.roomBytes > 0,
