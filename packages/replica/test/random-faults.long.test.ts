@@ -42,6 +42,7 @@ function disturb(group: SimulatedGroup, node: Node, chance: number): void {
     if (listed.length > 0) group.reload(listed);
   } else if (chance < 15 && mode === "disk")
     for (const each of group.below(3) === 0 ? group.nodes : [node]) group.cutPower(each);
+  else if (chance < 18 && mode === "disk" && program !== undefined) node.disk.failNextSync();
   else if (chance < 30 && program === undefined) group.start(node);
   else if (chance < 60 && program !== undefined && isHealthy(group)) {
     if (chance < 36 && mode !== "disk" && node.programs.length < 2) group.start(node);

@@ -12,7 +12,7 @@ import {
   type ReplicaOptions,
   TICK_MS,
 } from "../src/internal/engine.ts";
-import { SimulatedDisk } from "../src/storage/simulated-disk.ts";
+import { SimulatedDisk, SimulatedSyncError } from "../src/storage/simulated-disk.ts";
 
 /** A list to which commands add their numbers. */
 class List implements Application {
@@ -222,7 +222,8 @@ export class SimulatedGroup {
         owner: "a simulation",
         nowMs: () => this.nowMs,
         synced: () => this.flush(program),
-        failed: (error) => host.failed(error as CsError),
+        failed: (error) =>
+          error instanceof SimulatedSyncError ? this.kill(program) : host.failed(error as CsError),
       });
       application.items = database.record("items") ?? [];
       database.commit();

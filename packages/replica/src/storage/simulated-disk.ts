@@ -7,9 +7,20 @@ type File = { readonly inode: string; readonly text: string };
 let lastInode = 0;
 const newFile = (text = ""): File => ({ inode: `${++lastInode}`, text });
 
+export class SimulatedSyncError extends Error {
+  readonly code = "EIO";
+
+  constructor() {
+    super("EIO: i/o error, fdatasync");
+  }
+}
+
 /**
  * One directory on a simulated disk. Each transaction is a savepoint of a database in memory, so a power cut can take
  * back the last ones, as SQLite does with the part of its write-ahead log that follows a missing page.
+ *
+ * A failed sync behaves as on Linux: its transactions stay readable, but no later sync writes them. Until the program
+ * writes them again, a power cut takes them back, together with all later transactions.
  */
 export class SimulatedDisk {
   readonly #sqlite = openSqlite(null);
@@ -22,6 +33,9 @@ export class SimulatedDisk {
   #synced = 0;
   #released = 0;
   #run = 0;
+  #failsNextSync = false;
+  /** True if the medium lacks the transaction after `#synced`, although the kernel takes it for written. */
+  #hasHole = false;
 
   /** Opens the directory for one run of a program. @param later schedules the completion of a sync */
   open(later: (work: () => void) => void): Directory {
@@ -42,10 +56,16 @@ export class SimulatedDisk {
     return {
       path: "simulated",
       connection,
-      rewriteIfInDoubt: () => undefined,
+      rewriteIfInDoubt: () => {
+        this.#hasHole = false;
+      },
       sync: () => {
         const covered = this.#committed;
-        return afterSync(() => this.#markSynced(covered));
+        if (!this.#failsNextSync) return afterSync(() => this.#hasHole || this.#markSynced(covered));
+        this.#failsNextSync = false;
+        return afterSync(() => {
+          this.#hasHole ||= covered > this.#synced;
+        }).then(() => Promise.reject(new SimulatedSyncError()));
       },
       checkInPlace: () => undefined,
       identity: (name) => (this.#files.has(name) ? { inode: this.#files.get(name)!.inode, birth: "" } : null),
@@ -63,6 +83,11 @@ export class SimulatedDisk {
     };
   }
 
+  /** Makes the next sync of the database reject with a `SimulatedSyncError`. */
+  failNextSync(): void {
+    this.#failsNextSync = true;
+  }
+
   /** The program ends, but the kernel keeps what it has committed. */
   killProgram(): void {
     this.#run++;
@@ -72,7 +97,8 @@ export class SimulatedDisk {
   /** Some of the transactions that were not synced are lost. @param below returns a random integer below its argument */
   cutPower(below: (limit: number) => number): void {
     this.#run++;
-    this.#rollBackTo(this.#synced + below(this.#committed - this.#synced + 1));
+    this.#rollBackTo(this.#synced + (this.#hasHole ? 0 : below(this.#committed - this.#synced + 1)));
+    this.#hasHole = false;
     this.#markSynced(this.#committed);
     if (below(2) === 0) this.#files = new Map(this.#durableFiles);
     else this.#durableFiles = new Map(this.#files);

@@ -101,6 +101,19 @@ it.each(["sync", "checkInPlace"] as const)("counts nothing as durable once %s ha
   expect(member.log.durableIndex).toBe(0);
 });
 
+it("keeps what it has acknowledged after a failed sync and a restart, when the power is cut", async () => {
+  const { disk, member } = await usedDisk();
+  disk.failNextSync();
+  await member.append(3);
+  expect(member.errors).toMatchObject([{ code: "EIO" }]);
+  disk.killProgram();
+  const restarted = open(disk);
+  await restarted.append(4);
+  expect(restarted.log.durableIndex).toBe(5);
+  disk.cutPower(() => 0);
+  expect(open(disk)).toMatchObject({ keepsId: true, sequences: [1, 2, 3, 4] });
+});
+
 describe("the stamp", () => {
   it("is durable before the first vote, and is replaced once a second without delaying an entry", async () => {
     const stamps: (() => void)[] = [];
