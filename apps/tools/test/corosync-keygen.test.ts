@@ -1,4 +1,5 @@
-import {
+import { execFileSync } from "node:child_process";
+import fs, {
   closeSync,
   mkdirSync,
   mkdtempSync,
@@ -8,9 +9,10 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { type KeygenIo, runKeygen } from "../src/keygen/corosync-keygen.ts";
 import { checkedOutput } from "./json-lines.ts";
 import { withoutProse } from "./without-prose.ts";
@@ -128,6 +130,29 @@ describe("corosync-keygen", () => {
       return state === "closed" ? descriptor : openSync(join(root, "etc/corosync/authkey"), "r");
     });
     expect([outcome.exit, outcome.stderr]).toEqual([code, `corosync-keygen: ${text}\n`]);
+  });
+
+  it("exits with 4 if the key cannot be synced to disk", () => {
+    const sync = vi.spyOn(fs, "fsyncSync").mockImplementation(() => {
+      throw Object.assign(new Error("refused"), { code: "ENOSPC" });
+    });
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      sync.mockRestore();
+      syncBuiltinESMExports();
+    });
+    expect(run([])).toMatchObject({
+      exit: 4,
+      stderr: "corosync-keygen: Cannot write /etc/corosync/authkey: No space left on device\n",
+    });
+  });
+
+  it("writes the key to a pipe, which cannot be synced", () => {
+    const pipe = join(root, "pipe");
+    execFileSync("mkfifo", [pipe]);
+    const reader = openSync(pipe, "r+");
+    onTestFinished(() => closeSync(reader));
+    expect(run(["-k", "/pipe"])).toMatchObject({ exit: 0, stderr: "" });
   });
 
   it("rejects a directory as the random file", () => {

@@ -1,4 +1,4 @@
-import { closeSync, fchmodSync, openSync, readSync, writeSync } from "node:fs";
+import { closeSync, fchmodSync, fstatSync, fsyncSync, openSync, readSync, writeSync } from "node:fs";
 import { generateAuthkey } from "@corosync/crypto";
 import { DEFAULT_AUTHKEY_BYTES, MAX_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { type FoundOption, getopt, type OptionSyntax, strerror } from "@corosync/support";
@@ -141,6 +141,8 @@ function writeAll(file: number, bytes: Uint8Array): void {
   for (let written = 0; written < bytes.length;) {
     written += writeSync(file, bytes, written, bytes.length - written);
   }
+  // Only a sync reveals a write that the device refuses. A daemon could read such a key until the next boot.
+  if (fstatSync(file).isFile()) fsyncSync(file);
 }
 
 function attempt<T>(exitCode: number, what: string, action: () => T): T {
