@@ -21,6 +21,8 @@ const PAUSE_INTERVAL_MS = 4000;
 /** Long enough for the other nodes to restart and to acknowledge commands. */
 const WITNESS_ABSENCE_MS = 1200;
 const WITNESS_INTERVAL_MS = 2000;
+/** Shorter than the delay after which a node repeats a failed write. */
+const DEATH_AFTER_FAILED_SYNC_MS = 100;
 const POLL_MS = 5;
 const INJECTED_CAUSES = /cannot write to the state directory|has exceeded command_timeout|process was killed/;
 
@@ -141,6 +143,7 @@ export class ServiceFaults {
   end(): void {
     this.#hasEnded = true;
     this.#injector.end();
+    for (const { disk } of this.#injector.cluster.nodes) disk.services.onFailedSync = null;
     for (const node of this.#stopping) if (node.alive) node.crash();
   }
 
@@ -152,13 +155,36 @@ export class ServiceFaults {
       const node = cluster.node(random.pick(cluster.ids));
       const { services } = node.disk;
       const forMs = random.exponential(700);
-      const kind = random.pick(["slow", "stalled", "full"]);
+      const kind = random.pick(["slow", "stalled", "full", "failing"]);
       if (kind === "slow") node.slowDisk(100 * random.next(), forMs);
+      else if (kind === "failing") services.onFailedSync = () => this.#syncFailed(cluster, node.nodeId);
       else if (kind === "full") services.fullUntilMs = queue.nowMs + forMs;
       else services.stalledUntilMs = queue.nowMs + (random.chance(0.15) ? LONG_STALL_MS : forMs);
       cluster.event(node.nodeId, "fault", 0, () => `${kind} disk`);
       this.counts.diskFaults++;
       this.#disturbDiskLater(cluster);
+    });
+  }
+
+  /**
+   * Usually kills the daemon, which then reads the failed write from the kernel's cache. The other nodes often die too,
+   * because they would otherwise continue, and replace that node's journal.
+   */
+  #syncFailed(cluster: Cluster, nodeId: number): void {
+    const { queue } = cluster.context.scheduler;
+    const random = this.#random;
+    if (random.chance(0.2)) return;
+    const hasOtherDeaths = random.chance(0.7);
+    const victims = hasOtherDeaths ? cluster.ids : [nodeId];
+    queue.after(DEATH_AFTER_FAILED_SYNC_MS * random.next() ** 4, () => {
+      for (const node of victims.map((id) => cluster.node(id))) {
+        if (this.#hasEnded || !node.alive) continue;
+        cluster.event(node.nodeId, "fault", 0, () => "killed after a failed sync");
+        node.crash(node.nodeId !== nodeId);
+        queue.after(100 * random.next(), () => {
+          if (!this.#hasEnded) cluster.restart(node);
+        });
+      }
     });
   }
 

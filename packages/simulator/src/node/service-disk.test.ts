@@ -1,5 +1,5 @@
-import type { ServiceStorage } from "@corosync/engine";
-import { expect, it } from "vitest";
+import type { JournalFile, ServiceStorage } from "@corosync/engine";
+import { describe, expect, it } from "vitest";
 import { SeededRandom } from "../runtime/seeded-random.ts";
 import { ServiceDisk } from "./service-disk.ts";
 
@@ -8,7 +8,7 @@ const ignore = () => undefined;
 const bytesOf = (text: string) => new TextEncoder().encode(text);
 
 /** Returns each pair of a text and a journal that a crash has left, after a save of "old" and a journal "old". */
-function outcomes(write: (storage: ServiceStorage, finishAll: () => void) => void) {
+function outcomes(write: (storage: ServiceStorage, finishAll: () => void, disk: ServiceDisk) => void) {
   const random = new SeededRandom(1);
   const [texts, journals] = [new Set<string | null>(), new Set<string>()];
   for (let run = 0; run < RUNS; run++) {
@@ -24,7 +24,7 @@ function outcomes(write: (storage: ServiceStorage, finishAll: () => void) => voi
     storage.journal.replace([], ignore);
     storage.journal.append(0, bytesOf("old"), ignore);
     finishAll();
-    write(storage, finishAll);
+    write(storage, finishAll, disk);
     disk.crash();
     due.length = 0;
     const restarted = open();
@@ -65,4 +65,27 @@ it("loses, tears or completes an append that is in flight, and keeps the earlier
   );
   expect(shapes).toEqual(expect.arrayContaining(["old", "oldx", "oldx0", "old0x", "oldx0x", "complete"]));
   for (const each of journals) expect(each.slice(0, 3)).toBe("old");
+});
+
+describe("the bytes of an append whose sync has failed", () => {
+  const journalsAfter = (next: (journal: JournalFile) => void) =>
+    outcomes(({ journal }, finishAll, disk) => {
+      disk.onFailedSync = ignore;
+      journal.append(3, bytesOf("ab"), (error) => expect(error?.message).toContain("EIO"));
+      next(journal);
+      finishAll();
+    }).journals;
+
+  it("are readable until the cache is lost, although a later append has been synced", () => {
+    const journals = journalsAfter((journal) => journal.append(5, bytesOf("c"), ignore));
+    expect(journals).toEqual(["old\0\0c", "oldabc"]);
+  });
+
+  it("are stored by rewrite", () => {
+    expect(journalsAfter((journal) => journal.rewrite(3, bytesOf("ab"), ignore))).toEqual(["oldab"]);
+  });
+
+  it("are discarded by an append at their offset", () => {
+    expect(journalsAfter((journal) => journal.append(3, bytesOf("cd"), ignore))).toEqual(["oldcd"]);
+  });
 });

@@ -4,6 +4,9 @@
  * Each operation takes a random time. When the node dies, the write in flight is lost, torn or completed. A change that
  * has not been synced may also be undone, at that crash or at a later crash. A later crash imitates a daemon that is
  * killed and restarts, reads its last write from the kernel's cache, and then loses power.
+ *
+ * After a failed sync, Linux keeps the written pages and counts them as clean. So the bytes of such a write stay readable,
+ * no later sync stores them, and they turn into zeros when the cache is lost.
  */
 import type { JournalFile, ServiceStorage } from "@corosync/engine";
 import { MemoryJournalFile, memoryStorage } from "@corosync/engine/internal";
@@ -30,6 +33,11 @@ export interface JournalWatcher {
   replaced(oldLength: number): void;
 }
 
+interface ByteRange {
+  readonly start: number;
+  readonly end: number;
+}
+
 interface Operation {
   finish(): void;
   /** Leaves the effect that the operation may have had when the node dies. */
@@ -42,6 +50,8 @@ export class ServiceDisk {
   stalledUntilMs = 0;
   /** The virtual time until which every write fails. */
   fullUntilMs = 0;
+  /** If set, the sync of the next append fails. This function is then called, and the field is cleared. */
+  onFailedSync: (() => void) | null = null;
   watcher: JournalWatcher | null = null;
   readonly #files = new Map<string, ServiceFiles>();
 
@@ -60,8 +70,7 @@ export class ServiceDisk {
   }
 
   /** Called when the node dies. */
-  crash(): void {
-    const losesCache = this.random.chance(CACHE_LOSS_CHANCE);
+  crash(losesCache = this.random.chance(CACHE_LOSS_CHANCE)): void {
     for (const files of this.#files.values()) files.crash(losesCache);
   }
 }
@@ -76,6 +85,8 @@ export class ServiceFiles implements JournalFile {
   /** The other contents that each file may have after a power cut. Null stands for a missing file. */
   #otherTexts: (string | null)[] = [];
   #otherJournals: (Uint8Array | null)[] = [];
+  /** The parts of the journal whose sync has failed. */
+  #onlyCached: ByteRange[] = [];
   #operations: Operation[] = [];
   #user!: DiskUser;
 
@@ -108,7 +119,8 @@ export class ServiceFiles implements JournalFile {
     this.#operations = [];
     if (!losesCache) return;
     this.text = random.pick([this.text, ...this.#otherTexts.splice(0)]);
-    this.#setJournal(random.pick([this.#journal.bytes, ...this.#otherJournals.splice(0)]));
+    this.#setJournal(random.pick([this.#withoutCache(), ...this.#otherJournals.splice(0)]));
+    this.#onlyCached = [];
   }
 
   read(offset: number, length: number, done: (result: Uint8Array | Error) => void): void {
@@ -117,41 +129,41 @@ export class ServiceFiles implements JournalFile {
 
   append(offset: number, bytes: Uint8Array, done: (error: Error | null) => void): void {
     const interrupt = () => {
-      const before = this.#journal.bytes?.slice() ?? null;
+      const before = this.#withoutCache();
       const torn = tear(bytes, offset, this.disk.random);
       this.#otherJournals.push(before);
-      this.#journal.append(offset, torn, () => undefined);
+      this.#writeAtEnd(offset, torn, () => undefined);
       if (this.#isFull || this.disk.random.chance(0.5)) return;
-      this.#otherJournals.push(this.#journal.bytes?.slice() ?? null);
-      this.#journal.append(offset, bytes, () => undefined);
+      this.#otherJournals.push(this.#withoutCache());
+      this.#writeAtEnd(offset, bytes, () => undefined);
     };
     const finish = () => {
       if (this.#isFull) {
         const written = bytes.subarray(0, this.disk.random.below(bytes.length));
-        this.#journal.append(offset, written, () => done(noSpace()));
+        this.#writeAtEnd(offset, written, () => done(noSpace()));
         return;
       }
-      this.#journal.append(offset, bytes, (error) => {
-        if (error === null) {
-          this.#otherJournals = [];
-          this.disk.watcher?.appended(bytes);
-        }
-        done(error);
-      });
+      this.#writeAtEnd(offset, bytes, (error) => done(error ?? this.#sync(offset, bytes)));
     };
     this.#add({ finish, interrupt });
   }
 
   rewrite(offset: number, bytes: Uint8Array, done: (error: Error | null) => void): void {
-    this.#add({ finish: () => this.#journal.rewrite(offset, bytes, done) });
+    const isLeft = ({ start, end }: ByteRange) => start < offset || end > offset + bytes.length;
+    const written = (error: Error | null) => {
+      if (error === null) this.#onlyCached = this.#onlyCached.filter(isLeft);
+      done(error);
+    };
+    this.#add({ finish: () => this.#journal.rewrite(offset, bytes, written) });
   }
 
   replace(chunks: Iterable<Uint8Array>, done: (error: Error | null) => void): void {
     const contents = [...chunks];
     const write = (): Error | null => {
       if (this.#isFull) return noSpace();
-      const old = this.#journal.bytes;
+      const old = this.#withoutCache();
       this.#otherJournals.push(old);
+      this.#onlyCached = [];
       this.#journal.replace(contents, () => this.disk.watcher?.replaced(old?.length ?? 0));
       return null;
     };
@@ -179,6 +191,34 @@ export class ServiceFiles implements JournalFile {
       done(error);
     };
     this.#add({ finish, interrupt: write });
+  }
+
+  /** Discards everything from `offset` on, and writes `bytes` there without a sync. */
+  #writeAtEnd(offset: number, bytes: Uint8Array, done: (error: Error | null) => void): void {
+    this.#onlyCached = this.#onlyCached.filter(({ start }) => start < offset);
+    this.#journal.append(offset, bytes, done);
+  }
+
+  /** Syncs the bytes that have just been appended, and the journal's name. */
+  #sync(offset: number, bytes: Uint8Array): Error | null {
+    const { disk } = this;
+    const { onFailedSync } = disk;
+    if (onFailedSync !== null) {
+      disk.onFailedSync = null;
+      this.#onlyCached.push({ start: offset, end: offset + bytes.length });
+      onFailedSync();
+      return new Error("EIO: i/o error, write");
+    }
+    this.#otherJournals = [];
+    disk.watcher?.appended(bytes);
+    return null;
+  }
+
+  /** Returns a copy of the journal, with zeros in place of the bytes whose sync has failed. */
+  #withoutCache(): Uint8Array | null {
+    const bytes = this.#journal.bytes?.slice() ?? null;
+    for (const { start, end } of this.#onlyCached) bytes?.fill(0, start, end);
+    return bytes;
   }
 
   get #isFull(): boolean {

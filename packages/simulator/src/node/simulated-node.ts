@@ -219,9 +219,12 @@ export class SimulatedNode implements TransportOwner {
     if (this.alive && !this.paused) this.#driver.wake();
   }
 
-  /** Kills the node. Its clients lose their connections and are no longer checked. */
-  crash(): void {
-    if (this.alive) this.disk.services.crash();
+  /**
+   * Kills the node. Its clients lose their connections and are no longer checked.
+   * @param losesCache whether the kernel's cache is lost. Defaults to a random choice.
+   */
+  crash(losesCache?: boolean): void {
+    if (this.alive) this.disk.services.crash(losesCache);
     this.alive = false;
     this.ringLog.end();
     for (const client of this.clients) client.depart();
