@@ -39,6 +39,11 @@ export class CallHolders {
     this.#acknowledged.add(callId);
   }
 
+  /** Called when a disk's files are gone for good, although the node keeps that disk. */
+  emptied(disk: ServiceDisk): void {
+    this.#calls.get(disk)?.clear();
+  }
+
   /** Returns true if a node still has a disk that has stored this call. */
   remain(callId: number): boolean {
     return this.#disks.some((disk) => this.#calls.get(disk)?.has(callId));
@@ -51,14 +56,14 @@ export class CallHolders {
   #watch(disk: ServiceDisk): void {
     const calls = new Set<number>();
     this.#calls.set(disk, calls);
-    disk.watcher = {
+    disk.watchers.add({
       appended: (bytes) => {
         for (const [, callId] of new TextDecoder().decode(bytes).matchAll(CALL)) calls.add(Number(callId));
       },
-      replaced: (oldLength) => {
-        if (oldLength >= SNAPSHOT_DUE_BYTES) this.snapshots++;
+      replaced: (old) => {
+        if (old !== null && old.length >= SNAPSHOT_DUE_BYTES) this.snapshots++;
         for (const callId of calls) if (!this.#acknowledged.has(callId)) calls.delete(callId);
       },
-    };
+    });
   }
 }

@@ -29,6 +29,8 @@ const INJECTED_CAUSES = /cannot write to the state directory|has exceeded comman
 /** The faults of a service itself: killed processes, hanging commands and timers, bad disks, and stops of all nodes. */
 export class ServiceFaults {
   readonly counts = { kills: 0, hangs: 0, diskFaults: 0, cleanStops: 0 };
+  /** Called when the process of a node's service has died or hung. */
+  onProcessFailure: (nodeId: number) => void = () => undefined;
   readonly #random: SeededRandom;
   /** For each command and timer that has run, the chance that it hangs on a node. */
   readonly #hangChances = new Map<string, number>();
@@ -53,6 +55,7 @@ export class ServiceFaults {
   runner(...parameters: ConstructorParameters<typeof InlineRunner>): InlineRunner {
     const runner = new InlineRunner(...parameters);
     const start = runner.start.bind(runner);
+    const fail = runner.fail.bind(runner);
     const killLater = (host: ServiceHost) =>
       host.setTimer(this.#random.exponential(MEAN_PROCESS_LIFE_MS), () => {
         if (this.#hasEnded) return;
@@ -61,6 +64,10 @@ export class ServiceFaults {
         killLater(host);
       });
     runner.start = (listener, host) => {
+      runner.fail = (...cause) => {
+        this.onProcessFailure(host.nodeId);
+        fail(...cause);
+      };
       start(listener, host);
       killLater(host);
     };

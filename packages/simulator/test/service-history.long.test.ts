@@ -7,6 +7,7 @@ import type { ServiceSimulation } from "../src/workloads/service-workload.ts";
 import { CallHolders } from "./call-holders.ts";
 import { CLUSTERS, QuorumWorkload } from "./service-clusters.ts";
 import { ServiceFaults } from "./service-faults.ts";
+import { ServicePurges } from "./service-purges.ts";
 
 /** The nightly suite `sweep service-history` raises it. */
 const SEED_COUNT = Number(process.env["SERVICE_SEEDS"] ?? 11);
@@ -152,6 +153,9 @@ const LARGE_COMMANDS = { name: "a loaded", callsOf: () => 1, bytes: 300_000 };
 
 class SequenceWorkload extends QuorumWorkload<Sequence, Client, Told> {
   readonly holders = new CallHolders();
+  /** A purge may count as a lost disk, after which any loss report is accepted. So only some runs have purges. */
+  hasPurges = false;
+  purges: ServicePurges | null = null;
 
   constructor(faults: ServiceFaults, onLoss: OnLoss, options: ServiceSimulation<Sequence, Client, Told>) {
     super(sequence(2, onLoss), options, faults);
@@ -172,6 +176,9 @@ class SequenceWorkload extends QuorumWorkload<Sequence, Client, Told> {
     super.start(cluster);
     // A cluster that has lost all its files cannot know that it had a state, and reports nothing.
     this.holders.start(cluster, () => this.#forget(() => true));
+    if (!this.hasPurges) return;
+    this.purges = new ServicePurges(cluster, this.faults, (disk) => this.holders.emptied(disk));
+    this.purges.start((node) => this.isServing(node));
   }
 }
 
@@ -180,6 +187,7 @@ const runs = Array.from({ length: SEED_COUNT }, (_, offset) => FIRST_SEED - 1 + 
   load: index % 13 === 7 ? LARGE_COMMANDS : { ...LOADS[index % LOADS.length]!, bytes: 0 },
   cluster: CLUSTERS[index % CLUSTERS.length]!,
   isUpgraded: index % 2 === 1,
+  hasPurges: index % 8 < 3,
   onLoss: (index % 5 < 2 ? "continue" : "wait") as OnLoss,
 }));
 
@@ -191,24 +199,26 @@ const totals = {
   pausedQueries: 0,
   repeats: 0,
   snapshots: 0,
+  purges: 0,
   kills: 0,
   hangs: 0,
   diskFaults: 0,
   cleanStops: 0,
 };
 afterAll(() => {
-  const { seeds, answers, queries, snapshots, ...others } = totals;
+  const { seeds, answers, queries, snapshots, purges, ...others } = totals;
   // The repetition of one seed is too small a sample.
   if (seeds === 1) return;
   expect(answers).toBeGreaterThan(50 * seeds);
   expect(queries).toBeGreaterThan(20 * seeds);
   expect(snapshots).toBeGreaterThanOrEqual(Math.floor(seeds / 100));
+  expect(purges).toBeGreaterThanOrEqual(Math.floor(seeds / 8));
   for (const [kind, count] of Object.entries(others)) expect(count, kind).toBeGreaterThan(seeds);
 });
 
 it.each(runs)(
   "no number is handed out twice or missed by a query in $load.name ring of $cluster.name, seed $seed",
-  async ({ seed, load, cluster, isUpgraded, onLoss }) => {
+  async ({ seed, load, cluster, isUpgraded, hasPurges, onLoss }) => {
     totals.seeds++;
     // The length of an id affects the run, which must be the same when its seed is repeated alone.
     lastCallId = 0;
@@ -263,7 +273,9 @@ it.each(runs)(
       checkAtEnd: ({ calls }) => assert.equal(calls.size, 0),
       ...(isUpgraded && { upgradeFrom: sequence(1, onLoss) }),
     });
+    workload.hasPurges = hasPurges;
     await workload.runOn(cluster);
+    totals.purges += workload.purges?.count ?? 0;
     for (const kind of ["kills", "hangs", "diskFaults", "cleanStops"] as const)
       totals[kind] += faults.counts[kind];
     totals.snapshots += workload.holders.snapshots;

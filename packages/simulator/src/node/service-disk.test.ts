@@ -89,3 +89,16 @@ describe("the bytes of an append whose sync has failed", () => {
     expect(journalsAfter((journal) => journal.append(3, bytesOf("cd"), ignore))).toEqual(["oldcd"]);
   });
 });
+
+it("accepts appends to a deleted journal until it has reported the deleted files, which it does once", () => {
+  const left = outcomes((storage, finishAll, disk) => {
+    const results: unknown[] = [];
+    const append = () => storage.journal.append(3, bytesOf("er"), (error) => results.push(error === null));
+    const findDisplaced = () => storage.findDisplaced!((names) => results.push(names));
+    disk.purge();
+    for (const step of [append, findDisplaced, append, findDisplaced]) step();
+    finishAll();
+    expect(results).toEqual([true, ["jobs", "jobs.journal"], false, []]);
+  });
+  expect(left).toEqual({ texts: [null], journals: [""] });
+});

@@ -7,6 +7,8 @@
  *
  * After a failed sync, Linux keeps the written pages and counts them as clean. So the bytes of such a write stay readable,
  * no later sync stores them, and they turn into zeros when the cache is lost.
+ *
+ * Files may be deleted under a running node. Appends to a deleted journal succeed for as long as the node has it open.
  */
 import type { JournalFile, ServiceStorage } from "@corosync/engine";
 import { MemoryJournalFile, memoryStorage } from "@corosync/engine/internal";
@@ -27,11 +29,16 @@ export interface DiskUser {
   slowWriteMs(): number;
 }
 
-/** Is told of the changes to the journals on a disk, when those changes have finished. */
-export interface JournalWatcher {
-  appended(bytes: Uint8Array): void;
-  replaced(oldLength: number): void;
+/** Is told of the changes to the files on a disk, when those changes have been made. */
+export interface DiskWatcher {
+  appended?(bytes: Uint8Array): void;
+  /** `old` is null if there was no journal. The arrays are valid only during the call. */
+  replaced?(old: Uint8Array | null, next: Uint8Array): void;
+  /** Called when the node has died. */
+  crashed?(): void;
 }
+
+type FileKind = "text" | "journal";
 
 interface ByteRange {
   readonly start: number;
@@ -52,7 +59,7 @@ export class ServiceDisk {
   fullUntilMs = 0;
   /** If set, the sync of the next append fails. This function is then called, and the field is cleared. */
   onFailedSync: (() => void) | null = null;
-  watcher: JournalWatcher | null = null;
+  readonly watchers = new Set<DiskWatcher>();
   readonly #files = new Map<string, ServiceFiles>();
 
   constructor(readonly random: SeededRandom) {}
@@ -60,6 +67,16 @@ export class ServiceDisk {
   /** True if no service has finished a write of its short text. */
   get isEmpty(): boolean {
     return [...this.#files.values()].every(({ text }) => text === null);
+  }
+
+  /** True from a call of `purge` until the deleted files have been written again, and would survive a power cut. */
+  get isPurged(): boolean {
+    return this.#files.values().some(({ isPurged }) => isPurged);
+  }
+
+  /** Deletes the files of all services while the node is running. */
+  purge(): void {
+    for (const files of this.#files.values()) files.purge();
   }
 
   /** Returns the storage of a service for one incarnation of the node. */
@@ -72,6 +89,7 @@ export class ServiceDisk {
   /** Called when the node dies. */
   crash(losesCache = this.random.chance(CACHE_LOSS_CHANCE)): void {
     for (const files of this.#files.values()) files.crash(losesCache);
+    for (const watcher of this.watchers) watcher.crashed?.();
   }
 }
 
@@ -87,6 +105,14 @@ export class ServiceFiles implements JournalFile {
   #otherJournals: (Uint8Array | null)[] = [];
   /** The parts of the journal whose sync has failed. */
   #onlyCached: ByteRange[] = [];
+  /** The files that have been deleted, and have not been written and synced since. */
+  readonly #purged = new Set<FileKind>();
+  /** The files that the running node has used, and so expects to find. */
+  readonly #expected = new Set<FileKind>();
+  /** The expected files that have been deleted, until `findDisplaced` has reported them. */
+  readonly #displaced = new Set<FileKind>();
+  /** True while the node has the journal open for appending. */
+  #isOpen = false;
   #operations: Operation[] = [];
   #user!: DiskUser;
 
@@ -102,15 +128,35 @@ export class ServiceFiles implements JournalFile {
   open(user: DiskUser): ServiceStorage {
     const memory = this.#memory;
     this.#user = user;
+    this.#isOpen = false;
+    this.#expected.clear();
+    this.#displaced.clear();
     return {
       ...memory,
       journal: this,
       load: () => this.text,
       inspect: () => ({ ...memory.inspect(), hasJournal: this.#journal.bytes !== null }),
       save: (text, done) => this.#save(text, done),
+      findDisplaced: (done) => this.#add({ finish: () => done(this.#takeDisplaced()) }),
       writeSnapshot: (texts) =>
         new Promise<void>((finish) => this.#add({ finish })).then(() => memory.writeSnapshot(texts)),
     };
+  }
+
+  get isPurged(): boolean {
+    return this.#purged.size > 0;
+  }
+
+  purge(): void {
+    if (this.text !== null) this.#purged.add("text");
+    if (this.#journal.bytes !== null) this.#purged.add("journal");
+    for (const kind of this.#expected) this.#displaced.add(kind);
+    this.#expected.clear();
+    this.text = null;
+    this.#journal.remove();
+    this.#otherTexts = [];
+    this.#otherJournals = [];
+    this.#onlyCached = [];
   }
 
   crash(losesCache: boolean): void {
@@ -124,7 +170,11 @@ export class ServiceFiles implements JournalFile {
   }
 
   read(offset: number, length: number, done: (result: Uint8Array | Error) => void): void {
-    this.#add({ finish: () => this.#journal.read(offset, length, done) });
+    const finish = () => {
+      if (this.#journal.bytes !== null) this.#expected.add("journal");
+      this.#journal.read(offset, length, done);
+    };
+    this.#add({ finish });
   }
 
   append(offset: number, bytes: Uint8Array, done: (error: Error | null) => void): void {
@@ -137,13 +187,16 @@ export class ServiceFiles implements JournalFile {
       this.#otherJournals.push(this.#withoutCache());
       this.#writeAtEnd(offset, bytes, () => undefined);
     };
+    const report = (error: Error | null) => {
+      this.#isOpen = error === null;
+      done(error);
+    };
     const finish = () => {
       if (this.#isFull) {
         const written = bytes.subarray(0, this.disk.random.below(bytes.length));
-        this.#writeAtEnd(offset, written, () => done(noSpace()));
-        return;
-      }
-      this.#writeAtEnd(offset, bytes, (error) => done(error ?? this.#sync(offset, bytes)));
+        this.#writeAtEnd(offset, written, () => report(noSpace()));
+      } else if (this.#isOpen && this.#journal.bytes === null) report(null);
+      else this.#writeAtEnd(offset, bytes, (error) => report(error ?? this.#sync(offset, bytes)));
     };
     this.#add({ finish, interrupt });
   }
@@ -164,7 +217,10 @@ export class ServiceFiles implements JournalFile {
       const old = this.#withoutCache();
       this.#otherJournals.push(old);
       this.#onlyCached = [];
-      this.#journal.replace(contents, () => this.disk.watcher?.replaced(old?.length ?? 0));
+      this.#isOpen = false;
+      this.#journal.replace(contents, () => undefined);
+      this.#noteWritten("journal");
+      for (const watcher of this.disk.watchers) watcher.replaced?.(old, this.#journal.bytes!);
       return null;
     };
     this.#add({ finish: () => done(write()), interrupt: write });
@@ -183,14 +239,30 @@ export class ServiceFiles implements JournalFile {
       if (this.#isFull) return noSpace();
       this.#otherTexts.push(this.text);
       this.text = text;
+      this.#noteWritten("text");
       return null;
     };
     const finish = () => {
       const error = write();
-      if (error === null) this.#otherTexts = [];
+      if (error === null) {
+        this.#otherTexts = [];
+        this.#purged.delete("text");
+      }
       done(error);
     };
     this.#add({ finish, interrupt: write });
+  }
+
+  #noteWritten(kind: FileKind): void {
+    this.#expected.add(kind);
+    this.#displaced.delete(kind);
+  }
+
+  #takeDisplaced(): string[] {
+    const names = [...this.#displaced].map((kind) => (kind === "text" ? this.#memory.fileName : this.name));
+    if (this.#displaced.has("journal")) this.#isOpen = false;
+    this.#displaced.clear();
+    return names;
   }
 
   /** Discards everything from `offset` on, and writes `bytes` there without a sync. */
@@ -210,7 +282,8 @@ export class ServiceFiles implements JournalFile {
       return new Error("EIO: i/o error, write");
     }
     this.#otherJournals = [];
-    disk.watcher?.appended(bytes);
+    this.#purged.delete("journal");
+    for (const watcher of disk.watchers) watcher.appended?.(bytes);
     return null;
   }
 

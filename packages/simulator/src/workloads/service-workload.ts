@@ -211,9 +211,9 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
   }
 
   /** Pass every event of the run, so that it sees what the nodes log. @throws Violation */
-  observe({ kind, text }: TraceEvent): void {
+  observe({ nodeId, kind, text }: TraceEvent): void {
     if (kind !== "log") return;
-    if (text.includes(DAMAGE_NOTICE))
+    if (text.includes(DAMAGE_NOTICE) && !this.#cluster.disk(nodeId).services.isPurged)
       throw new Violation("durability", `only an unfinished write was torn, but a node reports: ${text}`);
     if (!text.includes(LOSS_NOTICE)) return;
     if (this.#cluster.context.counts.amnesias === 0)
@@ -272,6 +272,10 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
       this.#checker.latest?.callers.size ? "a caller that has gone is still known" : undefined,
     );
     this.options.checkAtEnd?.(plainCopyOf(this.#checker.latest?.state) as State);
+  }
+
+  protected isServing({ executive }: SimulatedNode): boolean {
+    return executive.map.string(`runtime.defined_services.${this.service.ipcName}.state`) === "serving";
   }
 
   get #reasonKey(): string {

@@ -1,0 +1,87 @@
+/**
+ * Deletes the files of a service under running nodes, and decides when such a purge counts as a lost disk.
+ *
+ * After a purge, a node has its state only in memory. The node has one second to notice that, and to write its files
+ * again. If the node or the service's process dies within that second, the disk counts as lost. So it does if the node was
+ * paused, or its disk was slow, stalled or failing, and the files are still missing. Any other death must lose nothing.
+ */
+import type { Cluster } from "../src/cluster.ts";
+import type { ServiceDisk } from "../src/node/service-disk.ts";
+import type { SimulatedNode } from "../src/node/simulated-node.ts";
+import { SeededRandom } from "../src/runtime/seeded-random.ts";
+import type { ServiceFaults } from "./service-faults.ts";
+
+const MEAN_INTERVAL_MS = 1500;
+const REPAIR_MS = 1000;
+const POLL_MS = 5;
+
+export class ServicePurges {
+  count = 0;
+  readonly #random: SeededRandom;
+  /** For each node that has been purged, the virtual time by which its files must be back. */
+  readonly #deadlinesMs = new Map<SimulatedNode, number>();
+
+  /** @param lost called when a disk counts as lost */
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly faults: ServiceFaults,
+    private readonly lost: (disk: ServiceDisk) => void,
+  ) {
+    this.#random = new SeededRandom(faults.run.seed ^ 0x9e76);
+  }
+
+  /** @param isServing tells whether a node is serving, and so has the state in memory */
+  start(isServing: (node: SimulatedNode) => boolean): void {
+    this.faults.onProcessFailure = (nodeId) => this.#memoryLost(this.cluster.node(nodeId));
+    this.#purgeLater(isServing);
+  }
+
+  #purgeLater(isServing: (node: SimulatedNode) => boolean): void {
+    const { cluster } = this;
+    const random = this.#random;
+    cluster.context.scheduler.queue.after(random.exponential(MEAN_INTERVAL_MS), () => {
+      if (this.faults.hasEnded) return;
+      const nodes = random.chance(0.7) ? cluster.nodes : [random.pick(cluster.nodes)];
+      for (const node of nodes)
+        if (node.alive && isServing(node) && !node.disk.services.isPurged) this.#purge(node);
+      this.#purgeLater(isServing);
+    });
+  }
+
+  #purge(node: SimulatedNode): void {
+    const { queue } = this.cluster.context.scheduler;
+    const disk = node.disk.services;
+    this.cluster.event(node.nodeId, "fault", 0, () => "deleted files");
+    this.count++;
+    disk.purge();
+    if (!this.#deadlinesMs.has(node)) {
+      const watcher = {
+        crashed: () => {
+          disk.watchers.delete(watcher);
+          this.#memoryLost(node);
+        },
+      };
+      disk.watchers.add(watcher);
+    }
+    this.#deadlinesMs.set(node, queue.nowMs + REPAIR_MS);
+    const poll = () => {
+      if (!node.alive || !disk.isPurged) return;
+      if (isHindered(node, queue.nowMs)) this.#deadlinesMs.set(node, Number.POSITIVE_INFINITY);
+      else if (queue.nowMs + POLL_MS < this.#deadlinesMs.get(node)!) queue.after(POLL_MS, poll);
+    };
+    poll();
+  }
+
+  #memoryLost(node: SimulatedNode): void {
+    const { scheduler, counts } = this.cluster.context;
+    const disk = node.disk.services;
+    if (!disk.isPurged || scheduler.nowMs > (this.#deadlinesMs.get(node) ?? 0)) return;
+    counts.amnesias++;
+    this.lost(disk);
+  }
+}
+
+function isHindered({ paused, stalledForMs, disk: { services } }: SimulatedNode, nowMs: number): boolean {
+  const { stalledUntilMs, fullUntilMs, onFailedSync } = services;
+  return paused || stalledForMs > 0 || nowMs < Math.max(stalledUntilMs, fullUntilMs) || onFailedSync !== null;
+}
