@@ -5,6 +5,7 @@ import type { Cluster } from "../src/cluster.ts";
 import type { SeededRandom } from "../src/runtime/seeded-random.ts";
 import type { ServiceSimulation } from "../src/workloads/service-workload.ts";
 import { CallHolders } from "./call-holders.ts";
+import { type Counted, checkEvents } from "./event-gaps.ts";
 import { CLUSTERS, QuorumWorkload } from "./service-clusters.ts";
 import { ServiceFaults } from "./service-faults.ts";
 import { ServicePurges } from "./service-purges.ts";
@@ -16,6 +17,7 @@ const DURATION_MS = 10_000;
 
 interface Sequence {
   last: number;
+  events: number;
   /** The id of each caller's last call. */
   readonly calls: Map<string, number>;
   /** The idempotency keys of the commands that have run. */
@@ -31,6 +33,10 @@ interface Request {
 
 type OnLoss = "wait" | "continue";
 
+function emitNext(state: Sequence, { emit }: { emit(event: Counted): void }): void {
+  emit({ type: "counted", count: ++state.events });
+}
+
 function sequence(version: number, onLoss: OnLoss) {
   return defineService({
     name: "sequence",
@@ -38,10 +44,11 @@ function sequence(version: number, onLoss: OnLoss) {
     version,
     requireQuorum: true,
     onLoss,
-    initial: (): Sequence => ({ last: 0, calls: new Map(), keys: new Set() }),
+    events: {} as Counted,
+    initial: (): Sequence => ({ last: 0, events: 0, calls: new Map(), keys: new Set() }),
     upgrades: version === 1 ? {} : { 2: (state) => ({ ...state, last: state.last + 1000 }) },
     commands: {
-      next(state, { call, key, isSentTwice }: Request, { caller, timers }) {
+      next(state, { call, key, isSentTwice }: Request, { caller, timers, emit }) {
         const callId = CallHolders.idOf(call);
         if (!isSentTwice) {
           if (callId <= (state.calls.get(caller) ?? 0))
@@ -53,12 +60,15 @@ function sequence(version: number, onLoss: OnLoss) {
           state.keys.add(key);
         }
         if (state.last % 10 === 0) timers.set(`${state.last}`, 200, "skip");
+        emitNext(state, { emit });
         return ++state.last;
       },
     },
     timerCommands: { skip: (state) => void state.last++ },
     queries: { last: ({ last }) => last },
     callerLeft: (state, caller) => void state.calls.delete(caller),
+    // This event belongs to the entry that starts a round, and so is the first one after a state transfer.
+    membersChanged: (state, _change, context) => emitNext(state, context),
   });
 }
 
@@ -142,6 +152,9 @@ const KEYED_SHARE = 0.2;
 /** How long a caller waits for a command with a key, before it tries again. */
 const MEAN_PATIENCE_MS = 500;
 
+/** The share of the operations that begin a subscription. */
+const SUBSCRIBING_SHARE = 0.2;
+
 const LOADS = [
   { name: "an idle", callsOf: (random: SeededRandom) => (random.chance(0.3) ? 1 : 0) },
   { name: "a used", callsOf: () => 1 },
@@ -156,6 +169,7 @@ class SequenceWorkload extends QuorumWorkload<Sequence, Client, Told> {
   /** A purge may count as a lost disk, after which any loss report is accepted. So only some runs have purges. */
   hasPurges = false;
   purges: ServicePurges | null = null;
+  #cluster!: Cluster;
 
   constructor(faults: ServiceFaults, onLoss: OnLoss, options: ServiceSimulation<Sequence, Client, Told>) {
     super(sequence(2, onLoss), options, faults);
@@ -166,6 +180,15 @@ class SequenceWorkload extends QuorumWorkload<Sequence, Client, Told> {
     this.#forget(({ callId }) => !this.holders.remain(callId));
   }
 
+  /** Subscribes on the node of a caller. Subscriptions begin at any time, and last until their node dies. */
+  subscribe({ client, node }: Pick<Program, "client" | "node">): void {
+    const { scheduler } = this.#cluster.context;
+    client
+      .subscribe()
+      .then((events) => checkEvents(events, node.nodeId, () => totals.events++))
+      .catch((error) => this.isExpected(error) || scheduler.fail(error));
+  }
+
   #forget(isLost: (answer: Answer) => boolean): void {
     const { told } = this;
     for (const [number, answer] of told.answers) if (isLost(answer)) told.answers.delete(number);
@@ -174,6 +197,7 @@ class SequenceWorkload extends QuorumWorkload<Sequence, Client, Told> {
 
   override start(cluster: Cluster): void {
     super.start(cluster);
+    this.#cluster = cluster;
     // A cluster that has lost all its files cannot know that it had a state, and reports nothing.
     this.holders.start(cluster, () => this.#forget(() => true));
     if (!this.hasPurges) return;
@@ -198,6 +222,7 @@ const totals = {
   queries: 0,
   pausedQueries: 0,
   repeats: 0,
+  events: 0,
   snapshots: 0,
   purges: 0,
   kills: 0,
@@ -230,6 +255,7 @@ it.each(runs)(
     ) => {
       const program = workload.programs.find((each) => each.client === client);
       if (program === undefined) return;
+      if (random.chance(SUBSCRIBING_SHARE)) workload.subscribe(program);
       const take = async () => {
         const wish = { callId: ++lastCallId, bytes: load.bytes, highestBefore: highestOf(told) };
         const key = `key ${wish.callId}`;
