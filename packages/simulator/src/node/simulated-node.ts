@@ -250,7 +250,7 @@ export class SimulatedNode implements TransportOwner {
     return {
       log: (subsystem, level, text) => this.#log(subsystem, level, text),
       loop,
-      time: () => new Date(context.queue.nowMs).toISOString(),
+      time: () => new Date(context.queue.nowMs + disk.timeOfDayOffsetMs).toISOString(),
       crypto: {
         fillRandom: (bytes) => {
           for (let i = 0; i < bytes.length; i++) bytes[i] = random.below(256);

@@ -364,7 +364,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
         definition,
         connector,
         (ms, expired) => this.#setTimer(ms, expired),
-        () => this.#cluster.context.scheduler.nowMs,
+        () => this.#cluster.context.scheduler.nowMs + node.disk.timeOfDayOffsetMs,
       ) as Client,
     };
     this.#programs.add(program);
