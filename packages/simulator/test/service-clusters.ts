@@ -16,6 +16,18 @@ interface ClusterKind {
   readonly profile?: Partial<Profile>;
 }
 
+/** Leaves a service enough time between the faults to carry out an administrator's requests. */
+export const FEW_RING_FAULTS: Partial<Profile> = {
+  loss: 0,
+  corruption: 0,
+  cuts: 0,
+  degradations: 0,
+  slowdowns: 0,
+  fullQueues: 0,
+  partitions: 0.15,
+  crashes: 0.1,
+};
+
 export const CLUSTERS: ClusterKind[] = [
   { name: "three nodes", nodeCount: 3 },
   { name: "five nodes", nodeCount: 5 },
@@ -35,7 +47,7 @@ export class QuorumWorkload<State, Client, Told> extends FaultyWorkload<State, C
   readonly #polls = new Map<SimulatedNode, () => unknown>();
   #smallestRingWithVote = 1;
 
-  runOn({ nodeCount, profile, quorum }: ClusterKind): Promise<void> {
+  runOn({ nodeCount, profile, quorum }: Omit<ClusterKind, "name">): Promise<void> {
     return runService(this, {
       nodeCount,
       profile: { ...SERVICE_PROFILE, crashes: 0.3, ...profile },

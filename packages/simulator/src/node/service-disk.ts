@@ -12,6 +12,7 @@
  */
 import type { JournalFile, ServiceStorage } from "@corosync/engine";
 import { MemoryJournalFile, memoryStorage } from "@corosync/engine/internal";
+import { Violation } from "../checkers/violation.ts";
 import type { SeededRandom } from "../runtime/seeded-random.ts";
 
 const SECTOR_BYTES = 512;
@@ -34,6 +35,10 @@ export interface DiskWatcher {
   appended?(bytes: Uint8Array): void;
   /** `old` is null if there was no journal. The arrays are valid only during the call. */
   replaced?(old: Uint8Array | null, next: Uint8Array): void;
+  /** Called when a journal has been given a second name. */
+  setAside?(bytes: Uint8Array): void;
+  /** Called when the short text has been written. */
+  saved?(): void;
   /** Called when the node has died. */
   crashed?(): void;
 }
@@ -113,6 +118,8 @@ export class ServiceFiles implements JournalFile {
   readonly #displaced = new Set<FileKind>();
   /** True while the node has the journal open for appending. */
   #isOpen = false;
+  /** True once a journal has been synced, unless that journal has been deleted since. */
+  #mustHaveJournal = false;
   #operations: Operation[] = [];
   #user!: DiskUser;
 
@@ -154,6 +161,7 @@ export class ServiceFiles implements JournalFile {
     this.#expected.clear();
     this.text = null;
     this.#journal.remove();
+    this.#mustHaveJournal = false;
     this.#otherTexts = [];
     this.#otherJournals = [];
     this.#onlyCached = [];
@@ -163,7 +171,13 @@ export class ServiceFiles implements JournalFile {
     const { random } = this.disk;
     if (random.chance(0.75)) this.#operations[0]?.interrupt?.();
     this.#operations = [];
-    if (!losesCache) return;
+    if (losesCache) this.#loseCache();
+    if (this.#mustHaveJournal && this.#journal.bytes === null)
+      throw new Violation("durability", `a crash has left a node without its file ${this.name}`);
+  }
+
+  #loseCache(): void {
+    const { random } = this.disk;
     this.text = random.pick([this.text, ...this.#otherTexts.splice(0)]);
     this.#setJournal(random.pick([this.#withoutCache(), ...this.#otherJournals.splice(0)]));
     this.#onlyCached = [];
@@ -227,7 +241,12 @@ export class ServiceFiles implements JournalFile {
   }
 
   setAside(done: (result: string | null | Error) => void): void {
-    this.#add({ finish: () => this.#journal.setAside(done) });
+    const link = (report: typeof done) => {
+      const { bytes } = this.#journal;
+      if (bytes !== null) for (const watcher of this.disk.watchers) watcher.setAside?.(bytes);
+      this.#journal.setAside(report);
+    };
+    this.#add({ finish: () => link(done), interrupt: () => link(() => undefined) });
   }
 
   close(): void {
@@ -247,6 +266,7 @@ export class ServiceFiles implements JournalFile {
       if (error === null) {
         this.#otherTexts = [];
         this.#purged.delete("text");
+        for (const watcher of this.disk.watchers) watcher.saved?.();
       }
       done(error);
     };
@@ -283,6 +303,7 @@ export class ServiceFiles implements JournalFile {
     }
     this.#otherJournals = [];
     this.#purged.delete("journal");
+    this.#mustHaveJournal = true;
     for (const watcher of disk.watchers) watcher.appended?.(bytes);
     return null;
   }
