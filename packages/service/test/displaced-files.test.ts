@@ -47,6 +47,19 @@ describe.each(KINDS)("files that are deleted under a service $kind", ({ service 
     expect(answer()).toBe(2);
   });
 
+  it("store no entry until an append has synced the name of the new journal", async () => {
+    const ring = await watchedRing(service);
+    purge(ring);
+    // The second name and the replacement are the first two writes after the failed append.
+    for (const nodeId of ring.nodeIds) ring.disk(nodeId).stallAfter(3);
+    const answer = command(ring, 1, "add", "second");
+    ring.run(1000);
+    expect(ring.disk(1).journal.bytes).not.toBeNull();
+    expect(answer()).toBe(UNANSWERED);
+    for (const nodeId of ring.nodeIds) resumeDisk(ring, nodeId);
+    expect(answer()).toBe(2);
+  });
+
   it("are written again before a clean stop", async () => {
     const ring = await watchedRing(service);
     purge(ring);

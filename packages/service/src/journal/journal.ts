@@ -164,9 +164,10 @@ export class Journal {
           this.#end = end;
           this.#attemptedAtBytes = 0;
           this.#unsureLine = null;
-          for (const stored of this.#takeUnstored()) stored();
         } else failed?.(error);
-        done(failed === undefined ? error : null);
+        if (error !== null || this.#unstored === null || queue.isClosed)
+          done(failed === undefined ? error : null);
+        else this.#storeUnstored(texts.at(-1)!, done);
       });
     });
   }
@@ -279,6 +280,17 @@ export class Journal {
   #noteStored(stored: () => void): void {
     if (this.#unstored === null) stored();
     else this.#unstored.push(stored);
+  }
+
+  /**
+   * Called when a displaced file has been replaced. A power cut may undo a replacement until the next append, and the
+   * displaced file is of no use. So this method appends an empty batch before any entry counts as stored.
+   */
+  #storeUnstored(emptyBatch: string, done: (error: Error | null) => void): void {
+    this.#write(emptyBatch, (error) => {
+      if (error === null) for (const stored of this.#takeUnstored()) stored();
+      done(error);
+    });
   }
 
   #takeUnstored(): (() => void)[] {
