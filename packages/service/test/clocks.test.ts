@@ -205,6 +205,33 @@ describe("a partition without requireQuorum", () => {
     },
   );
 
+  it("does not pass its time on through a merge in which it outnumbers the other nodes", async () => {
+    const ring = JournalRing.formed(service, [1, 2, 3, 4, 5]);
+    await ring.on(1).add("before");
+    for (const side of [[1, 2], [3], [4, 5]]) ring.form(...side);
+    step(ring, [4, 5], YEAR_MS);
+    ring.run(1000);
+    await ring.on(4).add("apart");
+    ring.form(3, 4, 5);
+    ring.form(1, 2, 3, 4, 5);
+    expect(await nowOn(ring, 1)).toBe(1000);
+  });
+
+  it("does not pass its time on if its clock has fallen behind since", async () => {
+    const ring = new JournalRing(service);
+    step(ring, ring.nodeIds, YEAR_MS);
+    ring.form(1, 2, 3);
+    await ring.on(1).add("before");
+    for (const nodeId of ring.nodeIds) ring.form(nodeId);
+    step(ring, [3], HOUR_MS);
+    ring.run(1000);
+    await ring.on(3).add("apart");
+    step(ring, [3], -2 * HOUR_MS);
+    ring.form(2, 3);
+    ring.form(1, 2, 3);
+    expect(await nowOn(ring, 1)).toBe(YEAR_MS + 1000);
+  });
+
   it.each([HOUR_MS, -HOUR_MS])(
     "keeps its timers' remaining time if it has begun %i ms off",
     async (offMs) => {

@@ -75,18 +75,22 @@ export function startTimeOf(
 
 /**
  * Returns the holders whose time a merge must continue. These are normally the `served` holders. But a partition follows
- * its own clocks, and must not pass a wrong time on to the majority.
+ * its own clocks, and must not pass a wrong time on to the majority. So a holder's time counts only if a majority's clocks
+ * or a majority's states have nearly reached it. If the members are no majority, all of them must have reached it.
  */
 export function withoutMinorityAhead(
   members: readonly Announced[],
   served: readonly Holder[],
   voters: Voters,
 ): readonly Holder[] {
-  const limitMs = majorityRange(clocksOf(members), voters).earliestMs + FAR_AHEAD_MS;
-  const isPlausible = (holder: Holder) => agreedTimeOf(holder, holder.nowMs) <= limitMs;
+  if (served.length === 0) return served;
   const holders = members.filter(isHolder);
-  const plausible = holders.filter(isPlausible);
-  return served.every(isPlausible) || 2 * plausible.length < holders.length ? served : plausible;
+  const timeOf = (holder: Holder) => agreedTimeOf(holder, holder.nowMs);
+  const reachedMs = [clocksOf(members), holders.map(timeOf)].map(
+    (timesMs) => majorityRange(timesMs, voters).earliestMs,
+  );
+  const isPlausible = (holder: Holder) => timeOf(holder) <= Math.max(...reachedMs) + FAR_AHEAD_MS;
+  return served.every(isPlausible) ? served : holders.filter(isPlausible);
 }
 
 /** Returns the monotonic time of a copy. Its node has counted that time, unless the node has read the copy from disk. */
