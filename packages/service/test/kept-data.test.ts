@@ -57,6 +57,37 @@ describe.each(KINDS)("a restore $kind", ({ service }) => {
   });
 });
 
+describe("a restore that only node 1 has stored, before nodes 2 and 3 continue without it", () => {
+  async function passOver(ring: JournalRing): Promise<void> {
+    crash(ring, 1, 2, 3);
+    for (let count = 0; count < 4; count++) ring.form(2, 3);
+    ring.form(1, 2, 3);
+    await expectLines(ring, ["old"]);
+    expect(keptFiles(ring, 1)).toHaveLength(1);
+  }
+
+  it("is no loss if the restore has not been confirmed", async () => {
+    const ring = JournalRing.formed();
+    await ring.on(1).add("old");
+    for (const nodeId of [2, 3]) ring.disk(nodeId).stall();
+    const restore = ring.admin(1).restore(await backupWith(["new"]), REPLACE);
+    restore.catch(() => undefined);
+    await ring.settleUntil(() => keptFiles(ring, 1).length > 0);
+    await passOver(ring);
+    expect(lossReports(ring)).toEqual([]);
+  });
+
+  it("is a loss if the restore has been forced", async () => {
+    const ring = JournalRing.formed();
+    ring.isQuorate = () => true;
+    await ring.on(1).add("old");
+    ring.form(1);
+    await ring.admin(1).restore(await backupWith(["new"]), REPLACE);
+    await passOver(ring);
+    expect(lossReports(ring)).toHaveLength(3);
+  });
+});
+
 it("a loss stays a problem after a restart, until it is a day old", async () => {
   const ring = JournalRing.formed(journal({ onLoss: "continue" }));
   await ring.on(1).add("lost");

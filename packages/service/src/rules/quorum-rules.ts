@@ -1,4 +1,4 @@
-import { describeNodes, isMajority } from "@corosync/engine/internal";
+import { describeNodes, isMajority, type Voters } from "@corosync/engine/internal";
 import { contains } from "../plan/history.ts";
 import type { Waiting } from "../plan/plan.ts";
 import {
@@ -51,12 +51,12 @@ function selectNewest(facts: RoundFacts): Selection | Waiting {
   const forked = members
     .filter(isHolder)
     .filter(({ copy }) => copy.loss?.epoch.id !== newest?.copy.loss?.epoch.id);
-  const loss = choice.loss ?? (newest === undefined ? null : describeForkLoss(newest, forked));
+  const { voters, formerVoters } = votersFor(members, newest);
+  const loss = choice.loss ?? (newest === undefined ? null : describeForkLoss(newest, forked, voters));
   const chosen = newest === undefined ? [] : [newest];
   const doubtful = facts.members.filter(
     ({ nodeId }) => loss !== null || !intact.includes(nodeId) || idsOf(forked).includes(nodeId),
   );
-  const { voters, formerVoters } = votersFor(members, newest);
   const hasMajority = isMajority(voters, idsOf(members));
   const proposedId = hasMajority ? members[0]?.randomId : undefined;
   return {
@@ -82,12 +82,19 @@ function selectNewest(facts: RoundFacts): Selection | Waiting {
  *
  * @param forked the holders whose last loss differs from that of the newest copy
  */
-function describeForkLoss(newest: Holder, forked: readonly Holder[]): string | null {
+function describeForkLoss(newest: Holder, forked: readonly Holder[], voters: Voters): string | null {
   const { history, loss } = newest.copy;
   // The newest copy's own report covers a copy that has not served since that loss.
   const isReported = ({ timeMs, offsetMs = 0 }: Copy) =>
     loss !== null && timeMs - offsetMs <= (loss.atMs ?? 0);
-  const lost = forked.filter(({ copy }) => !contains(history, copy.history) && !isReported(copy));
+  // A majority has begun a restore, and a later majority has found no trace of it. So that restore was never confirmed.
+  const isAbandonedRestore = (copy: Copy) =>
+    copy.loss?.isRestore === true &&
+    copy.loss.epoch.id === copy.epoch.id &&
+    [copy, newest.copy].every(({ members }) => isMajority(voters, members));
+  const lost = forked.filter(
+    ({ copy }) => !contains(history, copy.history) && !isReported(copy) && !isAbandonedRestore(copy),
+  );
   if (lost.length === 0) return null;
   return `${LOSS_NOTICE}: since a forced start or an earlier loss, the service has had two histories, and it lacks the commands of ${describeNodes(idsOf(lost))}. The former journal is kept there. The service is continuing with ${describeRemainder(newest)}.`;
 }
