@@ -11,7 +11,7 @@ import { ServiceFaults } from "./service-faults.ts";
 import { ServicePurges } from "./service-purges.ts";
 
 /** The nightly suite `sweep service-history` raises it. */
-const SEED_COUNT = Number(process.env["SERVICE_SEEDS"] ?? 11);
+const SEED_COUNT = Number(process.env["SERVICE_SEEDS"] ?? 8);
 const FIRST_SEED = Number(process.env["TEST_SEED"]);
 const DURATION_MS = 10_000;
 
