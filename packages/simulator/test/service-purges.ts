@@ -4,7 +4,9 @@
  * After a purge, a node has its state only in memory. The node has one second to notice that, and to write its files
  * again. If the node or the service's process dies within that second, the disk counts as lost. So it does if the node was
  * paused, or its disk was slow, stalled or failing, and the files are still missing. Any other death must lose nothing.
+ * A node that nothing hinders must have its files again soon after that second.
  */
+import { Violation } from "../src/checkers/violation.ts";
 import type { Cluster } from "../src/cluster.ts";
 import type { ServiceDisk } from "../src/node/service-disk.ts";
 import type { SimulatedNode } from "../src/node/simulated-node.ts";
@@ -13,6 +15,8 @@ import type { ServiceFaults } from "./service-faults.ts";
 
 const MEAN_INTERVAL_MS = 1500;
 const REPAIR_MS = 1000;
+/** Leaves room for the few operations of a healthy disk that are slow. */
+const REPAIR_LIMIT_MS = 1500;
 const POLL_MS = 5;
 
 export class ServicePurges {
@@ -64,18 +68,27 @@ export class ServicePurges {
       disk.watchers.add(watcher);
     }
     this.#deadlinesMs.set(node, queue.nowMs + REPAIR_MS);
-    const poll = () => {
-      if (!node.alive || !disk.isPurged) return;
-      if (isHindered(node, queue.nowMs)) this.#deadlinesMs.set(node, Number.POSITIVE_INFINITY);
-      else if (queue.nowMs + POLL_MS < this.#deadlinesMs.get(node)!) queue.after(POLL_MS, poll);
-    };
-    poll();
+    this.#awaitRepair(node, queue.nowMs);
+  }
+
+  #awaitRepair(node: SimulatedNode, purgedAtMs: number): void {
+    const { queue } = this.cluster.context.scheduler;
+    const disk = node.disk.services;
+    const deadlineMs = purgedAtMs + REPAIR_MS;
+    if (!node.alive || !disk.isPurged || this.#deadlinesMs.get(node) !== deadlineMs) return;
+    if (isHindered(node, queue.nowMs)) {
+      if (queue.nowMs <= deadlineMs) this.#deadlinesMs.set(node, Number.POSITIVE_INFINITY);
+    } else if (queue.nowMs < purgedAtMs + REPAIR_LIMIT_MS)
+      queue.after(POLL_MS, () => this.#awaitRepair(node, purgedAtMs));
+    else if (disk.lacksFiles)
+      throw new Violation("durability", `node ${node.nodeId} has not written its deleted files again`);
   }
 
   #memoryLost(node: SimulatedNode): void {
     const { scheduler, counts } = this.cluster.context;
     const disk = node.disk.services;
     if (!disk.isPurged || scheduler.nowMs > (this.#deadlinesMs.get(node) ?? 0)) return;
+    this.#deadlinesMs.set(node, Number.POSITIVE_INFINITY);
     counts.amnesias++;
     this.lost(disk);
   }

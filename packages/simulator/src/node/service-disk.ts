@@ -79,6 +79,11 @@ export class ServiceDisk {
     return this.#files.values().some(({ isPurged }) => isPurged);
   }
 
+  /** True if a service lacks its short text or its journal. */
+  get lacksFiles(): boolean {
+    return this.#files.values().some(({ lacksFiles }) => lacksFiles);
+  }
+
   /** Deletes the files of all services while the node is running. */
   purge(): void {
     for (const files of this.#files.values()) files.purge();
@@ -152,6 +157,10 @@ export class ServiceFiles implements JournalFile {
 
   get isPurged(): boolean {
     return this.#purged.size > 0;
+  }
+
+  get lacksFiles(): boolean {
+    return this.text === null || this.#journal.bytes === null;
   }
 
   purge(): void {
