@@ -163,7 +163,7 @@ export class ServiceFaults {
       const { services } = node.disk;
       const forMs = random.exponential(700);
       const kind = random.pick(["slow", "stalled", "full", "failing"]);
-      if (kind === "slow") node.slowDisk(100 * random.next(), forMs);
+      if (kind === "slow") for (const each of cluster.nodes) each.slowDisk(100 * random.next(), forMs);
       else if (kind === "failing") services.onFailedSync = () => this.#syncFailed(cluster, node.nodeId);
       else if (kind === "full") services.fullUntilMs = queue.nowMs + forMs;
       else services.stalledUntilMs = queue.nowMs + (random.chance(0.15) ? LONG_STALL_MS : forMs);

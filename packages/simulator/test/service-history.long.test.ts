@@ -152,8 +152,8 @@ const KEYED_SHARE = 0.2;
 /** How long a caller waits for a command with a key, before it tries again. */
 const MEAN_PATIENCE_MS = 500;
 
-/** The share of the operations that begin a subscription. */
-const SUBSCRIBING_SHARE = 0.2;
+/** How long a short subscription lasts, and the pause before the next one. */
+const RESTLESS = { meanMs: 200, meanPauseMs: 50 };
 
 const LOADS = [
   { name: "an idle", callsOf: (random: SeededRandom) => (random.chance(0.3) ? 1 : 0) },
@@ -170,6 +170,7 @@ class SequenceWorkload extends QuorumWorkload<Sequence, Client, Told> {
   hasPurges = false;
   purges: ServicePurges | null = null;
   #cluster!: Cluster;
+  readonly #subscribed = new Set<Program["node"]>();
 
   constructor(faults: ServiceFaults, onLoss: OnLoss, options: ServiceSimulation<Sequence, Client, Told>) {
     super(sequence(2, onLoss), options, faults);
@@ -180,13 +181,27 @@ class SequenceWorkload extends QuorumWorkload<Sequence, Client, Told> {
     this.#forget(({ callId }) => !this.holders.remain(callId));
   }
 
-  /** Subscribes on the node of a caller. Subscriptions begin at any time, and last until their node dies. */
-  subscribe({ client, node }: Pick<Program, "client" | "node">): void {
+  /**
+   * Gives a caller's node a subscriber, unless it has one. On some nodes the subscription ends and begins again all the
+   * time, so that a new subscriber finds uncommitted entries whose events nobody has wanted.
+   */
+  subscribe({ client, node }: Program, random: SeededRandom, sleep: (ms: number) => Promise<void>): void {
+    if (this.#subscribed.has(node)) return;
+    this.#subscribed.add(node);
     const { scheduler } = this.#cluster.context;
-    client
-      .subscribe()
-      .then((events) => checkEvents(events, node.nodeId, () => totals.events++))
-      .catch((error) => this.isExpected(error) || scheduler.fail(error));
+    const failed = (error: unknown) => this.isExpected(error) || scheduler.fail(error);
+    const isRestless = random.chance(0.5);
+    const listen = async () => {
+      while (node.alive && !this.faults.hasEnded) {
+        const events = await client.subscribe();
+        checkEvents(events, node.nodeId, () => totals.events++).catch(failed);
+        if (!isRestless) return;
+        await sleep(random.exponential(RESTLESS.meanMs));
+        await events.close();
+        await sleep(random.exponential(RESTLESS.meanPauseMs));
+      }
+    };
+    listen().catch(failed);
   }
 
   #forget(isLost: (answer: Answer) => boolean): void {
@@ -255,7 +270,7 @@ it.each(runs)(
     ) => {
       const program = workload.programs.find((each) => each.client === client);
       if (program === undefined) return;
-      if (random.chance(SUBSCRIBING_SHARE)) workload.subscribe(program);
+      workload.subscribe(program, random, sleepInVirtualTime);
       const take = async () => {
         const wish = { callId: ++lastCallId, bytes: load.bytes, highestBefore: highestOf(told) };
         const key = `key ${wish.callId}`;
