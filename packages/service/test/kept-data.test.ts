@@ -66,13 +66,18 @@ describe("a restore that only node 1 has stored, before nodes 2 and 3 continue w
     expect(keptFiles(ring, 1)).toHaveLength(1);
   }
 
-  it("is no loss if the restore has not been confirmed", async () => {
+  it.each([0, 1])("is no loss if the restore has not been confirmed (later rounds: %i)", async (rounds) => {
     const ring = JournalRing.formed();
     await ring.on(1).add("old");
     for (const nodeId of [2, 3]) ring.disk(nodeId).stall();
     const restore = ring.admin(1).restore(await backupWith(["new"]), REPLACE);
     restore.catch(() => undefined);
     await ring.settleUntil(() => keptFiles(ring, 1).length > 0);
+    if (rounds > 0) {
+      crash(ring, 1, 2);
+      ring.disk(2).stall();
+      ring.form(1, 2);
+    }
     await passOver(ring);
     expect(lossReports(ring)).toEqual([]);
   });

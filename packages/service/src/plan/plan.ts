@@ -265,7 +265,8 @@ function lossOf({ chosen, loss }: Selection, epoch: Epoch, { nowMs, shiftsMs }: 
   );
   // A restore gets its epoch and its time from the first round that starts from the backup.
   const restore = earlier.find(({ isRestore, atMs }) => isRestore && atMs === undefined);
-  if (restore !== undefined) return { ...restore, epoch, atMs: nowMs };
+  if (restore !== undefined)
+    return { ...restore, epoch, atMs: nowMs, ...(loss !== null && { isForced: true }) };
   if (loss !== null) return { epoch, text: loss, atMs: nowMs };
   return earlier.sort((a, b) => compareEpochs(b.epoch, a.epoch))[0] ?? null;
 }

@@ -108,10 +108,16 @@ const copy = v.object({
   /**
    * The most recent state loss in this state's past: the epoch of the round that accepted the loss, the text of the
    * report, and the monotonic time of that round. Null if there was no loss. `isRestore` is set if an administrator has
-   * restored a backup.
+   * restored a backup. `isForced` is set if the round of that restore may have lacked acknowledged commands.
    */
   loss: v.nullable(
-    v.object({ epoch, text: v.string(), atMs: v.optional(integer), isRestore: v.optional(v.literal(true)) }),
+    v.object({
+      epoch,
+      text: v.string(),
+      atMs: v.optional(integer),
+      isRestore: v.optional(v.literal(true)),
+      isForced: v.optional(v.literal(true)),
+    }),
   ),
 });
 

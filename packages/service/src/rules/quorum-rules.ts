@@ -89,9 +89,7 @@ function describeForkLoss(newest: Holder, forked: readonly Holder[], voters: Vot
     loss !== null && timeMs - offsetMs <= (loss.atMs ?? 0);
   // A majority has begun a restore, and a later majority has found no trace of it. So that restore was never confirmed.
   const isAbandonedRestore = (copy: Copy) =>
-    copy.loss?.isRestore === true &&
-    copy.loss.epoch.id === copy.epoch.id &&
-    [copy, newest.copy].every(({ members }) => isMajority(voters, members));
+    copy.loss?.isRestore === true && !copy.loss.isForced && isMajority(voters, newest.copy.members);
   const lost = forked.filter(
     ({ copy }) => !contains(history, copy.history) && !isReported(copy) && !isAbandonedRestore(copy),
   );
