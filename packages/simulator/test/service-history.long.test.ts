@@ -185,7 +185,11 @@ class SequenceWorkload extends QuorumWorkload<Sequence, Client, Told> {
    * Gives a caller's node a subscriber, unless it has one. On some nodes the subscription ends and begins again all the
    * time, so that a new subscriber finds uncommitted entries whose events nobody has wanted.
    */
-  subscribe({ client, node }: Program, random: SeededRandom, sleep: (ms: number) => Promise<void>): void {
+  subscribe(
+    { client, node }: Program,
+    random: SeededRandom,
+    sleepInVirtualTime: (ms: number) => Promise<void>,
+  ): void {
     if (this.#subscribed.has(node)) return;
     this.#subscribed.add(node);
     const { scheduler } = this.#cluster.context;
@@ -196,9 +200,9 @@ class SequenceWorkload extends QuorumWorkload<Sequence, Client, Told> {
         const events = await client.subscribe();
         checkEvents(events, node.nodeId, () => totals.events++).catch(failed);
         if (!isRestless) return;
-        await sleep(random.exponential(RESTLESS.meanMs));
+        await sleepInVirtualTime(random.exponential(RESTLESS.meanMs));
         await events.close();
-        await sleep(random.exponential(RESTLESS.meanPauseMs));
+        await sleepInVirtualTime(random.exponential(RESTLESS.meanPauseMs));
       }
     };
     listen().catch(failed);
