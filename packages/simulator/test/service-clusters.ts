@@ -9,6 +9,9 @@ import type { Profile } from "../src/profile.ts";
 import { runService, SERVICE_PROFILE } from "../src/simulate-service.ts";
 import { FaultyWorkload } from "./service-faults.ts";
 
+/** Well below the timeout of a quorum device. */
+const DEVICE_POLL_MS = 3000;
+
 interface ClusterKind {
   readonly name: string;
   readonly nodeCount: number;
@@ -57,7 +60,9 @@ export class QuorumWorkload<State, Client, Told> extends FaultyWorkload<State, C
 
   override start(cluster: Cluster): void {
     super.start(cluster);
-    if (cluster.context.settings.quorum.deviceVotes !== undefined) this.#startDevices(cluster);
+    if (cluster.context.settings.quorum.deviceVotes === undefined) return;
+    this.#startDevices(cluster);
+    this.#repeatPolls(cluster);
   }
 
   /** The final checks of quorum know no device, so from now on it votes for a majority only. */
@@ -88,6 +93,14 @@ export class QuorumWorkload<State, Client, Told> extends FaultyWorkload<State, C
       this.#runDevice(node).catch((error) => cluster.context.scheduler.fail(error));
     }
     cluster.context.scheduler.queue.after(10, () => this.#startDevices(cluster));
+  }
+
+  /** A device that stops polling times out. The nodes would then multicast their votes during the final checks. */
+  #repeatPolls(cluster: Cluster): void {
+    const { scheduler } = cluster.context;
+    scheduler.settlePromises();
+    for (const [node, poll] of this.#polls) if (node.alive) poll();
+    scheduler.queue.after(DEVICE_POLL_MS, () => this.#repeatPolls(cluster));
   }
 
   async #runDevice(node: SimulatedNode): Promise<void> {
