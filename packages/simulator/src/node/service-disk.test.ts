@@ -96,8 +96,10 @@ it("accepts appends to a deleted journal until it has reported the deleted files
     const append = () => storage.journal.append(3, bytesOf("er"), (error) => results.push(error === null));
     const findDisplaced = () => storage.findDisplaced!((names) => results.push(names));
     disk.purge();
-    for (const step of [append, findDisplaced, append, findDisplaced]) step();
-    finishAll();
+    for (const step of [append, findDisplaced, append, findDisplaced]) {
+      step();
+      finishAll();
+    }
     expect(results).toEqual([true, ["jobs", "jobs.journal"], false, []]);
   });
   expect(left).toEqual({ texts: [null], journals: [""] });

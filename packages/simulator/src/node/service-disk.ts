@@ -149,7 +149,8 @@ export class ServiceFiles implements JournalFile {
       load: () => this.text,
       inspect: () => ({ ...memory.inspect(), hasJournal: this.#journal.bytes !== null }),
       save: (text, done) => this.#save(text, done),
-      findDisplaced: (done) => this.#add({ finish: () => done(this.#takeDisplaced()) }),
+      // The kernel answers from its cache, however slow the disk is.
+      findDisplaced: (done) => user.at(user.nowMs(), () => done(this.#takeDisplaced())),
       writeSnapshot: (texts) =>
         new Promise<void>((finish) => this.#add({ finish })).then(() => memory.writeSnapshot(texts)),
     };
