@@ -67,13 +67,16 @@ describe.each(Object.entries(RUNS))("a service of %s", (_, run) => {
     await run();
     writeFileSync(join(stateDirectory, "service_counter_1.journal"), "damaged");
     await run();
-    expect(await run()).toEqual({ number: 2, problem: null });
+    expect(await run()).toEqual({
+      number: 2,
+      problem: expect.stringMatching(/^The newest state may be lost/),
+    });
     const kept = readdirSync(stateDirectory).filter((name) => name.includes(".journal.unused-"));
     expect(kept.map((name) => readFileSync(join(stateDirectory, name), "utf8"))).toEqual(["damaged"]);
   });
 
   it.each(["replaces the files", "is written over them"])(
-    "reports a loss once after a backup %s",
+    "reports a loss after a backup %s, and keeps that report",
     { tags: "slow" },
     async (how) => {
       await run();
@@ -84,11 +87,9 @@ describe.each(Object.entries(RUNS))("a service of %s", (_, run) => {
           renameSync(join(folder, "backup", name), join(stateDirectory, name));
         else writeFileSync(join(stateDirectory, name), readFileSync(join(folder, "backup", name)));
       }
-      expect(await run()).toEqual({
-        number: 2,
-        problem: expect.stringContaining("is a copy, such as a backup"),
-      });
-      expect(await run()).toEqual({ number: 3, problem: null });
+      const first = await run();
+      expect(first).toEqual({ number: 2, problem: expect.stringContaining("is a copy, such as a backup") });
+      expect(await run()).toEqual({ number: 3, problem: first.problem });
     },
   );
 });

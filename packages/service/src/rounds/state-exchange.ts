@@ -221,7 +221,7 @@ export class StateExchange {
     }
     const loss = this.#newLoss();
     this.parts.subscribers.stateAccepted(copy.loss, loss !== null);
-    status.listLoss(copy.loss, this.plan.nowMs);
+    status.listLoss(copy.loss, this.plan.nowMs, loss !== null);
     if (loss !== null) status.logLoss(loss);
     else if (parts[0].copy === null)
       status.log("notice", `Service ${outline.name} is starting with its initial state.`);

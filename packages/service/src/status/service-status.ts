@@ -180,8 +180,9 @@ export class ServiceStatus {
    * does not end the report.
    *
    * @param nowMs the service's monotonic time
+   * @param isNew true if the loss must be listed as the newest problem, even if an earlier loss had the same text
    */
-  listLoss(loss: Loss | null, nowMs: number): void {
+  listLoss(loss: Loss | null, nowMs: number, isNew: boolean): void {
     const end = () => {
       this.#problems.delete("restore");
       this.setProblem("loss", null);
@@ -193,8 +194,10 @@ export class ServiceStatus {
       return;
     }
     this.#cancelExpiry.set("loss", this.host.setTimer(remainingMs, end));
-    this.#problems.delete(loss.isRestore ? "loss" : "restore");
-    this.#problems.set(loss.isRestore ? "restore" : "loss", loss.text);
+    const kind = loss.isRestore ? "restore" : "loss";
+    if (this.#problems.get(kind) === loss.text && !isNew) return;
+    for (const earlier of ["loss", "restore"] as const) this.#problems.delete(earlier);
+    this.#problems.set(kind, loss.text);
     this.#publish();
   }
 
