@@ -13,9 +13,10 @@ import {
   STRING,
   secretWarnings,
 } from "@corosync/support";
-import { emitWarning, lockDirectory } from "@corosync/support/system";
+import { emitWarning } from "@corosync/support/system";
 import type { Logger, TotemSettings } from "@corosync/totem";
 import * as v from "valibot";
+import { holdDirectory } from "./directory-hold.ts";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import { checkServices, type ServiceModule, type ServiceOption } from "./load-services.ts";
 import { connectThread } from "./node-thread.ts";
@@ -327,7 +328,13 @@ async function openAlone(common: AloneOptions): Promise<EmbeddedCluster> {
     );
   }
   const path = checkDirectory(common.stateDirectory);
-  const unlock = await lockDirectory(path).catch((error) => Promise.reject(refusal(path, error)));
+  const lost = () => {
+    emitWarning(
+      `The cluster is closing, because its directory ${path} was removed, and another instance now uses that path.`,
+    );
+    opening.then((cluster) => cluster.close()).catch(() => undefined);
+  };
+  const unlock = await holdDirectory(path, lost).catch((error) => Promise.reject(refusal(path, error)));
   if (unlock === null) throw refusal(path, new CsError("CS_ERR_BUSY", `storage ${path}`));
   const opening = openInThisThread({ ...options, ringIdDirectory: path }, { engines }, { path, unlock });
   await opening.catch(unlock);

@@ -1,0 +1,41 @@
+import { files, lockDirectory } from "@corosync/support/system";
+
+const CHECK_PERIOD_MS = 250;
+
+/**
+ * Locks a state directory, and locks it again if the directory is removed and created again. The lock is a file in the
+ * directory, so it would otherwise be gone, while the node writes its state there again.
+ *
+ * @param lost called if another instance has locked the new directory first
+ * @returns a function that releases the lock, or null if the directory is already locked
+ */
+export async function holdDirectory(path: string, lost: () => void): Promise<(() => Promise<void>) | null> {
+  let { ino } = await files.stat(path);
+  const first = await lockDirectory(path);
+  if (first === null) return null;
+  let unlock = first;
+  let checked: Promise<void> | null = null;
+  const check = async () => {
+    // The lock keeps the old directory open, so a new directory has another inode.
+    const now = await files.stat(path);
+    if (now.ino === ino) return;
+    const next = await lockDirectory(path);
+    ino = now.ino;
+    if (next === null) return lost();
+    await unlock();
+    unlock = next;
+  };
+  const timer = setInterval(() => {
+    // While the directory is missing or unusable, no other instance can use it either.
+    checked ??= check()
+      .catch(() => undefined)
+      .then(() => {
+        checked = null;
+      });
+  }, CHECK_PERIOD_MS).unref();
+  return async () => {
+    clearInterval(timer);
+    await checked;
+    await unlock();
+  };
+}
