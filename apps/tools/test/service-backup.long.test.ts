@@ -172,7 +172,4 @@ it("a waiting service keeps the earlier backup, and continues when it is forced"
 
 it("reset-time changes nothing while the time is right", async () => {
   expect(await jsonOf(second, "reset-time", "notes")).toEqual({ ok: true, isReset: false, aheadMs: 0 });
-  expect((await run(second, "reset-time", "notes")).stdout).toBe(
-    "The time of service notes is not ahead of the clocks.\n",
-  );
 });

@@ -1,8 +1,12 @@
+import { setTimeout } from "node:timers/promises";
 import { describeDuration } from "@corosync/service/internal";
 import { confirm } from "../confirm.ts";
 import { jsonLine, ToolFailure } from "../tool-failure.ts";
 import { administer } from "./administer.ts";
 import type { Subcommand } from "./subcommand.ts";
+
+/** The nodes read their clocks once a second, and the administrator may just have corrected those clocks. */
+const CLOCK_REPORT_MS = 1500;
 
 /** `corosync-service reset-time NAME` */
 export const resetTime: Subcommand = (command, context) =>
@@ -14,6 +18,7 @@ export const resetTime: Subcommand = (command, context) =>
     .action((name, { dryRun, yes }) =>
       administer(context, name, async ({ admin, whenReady }) => {
         const { streams, options } = context;
+        await setTimeout(CLOCK_REPORT_MS);
         const { aheadMs } = await whenReady(() => admin.resetTime({ isDryRun: true }));
         const distance = aheadMs === 0 ? "not" : describeDuration(aheadMs);
         if (!options.json)
