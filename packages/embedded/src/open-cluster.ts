@@ -331,6 +331,7 @@ async function openAlone(common: AloneOptions): Promise<EmbeddedCluster> {
   const lost = () => {
     emitWarning(
       `The cluster is closing, because its directory ${path} was removed, and another instance now uses that path.`,
+      "ClusterWarning",
     );
     opening.then((cluster) => cluster.close()).catch(() => undefined);
   };
