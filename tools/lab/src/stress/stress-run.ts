@@ -72,8 +72,6 @@ export async function runStress(options: StressRunOptions): Promise<StressResult
     ...NETWORKS[options.transport ?? "knet"],
     tokenTimeoutMs: options.tokenTimeoutMs ?? TOKEN_MS,
     debug: options.debug ?? false,
-    // Memory is measured with real-time priority and locked memory, as a daemon has by default.
-    realTime: options.churn ?? false,
   });
   return await new StressRun(lab, mix, options).run();
 }
