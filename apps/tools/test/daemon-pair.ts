@@ -32,14 +32,16 @@ logging {\nto_syslog: no\nto_stderr: yes\ntimestamp: off\n}\n${sections}`,
   }
 
   /** Resolves when the daemon is ready for clients. @throws Error with its log if it exits first */
-  async start(): Promise<void> {
+  async start(env: NodeJS.ProcessEnv = {}): Promise<void> {
     const files = [
       "-c",
       join(this.socketDirectory, "corosync.conf"),
       "-l",
       join(this.socketDirectory, "pid"),
     ];
-    this.#process = new LabProcess([process.execPath, DAEMON, "-f", ...files]);
+    this.#process = new LabProcess([process.execPath, DAEMON, "-f", ...files], {
+      env: { ...process.env, ...env },
+    });
     await this.logged(READY);
   }
 

@@ -1,11 +1,11 @@
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { connect } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { runService } from "../src/service/corosync-service.ts";
 import { daemonCluster, type PairedDaemon } from "./daemon-pair.ts";
 import { checkedOutput } from "./json-lines.ts";
@@ -170,6 +170,28 @@ it("a waiting service keeps the earlier backup, and continues when it is forced"
   expect(await notesOn(second)).toContain("newer");
 });
 
-it("reset-time changes nothing while the time is right", async () => {
-  expect(await jsonOf(second, "reset-time", "notes")).toEqual({ ok: true, isReset: false, aheadMs: 0 });
+it("reset-time sees a clock that has only just been corrected, and then changes nothing", async () => {
+  const [daemon] = daemonCluster("clock", [1], SECTION) as [PairedDaemon];
+  onTestFinished(() => daemon.remove());
+  const clock = join(folder, "clock");
+  const setClock = (shiftMs: number) => {
+    writeFileSync(`${clock}.new`, String(shiftMs));
+    renameSync(`${clock}.new`, clock);
+  };
+  setClock(0);
+  await daemon.start({
+    NODE_OPTIONS: `--import ${import.meta.resolve("./shifted-clock.mjs")}`,
+    CLOCK_FILE: clock,
+  });
+  await notesOn(daemon);
+  setClock(3_600_000);
+  // The node has just read its clock, so its next reading is a second away.
+  await daemon.logged("has followed the nodes' clocks");
+  setClock(0);
+  expect(await jsonOf(daemon, "reset-time", "notes")).toEqual({
+    ok: true,
+    isReset: true,
+    aheadMs: expect.closeTo(3_600_000, -3.3),
+  });
+  expect(await jsonOf(daemon, "reset-time", "notes")).toEqual({ ok: true, isReset: false, aheadMs: 0 });
 });

@@ -1,12 +1,14 @@
-import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@corosync/client";
 import { startExecutive } from "@corosync/executive";
 import { Icmap } from "@corosync/icmap";
+import { waitFor } from "@corosync/lab-process";
 import { replicatedMap } from "@corosync/replica";
 import { defineService } from "@corosync/service";
+import { lockDirectory } from "@corosync/support/system";
 import { createRing } from "@corosync/totem";
-import { beforeEach, describe, expect, it, vi } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { openCluster } from "../src/index.ts";
 import { memoryRing, temporaryDirectory } from "./memory-ring.ts";
 
@@ -118,6 +120,21 @@ describe("a cluster of one", () => {
     );
     await expect(openCluster({ stateDirectory: join(folder, "other") })).rejects.toThrow("does not exist");
     await using _first = await openCluster({ stateDirectory });
+    await expect(openCluster({ stateDirectory })).rejects.toThrow("is in use by another instance");
+  });
+
+  it("closes if another instance takes the path of its removed directory", async () => {
+    await using cluster = await openCluster({ stateDirectory });
+    const other = join(folder, "other");
+    mkdirSync(other);
+    onTestFinished((await lockDirectory(other))!);
+    rmSync(stateDirectory, { recursive: true });
+    renameSync(other, stateDirectory);
+    await waitFor(() => !cluster.connected);
+    expect(process.emitWarning).toHaveBeenCalledWith(
+      expect.stringContaining("another instance now uses that path"),
+      "ClusterWarning",
+    );
     await expect(openCluster({ stateDirectory })).rejects.toThrow("is in use by another instance");
   });
 });
