@@ -49,22 +49,26 @@ describe("a token behind a grown window (spec totem 10.10)", { tags: "slow" }, (
   });
 
   it.each([
-    { side: "uplink", visitTimeouts: 0.8, when: "after", joinMs: 400 },
-    { side: "downlink", visitTimeouts: 0.6, when: "before", joinMs: 100 },
-  ] as const)(
-    "is awaited on a slow $side if a node joins $when the first notice",
-    ({ side, visitTimeouts, joinMs }) => {
-      const { ring, timeoutMs, slow, membersOf } = grownRing(EMBEDDED, { count: 4 });
-      ring.network.split([1, 2, 3], [4]);
-      ring.network.runUntil(() => ring.network.isRing([1, 2, 3]) && ring.network.isRing([4]));
-      ring.load(timeoutMs);
-      slow(side, visitTimeouts);
-      ring.load(joinMs);
-      ring.network.heal();
-      ring.load(14 * timeoutMs, () => `${membersOf(1)}` !== "1,2,3");
-      expect(membersOf(1)).toEqual([1, 2, 3, 4]);
-    },
-  );
+    { side: "uplink", slowId: 2, sender: 2, change: "join", changeMs: 0 },
+    { side: "downlink", slowId: 3, sender: 2, change: "join", changeMs: 400 },
+    // Node 1 makes the commit token, which then waits in the queue.
+    { side: "uplink", slowId: 1, sender: 1, change: "leave", changeMs: 100 },
+  ] as const)("outlasts a $change while the $side of node $slowId is slow", (slowdown) => {
+    const { side, slowId, sender, change, changeMs } = slowdown;
+    const ring = new ShapedRing({ count: 4, senders: [sender], settings: () => EMBEDDED });
+    const makeChange = ring.prepare(change);
+    ring.load(FAILURE_TIMEOUT_MS);
+    const copies = side === "uplink" ? 3 : 1;
+    ring[side](slowId).bytesPerMs = (copies * FIXED_VISIT_BYTES) / (0.8 * FAILURE_TIMEOUT_MS);
+    ring.load(changeMs);
+    makeChange();
+    const isChanged = () => ring.network.isRing(change === "join" ? [1, 2, 3, 4] : [1, 2, 3]);
+    ring.load(14 * FAILURE_TIMEOUT_MS, isChanged);
+    expect({ isChanged: isChanged(), hasExcluded: ring.hasExcluded }).toEqual({
+      isChanged: true,
+      hasExcluded: false,
+    });
+  });
 
   it("is not awaited on a path that is far too slow for the fixed window", () => {
     const { ring, timeoutMs, slow, membersOf } = grownRing(EMBEDDED);

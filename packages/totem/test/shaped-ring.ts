@@ -61,6 +61,9 @@ export class ShapedRing {
   readonly ringSizes: number[] = [];
   /** The messages that node 1 has delivered. */
   delivered = 0;
+  /** Whether a node has installed a ring that lacks another one. The node of `prepare` does not count. */
+  hasExcluded = false;
+  #staying: readonly number[];
   readonly #uplinks: readonly Bottleneck[];
   readonly #downlinks: readonly Bottleneck[];
   readonly #senders: readonly number[];
@@ -70,6 +73,7 @@ export class ShapedRing {
     const { network } = this;
     const ids = Array.from({ length: count }, (_, index) => index + 1);
     this.ids = ids;
+    this.#staying = ids;
     this.#senders = senders;
     this.#uplinks = ids.map(() => new Bottleneck(network, 125_000, queueBytes));
     this.#downlinks = ids.map(() => new Bottleneck(network, Infinity, queueBytes));
@@ -121,13 +125,29 @@ export class ShapedRing {
       for (const { nodeId, seen } of this.nodes)
         for (const event of seen.splice(0)) {
           if (event.kind === "message") this.delivered += nodeId === 1 ? 1 : 0;
-          else if (event.change.kind === "regular") this.ringSizes.push(event.change.members.length);
+          else if (event.change.kind === "regular") this.#noteRing(nodeId, event.change.members);
         }
     }
     return this.network.nowMs - startMs;
   }
 
-  get hasExcluded(): boolean {
-    return this.ringSizes.some((size) => size < this.ids.length);
+  #noteRing(nodeId: number, members: readonly number[]): void {
+    this.ringSizes.push(members.length);
+    this.hasExcluded ||= this.#staying.includes(nodeId) && this.#staying.some((id) => !members.includes(id));
+  }
+
+  /** Prepares that the last node joins or leaves, and returns the function that makes it do so. */
+  prepare(change: "join" | "leave"): () => void {
+    const { network } = this;
+    const node = this.nodes.at(-1)!;
+    this.#staying = this.ids.slice(0, -1);
+    if (change === "leave")
+      return () => {
+        node.totem.leave();
+        node.alive = false;
+      };
+    network.split(this.#staying, [node.nodeId]);
+    network.runUntil(() => network.isRing(this.#staying) && network.isRing([node.nodeId]));
+    return () => network.heal();
   }
 }

@@ -16,7 +16,7 @@ function drawSlowdown(seed: number) {
   const sender = pick(...ids);
   const receivers = ids.filter((id) => id !== sender);
   const side = pick("uplink", "downlink");
-  return {
+  const slowdown = {
     count,
     senders: [sender, ...pick([], [], [pick(...receivers)], receivers)],
     delayMs: pick(0.1, 1, 2, 5, 5, 10),
@@ -31,15 +31,28 @@ function drawSlowdown(seed: number) {
     /** How many timeouts a full visit of the fixed window takes after the slowdown. */
     visitTimeouts: 0.25 * 16 ** random(),
   };
+  const change = {
+    kind: pick<"join" | "leave" | null>(null, "join", "leave"),
+    afterTimeouts: 4 * random() ** 3,
+  };
+  // Spec totem 10.10 names this limit.
+  const isTooSlow = side === "downlink" && slowdown.visitTimeouts > 0.8;
+  return { ...slowdown, change: isTooSlow ? { ...change, kind: null } : change };
 }
 
 function outcomeOf(slowdown: ReturnType<typeof drawSlowdown>, window: TotemSettings): number {
-  const { failureTimeoutMs, side, count, visitTimeouts } = slowdown;
-  const ring = new ShapedRing({ ...slowdown, settings: () => ({ failureTimeoutMs, ...window }) });
+  const { failureTimeoutMs, side, change, visitTimeouts } = slowdown;
+  const count = slowdown.count + (change.kind === null ? 0 : 1);
+  const ring = new ShapedRing({ ...slowdown, count, settings: () => ({ failureTimeoutMs, ...window }) });
+  const makeChange = change.kind === null ? null : ring.prepare(change.kind);
   ring.load(slowdown.loadRotations * (2 + 1.5 * count * slowdown.delayMs));
   const timeoutMs = ring.nodes[0]!.totem.silenceLimitMs;
   const visitBytes = FIXED_VISIT_BYTES * (side === "uplink" ? count - 1 : 1);
   for (const id of slowdown.slowIds) ring[side](id).bytesPerMs = visitBytes / (visitTimeouts * timeoutMs);
+  if (makeChange !== null) {
+    ring.load(change.afterTimeouts * timeoutMs);
+    makeChange();
+  }
   ring.load((4 + 20 * visitTimeouts) * timeoutMs, () => ring.hasExcluded);
   return ring.hasExcluded ? 2 : Math.min(ring.ringSizes.length, 1);
 }

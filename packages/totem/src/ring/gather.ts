@@ -12,7 +12,7 @@ import { ignoresCommitToken, isOutdated, isOvertaken, noteRingOf } from "./late-
 import { addAll, ascending, proposedMembers, sameNodes, without } from "./node-set.ts";
 import { discardIfPaused } from "./pause.ts";
 import { applyActions, snapshot } from "./policy-calls.ts";
-import { isTokenQueued } from "./queued-token.ts";
+import { isMisledByQueue } from "./queued-token.ts";
 import { causeOf, failureCause, unlistedCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { LONG_AGO } from "./times.ts";
@@ -43,8 +43,9 @@ import { noteJoinDuringHold } from "./token-timing.ts";
  *
  * - The failure detector (failure-detector.ts) can put a node on the failed list early; see `excludeFailed`. With a
  *   failure timeout, the consensus timeout is shorter too; see `consensusExpired`.
- * - Outside nodes wait until all members have installed a new ring, and while its token is queued; see `mayAdmit`.
- * - The consensus timeout restarts while packets of the old ring keep arriving; see queued-token.ts.
+ * - Outside nodes wait until all members have installed a new ring; see `mayAdmit`.
+ * - While packets of the old ring keep arriving, the consensus timeout restarts, and an outside node cannot give up on
+ *   a member; see queued-token.ts.
  * - A join is dropped if its sender has since been heard in a later ring; see late-joins.ts.
  */
 
@@ -121,12 +122,11 @@ function excludeMore(core: RingCore): void {
 
 /**
  * Whether a packet may make its sender a candidate. Outside nodes also wait until all members have installed the ring,
- * which takes one rotation of the token. A ring of one waits for its services instead, for at most `mergeMs`. They
- * also wait while the token is queued, because the slow member could not agree in time (spec totem 10.10).
+ * which takes one rotation of the token. A ring of one waits for its services instead, for at most `mergeMs`.
  * @param join the packet, or null if the packet is a merge detect or a mcast of another ring
  */
 function mayAdmit(core: RingCore, nodeId: number, join: Join | null): boolean {
-  if ((core.isBeingInstalled || isTokenQueued(core)) && !core.members.includes(nodeId)) return false;
+  if (core.isBeingInstalled && !core.members.includes(nodeId)) return false;
   return core.policy.mayAdmit(nodeId, join, snapshot(core));
 }
 
@@ -201,6 +201,7 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   const join = decodeJoin(packet);
   // After a pause this join is stale too. Its sender repeats it.
   if (discardIfPaused(core)) return;
+  if (isMisledByQueue(core, join)) return;
   const age = core.state === "gather" && isOvertaken(core, join) ? "overtaken" : "current";
   applyActions(core, core.policy.joinReceived(join, age, snapshot(core)));
   if (core.ignores(join.systemFrom) && !join.leave) return;

@@ -65,9 +65,8 @@ export function receiveProbe(core: RingCore, packet: ByteSpan): void {
   }
   if (probe.unresponsive.size > 0) excludeFailed(core, core.detector.failures(core.nowMs));
   core.armProbe();
-  if (!sameRing(probe.ringId, core.ringId)) return;
   noteProgressNotice(core, probe);
-  if (core.state !== "operational") return;
+  if (!sameRing(probe.ringId, core.ringId) || core.state !== "operational") return;
   logFailureTimeout(core);
   if (probe.tokenOverdue || core.detector.report(core.nowMs).isTokenOverdue) logTokenMismatch(core, probe);
   if (probe.isAnswer || !probe.tokenOverdue) return;

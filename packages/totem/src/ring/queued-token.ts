@@ -1,5 +1,8 @@
+import type { Join } from "../wire/join.ts";
 import { encodeLivenessProbe, type LivenessProbe } from "../wire/liveness-probe.ts";
+import { sameRing } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
+import { without } from "./node-set.ts";
 import { expectProgress } from "./progress.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceDistance } from "./sequence.ts";
@@ -60,19 +63,27 @@ export function noteNewPacket(core: RingCore): void {
   if (waitedMs >= timeoutMs) logDelay(core, waitedMs);
 }
 
-/** Handles a liveness probe of the installed ring, which may be a progress notice. */
-export function noteProgressNotice(core: RingCore, { isAnswer, sentMs }: LivenessProbe): void {
-  if (isAnswer && sentMs === ANSWERS_NO_PROBE && mayWait(core)) restartTimeouts(core);
+/** Handles a liveness probe, which may be a progress notice of the installed ring. */
+export function noteProgressNotice(core: RingCore, { isAnswer, sentMs, ringId }: LivenessProbe): void {
+  const isNotice = isAnswer && sentMs === ANSWERS_NO_PROBE;
+  // In COMMIT, `core.ringId` is already the id of the next ring.
+  if (isNotice && sameRing(ringId, core.messages.regularRingId) && mayWait(core)) restartTimeouts(core);
 }
 
-/** True from a progress notice until the token arrives or the ring ends. A join would wait in the same queue. */
-export function isTokenQueued({ state, queuedToken, rotation }: RingCore): boolean {
-  return state === "operational" && queuedToken.restartedMs > rotation.lastReceivedMs;
+/**
+ * True if a node from outside has given up on a member while this ring was waiting. That node gets no notices, so it
+ * takes the slow member for dead. Its join must be dropped, or the slow member would believe that it has been excluded.
+ */
+export function isMisledByQueue(core: RingCore, { systemFrom, failed }: Join): boolean {
+  const { members, gather } = core;
+  // Such a join can itself wait in the queue, and arrive after the last notice.
+  if (core.nowMs - core.queuedToken.restartedMs > core.config.consensusMs) return false;
+  return !members.includes(systemFrom) && without(failed, gather.failed).some((id) => members.includes(id));
 }
 
 /** False after a long pause of this process. The packets in its socket are then old, and it may have been excluded. */
 function mayWait(core: RingCore): boolean {
-  if (core.state !== "operational" && core.state !== "gather") return false;
+  if (core.state === "recovery") return false;
   const sinceMs = Math.max(core.rotation.lastReceivedMs, core.queuedToken.restartedMs);
   return core.nowMs - sinceMs < shortestTimeoutMs(core);
 }
