@@ -1,29 +1,29 @@
+import { join } from "node:path";
 import { files, lockDirectory } from "@corosync/support/system";
 
 const CHECK_PERIOD_MS = 250;
 
 /**
- * Locks a state directory, and locks it again if the directory is removed and created again. The lock is a file in the
+ * Locks a state directory, and locks it again if the directory is emptied or replaced. The lock is a file in the
  * directory, so it would otherwise be gone, while the node writes its state there again.
  *
- * @param lost called if another instance has locked the new directory first
+ * @param lost called if another instance has locked the directory first
  * @returns a function that releases the lock, or null if the directory is already locked
  */
 export async function holdDirectory(path: string, lost: () => void): Promise<(() => Promise<void>) | null> {
-  let { ino } = await files.stat(path);
   const first = await lockDirectory(path);
   if (first === null) return null;
-  let unlock = first;
+  let lock = first;
   let checked: Promise<void> | null = null;
   const check = async () => {
-    // The lock keeps the old directory open, so a new directory has another inode.
-    const now = await files.stat(path);
-    if (now.ino === ino) return;
+    if (await files.stat(join(path, lock.name)).catch(() => false)) return;
     const next = await lockDirectory(path);
-    ino = now.ino;
-    if (next === null) return lost();
-    await unlock();
-    unlock = next;
+    if (next === null) {
+      clearInterval(timer);
+      return lost();
+    }
+    await lock.unlock();
+    lock = next;
   };
   const timer = setInterval(() => {
     // While the directory is missing or unusable, no other instance can use it either.
@@ -36,6 +36,6 @@ export async function holdDirectory(path: string, lost: () => void): Promise<(()
   return async () => {
     clearInterval(timer);
     await checked;
-    await unlock();
+    await lock.unlock();
   };
 }

@@ -330,7 +330,7 @@ async function openAlone(common: AloneOptions): Promise<EmbeddedCluster> {
   const path = checkDirectory(common.stateDirectory);
   const lost = () => {
     emitWarning(
-      `The cluster is closing, because its directory ${path} was removed, and another instance now uses that path.`,
+      `The cluster is closing, because its directory ${path} was emptied or removed, and another instance now uses that path.`,
       "ClusterWarning",
     );
     opening.then((cluster) => cluster.close()).catch(() => undefined);

@@ -127,7 +127,7 @@ describe("a cluster of one", () => {
     await using cluster = await openCluster({ stateDirectory });
     const other = join(folder, "other");
     mkdirSync(other);
-    onTestFinished((await lockDirectory(other))!);
+    onTestFinished((await lockDirectory(other))!.unlock);
     rmSync(stateDirectory, { recursive: true });
     renameSync(other, stateDirectory);
     await waitFor(() => !cluster.connected);

@@ -109,8 +109,8 @@ export class StoreDirectory implements Directory {
     const last = firstCreated === undefined ? path : dirname(await files.realpath(firstCreated));
     for (let child = path; child !== last; child = dirname(child)) await syncDirectory(dirname(child));
     const hasBirth = await probeBirthTimes(path);
-    const unlock = await lockDirectory(path);
-    if (unlock === null) {
+    const lock = await lockDirectory(path);
+    if (lock === null) {
       const advice = "The directory is in use by another program, or by another store in this program.";
       throw new CsError("CS_ERR_BUSY", `storage ${path}`, { advice });
     }
@@ -125,9 +125,9 @@ export class StoreDirectory implements Directory {
           path,
           `it has no file "${DATABASE}", but contains "${other}"; name a directory that only the store uses`,
         );
-      return new StoreDirectory(path, false, hasBirth, unlock);
+      return new StoreDirectory(path, false, hasBirth, lock.unlock);
     } catch (error) {
-      await unlock();
+      await lock.unlock();
       throw error;
     }
   }

@@ -8,15 +8,21 @@ import { isListening } from "./listening.ts";
 
 const PREFIX = ".lock-";
 
+export interface DirectoryLock {
+  /** The name of the lock's socket in the directory. If that socket is deleted, another caller can take the lock. */
+  readonly name: string;
+  unlock(): Promise<void>;
+}
+
 /**
  * Takes an exclusive lock on a directory. The lock excludes other processes, and also other callers in this process.
  *
  * Node has no file locks, and a process id means nothing across containers. Each caller therefore listens on a Unix
  * socket in the directory, which refuses connections once the caller's process has ended. A caller starts listening
  * before it looks for other callers' sockets, so two callers that start at the same time cannot both succeed.
- * @returns a function that releases the lock, or null if the directory is already locked
+ * @returns the lock, or null if the directory is already locked
  */
-export async function lockDirectory(directory: string): Promise<(() => Promise<void>) | null> {
+export async function lockDirectory(directory: string): Promise<DirectoryLock | null> {
   // The path of a socket can have only about 100 bytes, but Linux offers a short one for every open directory.
   // Node closes the descriptor if this thread ends.
   const descriptor = openSync(directory, "r");
@@ -45,5 +51,5 @@ export async function lockDirectory(directory: string): Promise<(() => Promise<v
     await unlock();
     throw error;
   }
-  return unlock;
+  return { name: own, unlock };
 }
