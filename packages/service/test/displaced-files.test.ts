@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { command, resumeDisk, UNANSWERED } from "./direct-calls.ts";
 import { JournalRing, type journal } from "./journal-ring.ts";
@@ -15,6 +16,13 @@ async function watchedRing(service?: ReturnType<typeof journal>): Promise<Journa
 
 function purge(ring: JournalRing, nodeIds = ring.nodeIds): void {
   for (const nodeId of nodeIds) ring.disk(nodeId).purge();
+}
+
+/** Restarts the process of node 1, which then pauses before a task of loading the journal. */
+function restartUntil(ring: JournalRing, task: "ping" | "prepare"): void {
+  ring.killProcess(1);
+  ring.stall(1, task);
+  while (!ring.isStalled(1)) ring.pass(250);
 }
 
 describe.each(KINDS)("files that are deleted under a service $kind", ({ service }) => {
@@ -88,6 +96,50 @@ it("a node that is waiting for quorum writes its deleted files again", async () 
   ring.run(1000);
   await startAgain(ring, [1, 2]);
   await expectLines(ring, ["first"], [1, 2]);
+});
+
+it("a node that is loading a transferred state writes that state again, and not its old one", async () => {
+  const ring = await watchedRing();
+  ring.form(3);
+  ring.form(1, 2);
+  await ring.on(1).add("second");
+  ring.stall(3, "prepare");
+  ring.form(1, 2, 3);
+  purge(ring, [3]);
+  ring.run(1000);
+  ring.resume(3);
+  ring.start(3);
+  expect(ring.linesOf(3)).toEqual(["first", "second"]);
+});
+
+it("a node that has read its journal, but has no state yet, writes its deleted files again", async () => {
+  const ring = await watchedRing();
+  await startAgain(ring, [1], "waiting");
+  restartUntil(ring, "prepare");
+  purge(ring, [1]);
+  ring.run(1000);
+  ring.resume(1);
+  await startAgain(ring, [1, 2]);
+  await expectLines(ring, ["first"], [1, 2]);
+});
+
+it("a journal that is deleted while it is being read does not pass for the whole state", async () => {
+  const ring = await watchedRing();
+  ring.form(3);
+  ring.form(1, 2);
+  // This line does not compress, so it ends beyond the first portion that is read.
+  const line = createHash("shake256", { outputLength: 400_000 }).digest("base64");
+  await ring.on(1).add(line);
+  ring.form(1);
+  ring.form(2);
+  restartUntil(ring, "ping");
+  purge(ring, [1]);
+  ring.resume(1);
+  ring.run(5000);
+  ring.form(1, 3);
+  expect(ring.status(1, "state")).toBe("waiting");
+  ring.form(1, 2, 3);
+  await expectLines(ring, ["first", line]);
 });
 
 it("a file that has taken the journal's place is kept", async () => {

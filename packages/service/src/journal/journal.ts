@@ -97,6 +97,11 @@ export class Journal {
     return this.#queue.isBlocked;
   }
 
+  /** True from when something else has removed or replaced the file, until the file is written or read again. */
+  get isDisplaced(): boolean {
+    return this.#unstored !== null;
+  }
+
   /** The size of the file after the operations that have finished. */
   get bytes(): number {
     return this.exists ? this.#end.bytes : 0;
@@ -187,6 +192,10 @@ export class Journal {
    * an older format must be replaced first.
    */
   readForRestore(): JournalReader {
+    // Whichever file is in place now becomes the journal.
+    this.afterWrites(() => {
+      this.#unstored = null;
+    });
     return this.#reader(null);
   }
 
@@ -331,11 +340,13 @@ export class Journal {
     const parse = (bytes: Uint8Array): Portion => {
       offset += bytes.length;
       if (bytes.length > 0) return { lines: parser.push(bytes), head: null, isOld: parser.isOld };
+      // A missing file reads like the end of a file, so the lines might pass for the whole state.
+      if (limit === null && this.isDisplaced)
+        throw new Error("it was removed or replaced while it was being read");
       const head = parser.finish();
       if (limit === null) {
         this.#end = parser.end;
         this.#unsureLine = parser.end.encodeLast(parser.lastBatch!);
-        this.#unstored = null;
       } else if (parser.end.bytes !== limit.bytes)
         throw new Error("the end of the file is missing or damaged");
       return { lines: [], head, isOld: parser.isOld };
@@ -343,7 +354,7 @@ export class Journal {
     return (take) =>
       this.enqueue((done) => {
         const length = limit === null ? READ_BYTES : Math.min(READ_BYTES, limit.bytes - offset);
-        this.host.storage.journal.read(offset, length, (bytes) => {
+        const finish = (bytes: Uint8Array | Error) => {
           let portion: Portion | Error;
           try {
             portion = bytes instanceof Error ? new ReadError(bytes.message) : parse(bytes);
@@ -352,6 +363,11 @@ export class Journal {
           }
           if (!this.#queue.isClosed) take(portion);
           done(null);
+        };
+        this.host.storage.journal.read(offset, length, (bytes) => {
+          const endsRestore = limit === null && !(bytes instanceof Error) && bytes.length === 0;
+          if (endsRestore) this.#check(() => finish(bytes));
+          else finish(bytes);
         });
       });
   }

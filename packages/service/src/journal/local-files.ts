@@ -224,6 +224,7 @@ export class LocalFiles {
     const isOutdated = copy.isOutdated || !(isUnused || coversRecord(copy, record));
     replica.accept({ ...copy, isRestored: true, isOutdated }, nowMs - host.nowMs(), loaded);
     replica.isFromDisk = true;
+    if (replica.journal.isDisplaced) replica.writeFilesAgain();
   }
 
   #describeUnloadable(cause: string): string {

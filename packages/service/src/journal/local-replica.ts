@@ -62,7 +62,7 @@ export class LocalReplica {
     diskBlocked: (cause: string) => void,
   ) {
     this.record = parseRecord(host.storage.load(), host.storage.fileName);
-    this.journal = new Journal(host, false, diskBlocked, (names) => this.#writeFilesAgain(names));
+    this.journal = new Journal(host, false, diskBlocked, (names) => this.#filesDisplaced(names));
   }
 
   /** This node's estimate of the service's monotonic time. A node without a state uses its time of day. */
@@ -147,14 +147,16 @@ export class LocalReplica {
     done: (failure: string | null) => void = () => undefined,
     isCancelled: () => boolean = () => false,
   ): void {
-    const { tasks, status } = this;
+    const { tasks, status, checksums } = this;
     const lines: string[] = [];
     const failed = ({ message }: Error) =>
       status.log("warning", `A snapshot cannot be written, so the journal keeps growing: ${message}.`);
     tasks.run({ type: "ping" }, () => this.journal.noteSnapshotAttempt());
     tasks.repeat({ type: "write" }, (result) => {
       if (isCancelled()) return false;
-      if ("failure" in result) {
+      // A pending `prepare` has since led to another copy. Its task `accept` comes after this task.
+      if (checksums !== this.checksums) this.saveSnapshot(use, done, isCancelled);
+      else if ("failure" in result) {
         if (use === "optional") failed(new Error(result.failure));
         done(result.failure);
       } else if (result.line !== null) return lines.push(result.line) > 0;
@@ -187,17 +189,21 @@ export class LocalReplica {
    * Called when files of the service have been removed or replaced. The state is still in memory, so the node stays in its
    * round. The journal counts no entry as stored until the snapshot is on disk.
    */
-  #writeFilesAgain(names: readonly string[]): void {
-    const { host, tasks, status, record } = this;
-    const hasLostJournal = names.includes(host.storage.journal.name);
+  #filesDisplaced(names: readonly string[]): void {
+    const { host, status } = this;
     status.reportIncident("damage", [
       `Something has removed or replaced ${names.join(" and ")} in the state directory while this node was running.`,
       "The node writes its state again. Stop a node before you change its files.",
     ]);
     // Whatever has taken the journal's place may be somebody's only copy.
-    if (hasLostJournal) this.mustKeepJournal = true;
-    if (this.copy === null) return;
-    if (hasLostJournal)
+    if (names.includes(host.storage.journal.name)) this.mustKeepJournal = true;
+    if (this.copy !== null) this.writeFilesAgain();
+  }
+
+  /** Writes the record again, and also the journal if it is not in place. */
+  writeFilesAgain(): void {
+    const { tasks, record } = this;
+    if (this.journal.isDisplaced)
       this.saveSnapshot("required", (failure) => {
         if (failure !== null) tasks.failMachine(`The state cannot be serialized: ${failure}.`);
       });
