@@ -157,19 +157,47 @@ describe.each(KINDS)("$kind", ({ service }) => {
   });
 });
 
-it("a command is repeated although now is ahead of the clocks", async () => {
-  const ring = new JournalRing();
-  step(ring, ring.nodeIds, YEAR_MS);
-  ring.form(1, 2, 3);
-  step(ring, ring.nodeIds, -YEAR_MS);
-  ring.run(1000);
-  ring.flows = false;
-  const call = ring.on(1).add("once", { idempotencyKey: "key" });
-  await ring.requests(1);
-  ring.node(1).sent.length = 0;
-  ring.flows = true;
-  await ring.disconnect(1);
-  expect(await call).toBe(1);
+describe("a command whose connection is lost", () => {
+  async function interruptedCall(ring: JournalRing, meanwhile = () => {}) {
+    ring.run(1000);
+    ring.flows = false;
+    const call = ring.on(1).add("once", { idempotencyKey: "key", signal: new AbortController().signal });
+    await ring.requests(1);
+    ring.node(1).sent.length = 0;
+    ring.flows = true;
+    meanwhile();
+    await ring.disconnect(1);
+    return await call;
+  }
+
+  function ringInYearOne(...members: number[]): JournalRing {
+    const ring = new JournalRing();
+    step(ring, ring.nodeIds, YEAR_MS);
+    ring.form(1, 2, 3);
+    ring.form(...members);
+    return ring;
+  }
+
+  it("is repeated although now is ahead of the clocks", async () => {
+    const ring = ringInYearOne(1, 2, 3);
+    step(ring, ring.nodeIds, -YEAR_MS);
+    expect(await interruptedCall(ring)).toBe(1);
+  });
+
+  it.each([HOUR_MS, -HOUR_MS])("is repeated although the only other member is %i ms off", async (offMs) => {
+    const ring = ringInYearOne(1, 3);
+    step(ring, [3], offMs);
+    expect(await interruptedCall(ring)).toBe(1);
+  });
+
+  it("is not repeated if its own host's clock hides that its key may have expired", async () => {
+    const ring = ringInYearOne(1, 2, 3);
+    const call = interruptedCall(ring, () => {
+      step(ring, [1], -6 * MINUTE_MS);
+      ring.run(6 * MINUTE_MS);
+    });
+    await expect(call).rejects.toThrow("its idempotency key may have expired");
+  });
 });
 
 it("a reset whose round ends first may be asked for again", async () => {
@@ -246,6 +274,17 @@ describe("a partition without requireQuorum", () => {
       expect(await nowOn(ring, 3)).toBe(YEAR_MS);
       await expectExpiryIn(ring, LEASE_MS);
       expect(await ring.on(1).all()).toEqual(["expired"]);
+    },
+  );
+
+  it.each([1, 3])(
+    "does not pass on the timers that node %i has run by its wrong clock after an outage",
+    async (wrongId) => {
+      const ring = await ringWithLease(service);
+      for (const nodeId of ring.nodeIds) restart(ring, nodeId, nodeId === wrongId ? HOUR_MS : 0);
+      for (const nodeId of ring.nodeIds) ring.form(nodeId);
+      ring.form(1, 2, 3);
+      await expectExpiryIn(ring, LEASE_MS);
     },
   );
 

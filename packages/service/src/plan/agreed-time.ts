@@ -74,23 +74,31 @@ export function startTimeOf(
 }
 
 /**
+ * Returns the holders whose time is wrong, because neither a majority's clocks nor a majority's states have nearly reached
+ * it. If the members are no majority, all of them must have reached it.
+ */
+export function holdersAhead(members: readonly Announced[], voters: Voters): readonly Holder[] {
+  const holders = members.filter(isHolder);
+  if (holders.length === 0) return [];
+  const timeOf = (holder: Holder) => agreedTimeOf(holder, holder.nowMs);
+  const reachedMs = [clocksOf(members), holders.map(timeOf)].map(
+    (timesMs) => majorityRange(timesMs, voters).earliestMs,
+  );
+  return holders.filter((holder) => timeOf(holder) > Math.max(...reachedMs) + FAR_AHEAD_MS);
+}
+
+/**
  * Returns the holders whose time a merge must continue. These are normally the `served` holders. But a partition follows
- * its own clocks, and must not pass a wrong time on to the majority. So a holder's time counts only if a majority's clocks
- * or a majority's states have nearly reached it. If the members are no majority, all of them must have reached it.
+ * its own clocks, and must not pass a wrong time on to the majority.
  */
 export function withoutMinorityAhead(
   members: readonly Announced[],
   served: readonly Holder[],
   voters: Voters,
 ): readonly Holder[] {
-  if (served.length === 0) return served;
-  const holders = members.filter(isHolder);
-  const timeOf = (holder: Holder) => agreedTimeOf(holder, holder.nowMs);
-  const reachedMs = [clocksOf(members), holders.map(timeOf)].map(
-    (timesMs) => majorityRange(timesMs, voters).earliestMs,
-  );
-  const isPlausible = (holder: Holder) => timeOf(holder) <= Math.max(...reachedMs) + FAR_AHEAD_MS;
-  return served.every(isPlausible) ? served : holders.filter(isPlausible);
+  const ahead = holdersAhead(members, voters);
+  const isPlausible = (holder: Holder) => !ahead.includes(holder);
+  return served.every(isPlausible) ? served : members.filter(isHolder).filter(isPlausible);
 }
 
 /** Returns the monotonic time of a copy. Its node has counted that time, unless the node has read the copy from disk. */

@@ -1,5 +1,5 @@
 import { describeNodes } from "@corosync/engine/internal";
-import { withoutMinorityAhead } from "../plan/agreed-time.ts";
+import { holdersAhead, withoutMinorityAhead } from "../plan/agreed-time.ts";
 import { contains } from "../plan/history.ts";
 import {
   type Announced,
@@ -49,7 +49,8 @@ function selectAmong(facts: RoundFacts, holders: readonly Holder[]): Omit<Select
     copy === null ? record !== null : copy.isOutdated,
   );
   const isLastResort = hasLostFiles && !current.some(hasCommands);
-  const chosen = partitionsOf(isLastResort ? holders : current);
+  const ahead = holdersAhead(members, votersFor(members, undefined).voters);
+  const chosen = partitionsOf(isLastResort ? holders : current, ahead);
   const { voters } = votersFor(members, chosen[0]);
   const leftOut = holders.filter(
     ({ copy }) => !chosen.some((part) => contains(part.copy.history, copy.history)),
@@ -81,13 +82,15 @@ function lostEpochOf(member: Announced): Epoch | null {
 
 /**
  * Compares two states to order them for `merge`. The most recently quorate state comes first. Ties go to the state with
- * more members, then to a state that has been in use, and then to the state with more applied entries. A state that has
- * only been read from disk may have run its timers by a wrong clock.
+ * more members, then to a state whose time is not `ahead`, then to a state that has been in use, and then to the state
+ * with more applied entries. A state that has only been read from disk may have run its timers by a wrong clock.
  */
-function compareForMerge({ copy: a }: Holder, { copy: b }: Holder): number {
+function compareForMerge(first: Holder, second: Holder, ahead: readonly Holder[]): number {
+  const [a, b] = [first.copy, second.copy];
   return (
     b.quorateSequence - a.quorateSequence ||
     b.members.length - a.members.length ||
+    Number(ahead.includes(first)) - Number(ahead.includes(second)) ||
     Number(a.isRestored ?? false) - Number(b.isRestored ?? false) ||
     compareProgress(a, b)
   );
@@ -97,8 +100,8 @@ function compareForMerge({ copy: a }: Holder, { copy: b }: Holder): number {
  * Returns one holder for each distinct state that must be passed to `merge`. A state is left out if another state
  * contains all its commands, unless callers are still connected to its nodes.
  */
-function partitionsOf(holders: readonly Holder[]): Holder[] {
-  const ranked = holders.toSorted(compareForMerge);
+function partitionsOf(holders: readonly Holder[], ahead: readonly Holder[]): Holder[] {
+  const ranked = holders.toSorted((a, b) => compareForMerge(a, b, ahead));
   // Skip states without commands. Merging the initial state of a restarted node would bring back initial data that
   // commands have deleted.
   const withCommands = ranked.filter(hasCommands);

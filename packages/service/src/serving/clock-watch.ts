@@ -34,8 +34,8 @@ export class ClockWatch {
   /** This node's last report, which may not have been delivered yet. */
   #reportedMs: number;
   #cancelTimer: (() => void) | null = null;
-  /** The report of a majority that has not passed the time; see `majorityRange`. */
-  #latestMs = 0;
+  /** The range of a majority's reports; see `majorityRange`. */
+  #range = { earliestMs: 0, latestMs: 0 };
 
   constructor(
     private readonly round: RoundContext,
@@ -50,13 +50,16 @@ export class ClockWatch {
 
   /** How far the agreed time is ahead of a majority's clocks. */
   get aheadMs(): number {
-    const aheadMs = this.#offsetMs - this.#latestMs;
+    const aheadMs = this.#offsetMs - this.#range.latestMs;
     return aheadMs > TOLERANCE_MS ? aheadMs : 0;
   }
 
-  /** Converts a time of day to the monotonic time. If the clocks disagree, the result is the earlier time. */
-  monotonicTimeOf(timeOfDayMs: number): number {
-    return timeOfDayMs - this.#latestMs;
+  /**
+   * Converts a reading of a member's clock to the monotonic time. A clock that is behind a majority's clocks may have been
+   * set back since that reading, so the earlier result counts.
+   */
+  monotonicTimeOf(nodeId: number, timeOfDayMs: number): number {
+    return timeOfDayMs - Math.max(this.#clocks.get(nodeId)!, this.#range.earliestMs);
   }
 
   /** Call it when the round begins to serve. */
@@ -95,8 +98,8 @@ export class ClockWatch {
   }
 
   #follow(): void {
-    const { earliestMs, latestMs } = majorityRange([...this.#clocks.values()], this.plan.voters);
-    this.#latestMs = latestMs;
+    this.#range = majorityRange([...this.#clocks.values()], this.plan.voters);
+    const { earliestMs } = this.#range;
     if (earliestMs > this.#offsetMs + TOLERANCE_MS) this.#offsetMs = earliestMs;
   }
 

@@ -285,7 +285,9 @@ export class Serving {
     const caller = callerOf(sender, connection);
     const { firstSentMs } = options;
     const repetition =
-      firstSentMs === undefined ? null : { firstSentMs: this.clocks.monotonicTimeOf(firstSentMs) };
+      firstSentMs === undefined
+        ? null
+        : { firstSentMs: this.clocks.monotonicTimeOf(sender.nodeId, firstSentMs) };
     this.#apply(
       {
         type: "command",
