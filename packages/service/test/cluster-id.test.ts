@@ -71,6 +71,14 @@ describe("a first round that is cut short causes neither a loss nor two ids", ()
     }
   });
 
+  it("by a power cut, although membersChanged has run", () => {
+    const ring = new JournalRing(journal({ membersChanged: ({ lines }) => void lines.push("changed") }));
+    for (const nodeId of [2, 3]) ring.disk(nodeId).stall();
+    ring.form(1, 2, 3);
+    crash(ring, 1, 2, 3);
+    expectRecovery(ring, "only node 1 has files");
+  });
+
   it.each(MESSAGES)("by a partition after %i messages of node 1", (first) => {
     for (const messages of triplesOf(MESSAGES).filter(([a, b, c]) => a === first && b! <= 3 && c! <= 3)) {
       const ring = new JournalRing();

@@ -48,6 +48,7 @@ import {
   type Wait,
 } from "../plan/round-facts.ts";
 import { type Copy, compareEpochs, coversRecord } from "../protocol/messages.ts";
+import { START_POSITION } from "../serving/commit.ts";
 import { chooseAcknowledged } from "./acknowledged-version.ts";
 
 /** The decision to serve from the newest copy. */
@@ -180,19 +181,27 @@ function hasIntactFiles({ copy, record }: Announced, members: readonly Announced
 }
 
 /**
+ * Returns true if nothing shows that the service has ever served. Its first round can end before a majority has stored the
+ * initial state. The entry that starts that round counts as a command if it runs `membersChanged`, but no client has sent it.
+ */
+function hasNeverServed({ members, recordedId }: Choice): boolean {
+  const isUnused = ({ history, lastCommands, applied, loss }: Copy) =>
+    history.length === 0 || (lastCommands.length === 0 && applied <= START_POSITION && loss === null);
+  return (
+    recordedId === undefined &&
+    members.every(({ copy, record }) => (copy === null || isUnused(copy)) && !hasFormat3(record))
+  );
+}
+
+/**
  * Called if no node is absent, but the members with intact files are no majority. Returns why acknowledged commands may
  * be missing, or null if the other members cannot have had any.
  */
-function causeOfLoss(
-  { members, newest, recordedId, intact }: Choice,
-  formerVoters: readonly Voters[],
-): string | null {
+function causeOfLoss(choice: Choice, formerVoters: readonly Voters[]): string | null {
+  const { members, newest, intact } = choice;
   if (newest === undefined && withUnusedFiles(members).length > 0)
     return "the service's only files belong to another cluster or node id";
-  // The service's first round can end before a majority has stored the initial state.
-  const hasCommands = newest !== undefined && newest.copy.history.length > 0;
-  if (recordedId === undefined && !hasCommands && !members.some(({ record }) => hasFormat3(record)))
-    return null;
+  if (hasNeverServed(choice)) return null;
   const copied = idsOf(members.filter(({ record }) => record?.isCopied));
   if (copied.length > 0) return `the state directory of ${describeNodes(copied)} is a copy, such as a backup`;
   if (formerVoters.some((list) => !isMajority(list, idsOf(members))))
