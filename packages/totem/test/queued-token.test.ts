@@ -50,7 +50,7 @@ describe("a token behind a grown window (spec totem 10.10)", { tags: "slow" }, (
 
   it.each([
     { side: "uplink", slowId: 2, sender: 2, change: "join", changeMs: 0 },
-    { side: "downlink", slowId: 3, sender: 2, change: "join", changeMs: 400 },
+    { side: "downlink", slowId: 3, sender: 2, change: "join", changeMs: 100 },
     // Node 1 makes the commit token, which then waits in the queue.
     { side: "uplink", slowId: 1, sender: 1, change: "leave", changeMs: 100 },
   ] as const)("outlasts a $change while the $side of node $slowId is slow", (slowdown) => {
@@ -59,7 +59,7 @@ describe("a token behind a grown window (spec totem 10.10)", { tags: "slow" }, (
     const makeChange = ring.prepare(change);
     ring.load(FAILURE_TIMEOUT_MS);
     const copies = side === "uplink" ? 3 : 1;
-    ring[side](slowId).bytesPerMs = (copies * FIXED_VISIT_BYTES) / (0.8 * FAILURE_TIMEOUT_MS);
+    ring[side](slowId).bytesPerMs = (copies * FIXED_VISIT_BYTES) / (1.3 * FAILURE_TIMEOUT_MS);
     ring.load(changeMs);
     makeChange();
     const isChanged = () => ring.network.isRing(change === "join" ? [1, 2, 3, 4] : [1, 2, 3]);

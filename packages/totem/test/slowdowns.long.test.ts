@@ -16,7 +16,7 @@ function drawSlowdown(seed: number) {
   const sender = pick(...ids);
   const receivers = ids.filter((id) => id !== sender);
   const side = pick("uplink", "downlink");
-  const slowdown = {
+  return {
     count,
     senders: [sender, ...pick([], [], [pick(...receivers)], receivers)],
     delayMs: pick(0.1, 1, 2, 5, 5, 10),
@@ -30,14 +30,8 @@ function drawSlowdown(seed: number) {
       side === "uplink" ? pick([sender], [sender], ids) : pick([pick(...receivers)], [receivers[0]!], ids),
     /** How many timeouts a full visit of the fixed window takes after the slowdown. */
     visitTimeouts: 0.25 * 16 ** random(),
+    change: { kind: pick<"join" | "leave" | null>(null, "join", "leave"), afterTimeouts: 4 * random() ** 3 },
   };
-  const change = {
-    kind: pick<"join" | "leave" | null>(null, "join", "leave"),
-    afterTimeouts: 4 * random() ** 3,
-  };
-  // Spec totem 10.10 names this limit.
-  const isTooSlow = side === "downlink" && slowdown.visitTimeouts > 0.8;
-  return { ...slowdown, change: isTooSlow ? { ...change, kind: null } : change };
 }
 
 function outcomeOf(slowdown: ReturnType<typeof drawSlowdown>, window: TotemSettings): number {

@@ -101,9 +101,11 @@ function restartTimeouts(core: RingCore): void {
     deadlines.arm(Timer.consensus, nowMs + core.consensusMs);
   } else {
     core.armTokenTimers();
-    // Copies of the token and probes would pile up in the queue, and delay the next rotation.
     if (!core.hold.isHolding) deadlines.arm(Timer.tokenRetransmit, nowMs + lateMs);
   }
+  // Repeated tokens, joins and probes would pile up in the queue, and delay what follows the wait.
+  for (const timer of [Timer.join, Timer.stability])
+    if (deadlines.isArmed(timer)) deadlines.arm(timer, nowMs + lateMs);
   core.detector.tokenQueued(lateMs, nowMs);
   core.armProbe();
   expectProgress(core);
