@@ -59,7 +59,7 @@ describe("a token behind a grown window (spec totem 10.10)", { tags: "slow" }, (
     const makeChange = ring.prepare(change);
     ring.load(FAILURE_TIMEOUT_MS);
     const copies = side === "uplink" ? 3 : 1;
-    ring[side](slowId).bytesPerMs = (copies * FIXED_VISIT_BYTES) / (1.3 * FAILURE_TIMEOUT_MS);
+    ring[side](slowId).bytesPerMs = (copies * FIXED_VISIT_BYTES) / (1.5 * FAILURE_TIMEOUT_MS);
     ring.load(changeMs);
     makeChange();
     const isChanged = () => ring.network.isRing(change === "join" ? [1, 2, 3, 4] : [1, 2, 3]);
