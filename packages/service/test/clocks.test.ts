@@ -191,7 +191,7 @@ describe("a command whose connection is lost", () => {
   });
 
   it("is not repeated if its own host's clock hides that its key may have expired", async () => {
-    const ring = ringInYearOne(1, 2, 3);
+    const ring = ringInYearOne(1, 3);
     const call = interruptedCall(ring, () => {
       step(ring, [1], -6 * MINUTE_MS);
       ring.run(6 * MINUTE_MS);
@@ -287,6 +287,20 @@ describe("a partition without requireQuorum", () => {
       await expectExpiryIn(ring, LEASE_MS);
     },
   );
+
+  it("keeps the longer copy of a round, although the other node's slow clock makes it look ahead", async () => {
+    const ring = new JournalRing(service, [1, 2]);
+    step(ring, ring.nodeIds, YEAR_MS);
+    ring.form(1, 2);
+    await ring.on(1).add("first");
+    ring.run(2 * MINUTE_MS);
+    ring.disk(2).stall();
+    expect(command(ring, 1, "add", "second")()).toBe(2);
+    restart(ring, 2, -HOUR_MS);
+    ring.disk(2).resume();
+    ring.form(1, 2);
+    expect(ring.linesOf(2)).toEqual(["first", "second"]);
+  });
 
   it("of one restarted node does not replace the other node's timers", async () => {
     const ring = JournalRing.formed(service, [1, 2]);

@@ -107,7 +107,12 @@ function partitionsOf(holders: readonly Holder[], ahead: readonly Holder[]): Hol
   const withCommands = ranked.filter(hasCommands);
   if (withCommands.length === 0) return ranked.filter(({ copy }) => copy.hasTimers).slice(0, 1);
   const parts: Holder[] = [];
-  for (const holder of withCommands) if (!parts.some((part) => isSamePart(part, holder))) parts.push(holder);
+  for (const holder of withCommands) {
+    const at = parts.findIndex((part) => isSamePart(part, holder));
+    if (at === -1) parts.push(holder);
+    // Of the copies of one round, the longest counts, whatever its rank is.
+    else if (!contains(parts[at]!.copy.history, holder.copy.history)) parts[at] = holder;
+  }
 
   const covers = (a: Holder, b: Holder) => contains(a.copy.history, b.copy.history);
   // A part is idle if another part contains all its commands. If several parts have exactly the same commands, the

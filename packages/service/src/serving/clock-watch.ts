@@ -34,8 +34,8 @@ export class ClockWatch {
   /** This node's last report, which may not have been delivered yet. */
   #reportedMs: number;
   #cancelTimer: (() => void) | null = null;
-  /** The range of a majority's reports; see `majorityRange`. */
-  #range = { earliestMs: 0, latestMs: 0 };
+  /** The report of a majority that has not passed the time; see `majorityRange`. */
+  #latestMs = 0;
 
   constructor(
     private readonly round: RoundContext,
@@ -50,16 +50,16 @@ export class ClockWatch {
 
   /** How far the agreed time is ahead of a majority's clocks. */
   get aheadMs(): number {
-    const aheadMs = this.#offsetMs - this.#range.latestMs;
+    const aheadMs = this.#offsetMs - this.#latestMs;
     return aheadMs > TOLERANCE_MS ? aheadMs : 0;
   }
 
   /**
-   * Converts a reading of a member's clock to the monotonic time. A clock that is behind a majority's clocks may have been
-   * set back since that reading, so the earlier result counts.
+   * Converts a reading of a member's clock to the monotonic time. A clock that is behind the agreed time may have been set
+   * back since that reading. The agreed time then counts instead, unless that time is itself ahead of the clocks.
    */
   monotonicTimeOf(nodeId: number, timeOfDayMs: number): number {
-    return timeOfDayMs - Math.max(this.#clocks.get(nodeId)!, this.#range.earliestMs);
+    return timeOfDayMs - Math.max(this.#clocks.get(nodeId)!, this.#offsetMs - this.aheadMs);
   }
 
   /** Call it when the round begins to serve. */
@@ -98,8 +98,8 @@ export class ClockWatch {
   }
 
   #follow(): void {
-    this.#range = majorityRange([...this.#clocks.values()], this.plan.voters);
-    const { earliestMs } = this.#range;
+    const { earliestMs, latestMs } = majorityRange([...this.#clocks.values()], this.plan.voters);
+    this.#latestMs = latestMs;
     if (earliestMs > this.#offsetMs + TOLERANCE_MS) this.#offsetMs = earliestMs;
   }
 
