@@ -1,4 +1,3 @@
-import { join } from "node:path";
 import { files, lockDirectory } from "@corosync/support/system";
 
 const CHECK_PERIOD_MS = 250;
@@ -16,7 +15,7 @@ export async function holdDirectory(path: string, lost: () => void): Promise<(()
   let lock = first;
   let checked: Promise<void> | null = null;
   const check = async () => {
-    if (await files.stat(join(path, lock.name)).catch(() => false)) return;
+    if ((await files.readdir(path)).includes(lock.name)) return;
     const next = await lockDirectory(path);
     if (next === null) {
       clearInterval(timer);
