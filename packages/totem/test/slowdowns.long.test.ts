@@ -35,7 +35,10 @@ function drawSlowdown(seed: number) {
 }
 
 function outcomeOf(slowdown: ReturnType<typeof drawSlowdown>, window: TotemSettings): number {
-  const { failureTimeoutMs, side, change, visitTimeouts } = slowdown;
+  const { failureTimeoutMs, side, visitTimeouts } = slowdown;
+  // Spec totem 10.10 names this limit.
+  const change =
+    side === "downlink" && visitTimeouts > 2 ? { ...slowdown.change, kind: null } : slowdown.change;
   const count = slowdown.count + (change.kind === null ? 0 : 1);
   const ring = new ShapedRing({ ...slowdown, count, settings: () => ({ failureTimeoutMs, ...window }) });
   const makeChange = change.kind === null ? null : ring.prepare(change.kind);

@@ -103,8 +103,10 @@ function restartTimeouts(core: RingCore): void {
     core.armTokenTimers();
     if (!core.hold.isHolding) deadlines.arm(Timer.tokenRetransmit, nowMs + lateMs);
   }
-  // Repeated tokens, joins and probes would pile up in the queue, and delay what follows the wait.
-  for (const timer of [Timer.join, Timer.stability])
+  // Repeated tokens, joins and probes would pile up in the queue, and delay what follows the wait. But only stability
+  // probes can end a quarantine, so they must still be sent in a ring whose every rotation is somewhat late.
+  const isLongWait = nowMs - core.rotation.lastReceivedMs >= shortestTimeoutMs(core);
+  for (const timer of isLongWait ? [Timer.join, Timer.stability] : [])
     if (deadlines.isArmed(timer)) deadlines.arm(timer, nowMs + lateMs);
   core.detector.tokenQueued(lateMs, nowMs);
   core.armProbe();
