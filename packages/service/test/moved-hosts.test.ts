@@ -202,7 +202,12 @@ describe("a state whose start was forced", () => {
     },
   );
 
-  it.each(["is running", "has restarted"])("replaces that of the absent node, which %s", async (how) => {
+  it.each([
+    ["is running", 1000, "an administrator told the service not to wait for node 2"],
+    ["has restarted", 1000, "an administrator told the service not to wait for node 2"],
+    // The two nodes' clocks are not that exact.
+    ["may have served after that start", 999, "it lacks the commands of node 2"],
+  ])("replaces that of the absent node, which %s", async (how, forcedAfterMs, report) => {
     const ring = JournalRing.formed(journal(), [1, 2]);
     await ring.on(1).add("old");
     // The record remains, and so does the cluster id.
@@ -213,13 +218,13 @@ describe("a state whose start was forced", () => {
     }
     ring.isQuorate = (members) => members.includes(1);
     await ring.formWithDisks(2);
-    ring.start(1);
+    ring.start(1, { timeOfDayMs: forcedAfterMs });
     ring.form(1);
     force(ring, 1);
     await ring.on(1).add("new");
     await ring.formWithDisks(1, 2);
     expect(await linesOf(ring)).toEqual(onAll(ring, "new"));
-    expect(ring.status(2, "problem")).toContain("an administrator told the service not to wait for node 2");
+    expect(ring.status(2, "problem")).toContain(report);
   });
 });
 

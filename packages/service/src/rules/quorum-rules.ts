@@ -1,4 +1,5 @@
 import { describeNodes, isMajority, type Voters } from "@corosync/engine/internal";
+import { TOLERANCE_MS } from "../plan/agreed-time.ts";
 import { contains } from "../plan/history.ts";
 import type { Waiting } from "../plan/plan.ts";
 import {
@@ -84,9 +85,9 @@ function selectNewest(facts: RoundFacts): Selection | Waiting {
  */
 function describeForkLoss(newest: Holder, forked: readonly Holder[], voters: Voters): string | null {
   const { history, loss } = newest.copy;
-  // The newest copy's own report covers a copy that has not served since that loss.
+  // The newest copy's own report covers a copy that has not served since that loss. Their clocks may differ slightly.
   const isReported = ({ timeMs, offsetMs = 0 }: Copy) =>
-    loss !== null && timeMs - offsetMs <= (loss.atMs ?? 0);
+    loss !== null && timeMs - offsetMs <= (loss.atMs ?? 0) - TOLERANCE_MS;
   // A majority has begun a restore, and a later majority has found no trace of it. So that restore was never confirmed.
   const isAbandonedRestore = (copy: Copy) =>
     copy.loss?.isRestore === true && !copy.loss.isForced && isMajority(voters, newest.copy.members);
