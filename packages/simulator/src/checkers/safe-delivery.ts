@@ -7,7 +7,8 @@ export function checkSafeDelivery({ name, ring, ringState }: Incarnation, all: I
   if (ring === null || ring.ambiguous || ringState?.state !== "operational") return;
   const { safeSeq, ring: own } = ringState.observation;
   for (const other of all) {
-    if (other.ringState === null) continue;
+    // After a lost disk, an earlier ring with other members may have had the same id.
+    if (other.ringState === null || !ring.committed.has(other)) continue;
     const { ring: theirs, aru } = other.ringState.observation;
     const isSameRing = own.representative === theirs.representative && own.sequence === theirs.sequence;
     if (isSameRing && before(aru, safeSeq))
