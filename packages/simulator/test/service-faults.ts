@@ -8,6 +8,7 @@ import { powerCut } from "../src/faults/fault-schedule.ts";
 import type { SimulatedNode } from "../src/node/simulated-node.ts";
 import { SeededRandom } from "../src/runtime/seeded-random.ts";
 import { type ServiceSimulation, ServiceWorkload } from "../src/workloads/service-workload.ts";
+import { slowDownTasks, type TaskDelay } from "./slow-tasks.ts";
 
 const MEAN_PROCESS_LIFE_MS = 12_000;
 /** The share of the commands and of the timers that hang on some or all nodes. */
@@ -31,6 +32,7 @@ export class ServiceFaults {
   readonly counts = { kills: 0, hangs: 0, diskFaults: 0, cleanStops: 0 };
   /** Called when the process of a node's service has died or hung. */
   onProcessFailure: (nodeId: number) => void = () => undefined;
+  taskDelay: TaskDelay = () => 0;
   readonly #random: SeededRandom;
   /** For each command and timer that has run, the chance that it hangs on a node. */
   readonly #hangChances = new Map<string, number>();
@@ -68,6 +70,7 @@ export class ServiceFaults {
         this.onProcessFailure(host.nodeId);
         fail(...cause);
       };
+      slowDownTasks(runner, host, (...task) => this.taskDelay(...task));
       start(listener, host);
       killLater(host);
     };

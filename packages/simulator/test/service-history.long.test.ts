@@ -244,19 +244,21 @@ const totals = {
   events: 0,
   snapshots: 0,
   purges: 0,
+  loadingPurges: 0,
   kills: 0,
   hangs: 0,
   diskFaults: 0,
   cleanStops: 0,
 };
 afterAll(() => {
-  const { seeds, answers, queries, snapshots, purges, ...others } = totals;
+  const { seeds, answers, queries, snapshots, purges, loadingPurges, ...others } = totals;
   // The repetition of one seed is too small a sample.
   if (seeds === 1) return;
   expect(answers).toBeGreaterThan(50 * seeds);
   expect(queries).toBeGreaterThan(20 * seeds);
   expect(snapshots).toBeGreaterThanOrEqual(Math.floor(seeds / 100));
   expect(purges).toBeGreaterThanOrEqual(Math.floor(seeds / 8));
+  expect(loadingPurges).toBeGreaterThanOrEqual(Math.floor(seeds / 8));
   for (const [kind, count] of Object.entries(others)) expect(count, kind).toBeGreaterThan(seeds);
 });
 
@@ -320,7 +322,8 @@ it.each(runs)(
     });
     workload.hasPurges = hasPurges;
     await workload.runOn(cluster);
-    totals.purges += workload.purges?.count ?? 0;
+    totals.purges += workload.purges?.counts.serving ?? 0;
+    totals.loadingPurges += workload.purges?.counts.loading ?? 0;
     for (const kind of ["kills", "hangs", "diskFaults", "cleanStops"] as const)
       totals[kind] += faults.counts[kind];
     totals.snapshots += workload.holders.snapshots;

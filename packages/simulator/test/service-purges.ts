@@ -5,7 +5,12 @@
  * again. If the node or the service's process dies within that second, the disk counts as lost. So it does if the node was
  * paused, or its disk was slow, stalled or failing, and the files are still missing. Any other death must lose nothing.
  * A node that nothing hinders must have its files again soon after that second.
+ *
+ * Some purges happen while a node is loading a state. That loading then takes so long that the node notices the purge in
+ * the middle of it, and the second begins when the loading continues. A node that is still reading its own journal has the
+ * state nowhere else, so its disk counts as lost at once.
  */
+import type { Task } from "@corosync/service/internal";
 import { Violation } from "../src/checkers/violation.ts";
 import type { Cluster } from "../src/cluster.ts";
 import type { ServiceDisk } from "../src/node/service-disk.ts";
@@ -18,9 +23,13 @@ const REPAIR_MS = 1000;
 /** Leaves room for the few operations of a healthy disk that are slow. */
 const REPAIR_LIMIT_MS = 1500;
 const POLL_MS = 5;
+/** The chance of a purge before a task that loads a state. */
+const LOADING_CHANCE: Partial<Record<Task["type"], number>> = { read: 0.03, prepare: 0.15 };
+/** Longer than the time between two checks of the files. */
+const LOADING_MS = 600;
 
 export class ServicePurges {
-  count = 0;
+  readonly counts = { serving: 0, loading: 0 };
   readonly #random: SeededRandom;
   /** For each node that has been purged, the virtual time by which its files must be back. */
   readonly #deadlinesMs = new Map<SimulatedNode, number>();
@@ -37,7 +46,21 @@ export class ServicePurges {
   /** @param isServing tells whether a node is serving, and so has the state in memory */
   start(isServing: (node: SimulatedNode) => boolean): void {
     this.faults.onProcessFailure = (nodeId) => this.#memoryLost(this.cluster.node(nodeId));
+    this.faults.taskDelay = (...task) => (this.#purgesBefore(...task) ? LOADING_MS : 0);
     this.#purgeLater(isServing);
+  }
+
+  /** Decides whether a node is purged before this task, and purges it if so. */
+  #purgesBefore({ type }: Task, nodeId: number, hasState: boolean): boolean {
+    const node = this.cluster.node(nodeId);
+    const chance = LOADING_CHANCE[type];
+    const { isEmpty, isPurged } = node.disk.services;
+    if (chance === undefined || this.faults.hasEnded || isEmpty || isPurged) return false;
+    if (!this.#random.chance(chance)) return false;
+    this.counts.loading++;
+    this.#purge(node, LOADING_MS);
+    if (!hasState) this.#memoryLost(node);
+    return true;
   }
 
   #purgeLater(isServing: (node: SimulatedNode) => boolean): void {
@@ -46,17 +69,20 @@ export class ServicePurges {
     cluster.context.scheduler.queue.after(random.exponential(MEAN_INTERVAL_MS), () => {
       if (this.faults.hasEnded) return;
       const nodes = random.chance(0.7) ? cluster.nodes : [random.pick(cluster.nodes)];
-      for (const node of nodes)
-        if (node.alive && isServing(node) && !node.disk.services.isPurged) this.#purge(node);
+      for (const node of nodes) {
+        if (!node.alive || !isServing(node) || node.disk.services.isPurged) continue;
+        this.counts.serving++;
+        this.#purge(node, 0);
+      }
       this.#purgeLater(isServing);
     });
   }
 
-  #purge(node: SimulatedNode): void {
+  /** @param busyMs how long the node's state machine cannot help with the repair */
+  #purge(node: SimulatedNode, busyMs: number): void {
     const { queue } = this.cluster.context.scheduler;
     const disk = node.disk.services;
     this.cluster.event(node.nodeId, "fault", 0, () => "deleted files");
-    this.count++;
     disk.purge();
     if (!this.#deadlinesMs.has(node)) {
       const watcher = {
@@ -67,19 +93,19 @@ export class ServicePurges {
       };
       disk.watchers.add(watcher);
     }
-    this.#deadlinesMs.set(node, queue.nowMs + REPAIR_MS);
-    this.#awaitRepair(node, queue.nowMs);
+    this.#deadlinesMs.set(node, queue.nowMs + busyMs + REPAIR_MS);
+    this.#awaitRepair(node, queue.nowMs + busyMs);
   }
 
-  #awaitRepair(node: SimulatedNode, purgedAtMs: number): void {
+  #awaitRepair(node: SimulatedNode, fromMs: number): void {
     const { queue } = this.cluster.context.scheduler;
     const disk = node.disk.services;
-    const deadlineMs = purgedAtMs + REPAIR_MS;
+    const deadlineMs = fromMs + REPAIR_MS;
     if (!node.alive || !disk.isPurged || this.#deadlinesMs.get(node) !== deadlineMs) return;
     if (isHindered(node, queue.nowMs)) {
       if (queue.nowMs <= deadlineMs) this.#deadlinesMs.set(node, Number.POSITIVE_INFINITY);
-    } else if (queue.nowMs < purgedAtMs + REPAIR_LIMIT_MS)
-      queue.after(POLL_MS, () => this.#awaitRepair(node, purgedAtMs));
+    } else if (queue.nowMs < fromMs + REPAIR_LIMIT_MS)
+      queue.after(POLL_MS, () => this.#awaitRepair(node, fromMs));
     else if (disk.lacksFiles)
       throw new Violation("durability", `node ${node.nodeId} has not written its deleted files again`);
   }
