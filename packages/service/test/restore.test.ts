@@ -7,6 +7,7 @@ import { describe, expect, it } from "vitest";
 import { type Backup, readBackup } from "../src/internal.ts";
 import { piecesOf } from "../src/protocol/transfer-lines.ts";
 import { backUp, backupWith, lastAnswer, send } from "./backup-steps.ts";
+import { command } from "./direct-calls.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 import {
   crash,
@@ -219,6 +220,24 @@ describe("a restore", () => {
     ring.form(1, 2, 3);
     await expectLines(ring, ["new"]);
     expect(keptFiles(ring, 3)).toHaveLength(1);
+  });
+
+  it("reports no loss for the unacknowledged command of a node that has left just before", async () => {
+    const backup = await backupWith(["backup"]);
+    const ring = JournalRing.formed();
+    await ring.on(1).add("first");
+    ring.flows = false;
+    command(ring, 3, "add", "unacknowledged");
+    ring.node(3).confirmsSafe = false;
+    ring.node(3).deliver(3, ring.node(3).sent.shift()!);
+    ring.flows = true;
+    ring.settle();
+    ring.start(3);
+    ring.form(1, 2);
+    await ring.admin(1).restore(backup, REPLACE);
+    await ring.formWithDisks(1, 2, 3);
+    await expectLines(ring, ["backup"]);
+    expect(lossReports(ring)).toEqual([]);
   });
 
   it("waits for all nodes without requireQuorum", async () => {

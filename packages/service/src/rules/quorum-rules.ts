@@ -85,9 +85,11 @@ function selectNewest(facts: RoundFacts): Selection | Waiting {
  */
 function describeForkLoss(newest: Holder, forked: readonly Holder[], voters: Voters): string | null {
   const { history, loss } = newest.copy;
-  // The newest copy's own report covers a copy that has not served since that loss. Their clocks may differ slightly.
+  // The newest copy's own report covers a copy that has not served since that loss. Their clocks may differ slightly, which
+  // does not matter if a majority has discarded the state on purpose.
+  const skewMs = loss?.isRestore && !loss.isForced ? 0 : TOLERANCE_MS;
   const isReported = ({ timeMs, offsetMs = 0 }: Copy) =>
-    loss !== null && timeMs - offsetMs <= (loss.atMs ?? 0) - TOLERANCE_MS;
+    loss !== null && timeMs - offsetMs <= (loss.atMs ?? 0) - skewMs;
   // A majority has begun a restore, and a later majority has found no trace of it. So that restore was never confirmed.
   const isAbandonedRestore = (copy: Copy) =>
     copy.loss?.isRestore === true && !copy.loss.isForced && isMajority(voters, newest.copy.members);
