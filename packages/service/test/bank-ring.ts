@@ -125,7 +125,8 @@ export class BankRing extends JournalRing {
     const open = () => new TestConnector(this.node(nodeId).engines[0]!, () => this.flows && this.settle());
     const connector = open();
     const { schemas: _, ...definition } = this.service.definition;
-    const teller = createDefinedClient(definition, connector, () => undefined, timeOfDayMs) as Teller;
+    const clock = { setTimer: () => undefined, timeOfDayMs, monotonicMs: timeOfDayMs };
+    const teller = createDefinedClient(definition, connector, clock) as Teller;
     onTestFinished(() => connector.close());
     return { teller, reconnect: () => connector.break(open()) };
   }

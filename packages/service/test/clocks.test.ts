@@ -194,9 +194,27 @@ describe("a command whose connection is lost", () => {
     const ring = ringInYearOne(1, 3);
     const call = interruptedCall(ring, () => {
       step(ring, [1], -6 * MINUTE_MS);
+      ring.run(1000);
+      ring.flows = false;
+    });
+    // After the first attempt and the disconnection, the client repeats the command in time. The ring delivers it late.
+    await ring.requests(3);
+    const delayed = ring.node(1).sent.splice(0);
+    ring.run(6 * MINUTE_MS);
+    ring.flows = true;
+    await ring.on(3).add("later");
+    ring.node(1).sent.push(...delayed);
+    ring.settle();
+    await expect(call).rejects.toThrow("its idempotency key may have expired");
+  });
+
+  it("is not repeated if the correction of fast clocks hides that its key may have expired", async () => {
+    const ring = ringInYearOne(1, 2, 3);
+    const call = interruptedCall(ring, () => {
+      step(ring, ring.nodeIds, -HOUR_MS);
       ring.run(6 * MINUTE_MS);
     });
-    await expect(call).rejects.toThrow("its idempotency key may have expired");
+    await expect(call).rejects.toThrow("not repeated, because its idempotency key may expire");
   });
 });
 
@@ -300,6 +318,19 @@ describe("a partition without requireQuorum", () => {
     ring.disk(2).resume();
     ring.form(1, 2);
     expect(ring.linesOf(2)).toEqual(["first", "second"]);
+  });
+
+  it("that has kept running keeps its timers, although a restarted node's clock is slow", async () => {
+    const ring = new JournalRing(service);
+    step(ring, ring.nodeIds, YEAR_MS);
+    ring.form(1, 2, 3);
+    await ring.on(1).later({ line: "expired", ms: 2 * MINUTE_MS + LEASE_MS });
+    ring.pass(2 * MINUTE_MS);
+    restart(ring, 2, -HOUR_MS);
+    for (const nodeId of ring.nodeIds) ring.form(nodeId);
+    ring.form(1, 2);
+    ring.form(1, 2, 3);
+    await expectExpiryIn(ring, LEASE_MS);
   });
 
   it("of one restarted node does not replace the other node's timers", async () => {

@@ -83,9 +83,11 @@ export class FormatRing extends TestRing<TestNode> {
     const node = this.node(nodeId);
     const connector = new TestConnector(node.engines[0]!, () => this.settle());
     onTestFinished(() => connector.close());
-    const client = createDefinedClient(notes.definition, connector, (ms, expired) =>
-      node.setTimer(ms, expired),
-    );
+    const client = createDefinedClient(notes.definition, connector, {
+      setTimer: (ms, expired) => node.setTimer(ms, expired),
+      timeOfDayMs: () => node.startedAtMs + node.nowMs,
+      monotonicMs: () => node.nowMs,
+    });
     return { client: client as ReturnType<typeof notes.createClient>, connector };
   }
 

@@ -261,10 +261,11 @@ export class JournalRing extends TestRing<TestNode> {
   /** The client of a node. It uses the node's clock. */
   on(nodeId: number): Client {
     const node = this.node(nodeId);
-    const setTimer = (ms: number, expired: () => void) => node.setTimer(ms, expired);
-    const timeOfDayMs = () => node.startedAtMs + node.nowMs;
-    const connector = this.#connectorOf(nodeId);
-    return createDefinedClient(this.service.definition, connector, setTimer, timeOfDayMs) as Client;
+    return createDefinedClient(this.service.definition, this.#connectorOf(nodeId), {
+      setTimer: (ms, expired) => node.setTimer(ms, expired),
+      timeOfDayMs: () => node.startedAtMs + node.nowMs,
+      monotonicMs: () => node.nowMs,
+    }) as Client;
   }
 
   /** The administrative client of a node. It has a connection of its own. */

@@ -8,8 +8,18 @@ import { deserialize } from "../values/state-slices.ts";
 import { encodeCall, responseText, textOf } from "./call-codec.ts";
 import { NotAppliedError, OutcomeUnknownError } from "./call-errors.ts";
 
-/** Calls `expired` once after `ms`. */
-export type SetTimer = (ms: number, expired: () => void) => unknown;
+export interface ClientClock {
+  /** Calls `expired` once after `ms`. */
+  setTimer(ms: number, expired: () => void): unknown;
+  timeOfDayMs(): number;
+  monotonicMs(): number;
+}
+
+const SYSTEM_CLOCK: ClientClock = {
+  setTimer: (ms, expired) => setTimeout(expired, ms).unref(),
+  timeOfDayMs: () => Date.now(),
+  monotonicMs: () => performance.now(),
+};
 
 interface CallRequest extends Request {
   /** One of `REQUEST`. */
@@ -26,8 +36,8 @@ interface Call {
   readonly request: CallRequest;
   /** Whether the node has it, and has not deferred it. */
   isSent: boolean;
-  /** The time of day at which a repeatable command was first sent. */
-  firstSentMs: number | null;
+  /** When a repeatable command was first sent. */
+  firstSent: { readonly timeOfDayMs: number; readonly monotonicMs: number } | null;
   /** True if the outcome of an earlier attempt is unknown. */
   isRepeated: boolean;
   /** The value of `#seconds` when it was made. */
@@ -72,8 +82,7 @@ export class CallQueue {
 
   constructor(
     readonly connector: ServiceConnector,
-    readonly setTimer: SetTimer = (ms, expired) => setTimeout(expired, ms).unref(),
-    readonly timeOfDayMs: () => number = () => Date.now(),
+    readonly clock: ClientClock = SYSTEM_CLOCK,
   ) {}
 
   add(request: CallRequest): void {
@@ -81,7 +90,7 @@ export class CallQueue {
     const call: Call = {
       request,
       isSent: false,
-      firstSentMs: null,
+      firstSent: null,
       isRepeated: false,
       second,
       forgetSignal: null,
@@ -156,14 +165,16 @@ export class CallQueue {
   #textOfAttempt(call: Call): string {
     const { options, text, operation } = call.request;
     if (options.key === undefined) return formatRequest(call.request);
-    const nowMs = Math.floor(this.timeOfDayMs());
-    if (!call.isRepeated || call.firstSentMs === null) {
-      call.firstSentMs = nowMs;
+    const now = { timeOfDayMs: Math.floor(this.clock.timeOfDayMs()), monotonicMs: this.clock.monotonicMs() };
+    const { firstSent } = call;
+    if (!call.isRepeated || firstSent === null) {
+      call.firstSent = now;
       return formatRequest(call.request);
     }
-    const { firstSentMs } = call;
-    if (nowMs - firstSentMs <= RETRY_WINDOW_MS)
-      return formatRequest({ options: { ...options, firstSentMs }, text });
+    // The time of day may be set back, and the monotonic clock stands still while the host is suspended.
+    const ageMs = Math.max(now.timeOfDayMs - firstSent.timeOfDayMs, now.monotonicMs - firstSent.monotonicMs);
+    if (ageMs <= RETRY_WINDOW_MS)
+      return formatRequest({ options: { ...options, firstSentMs: firstSent.timeOfDayMs }, text });
     const advice =
       "The command may have been applied. It was not repeated, because its idempotency key may expire.";
     throw new OutcomeUnknownError(operation, advice);
@@ -230,7 +241,7 @@ export class CallQueue {
   #countSeconds(): void {
     if (this.#isCounting || this.#calls.size === 0) return;
     this.#isCounting = true;
-    this.setTimer(1000, () => {
+    this.clock.setTimer(1000, () => {
       this.#isCounting = false;
       this.#seconds++;
       this.#expire();

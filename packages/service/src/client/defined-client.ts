@@ -21,7 +21,7 @@ import {
 } from "../protocol/requests.ts";
 import { deserialize, serialize } from "../values/state-slices.ts";
 import { encodeCall, responseText } from "./call-codec.ts";
-import { CallQueue, type SetTimer } from "./call-queue.ts";
+import { CallQueue, type ClientClock } from "./call-queue.ts";
 import { LossTracker } from "./loss-tracker.ts";
 
 /** Options for calling a command or query of a service. */
@@ -100,15 +100,14 @@ export type DefinedClient<Operations, Schemas, Event extends TypedEvent> = {
 
 const queues = new WeakMap<ServiceConnector, CallQueue>();
 
-/** `setTimer` and `timeOfDayMs` default to the real clock. */
+/** `clock` defaults to the real clock. */
 export function createDefinedClient(
   definition: Pick<ServiceDefinition, "name" | "commands" | "queries" | "requireQuorum">,
   connector: ServiceConnector,
-  setTimer?: SetTimer,
-  timeOfDayMs?: () => number,
+  clock?: ClientClock,
 ): object {
   const { commands, queries = {}, requireQuorum = false } = definition;
-  const queue = queues.get(connector) ?? new CallQueue(connector, setTimer, timeOfDayMs);
+  const queue = queues.get(connector) ?? new CallQueue(connector, clock);
   queues.set(connector, queue);
   const method = (id: number, name: string) => {
     const operation = `${definition.name} ${name}`;

@@ -82,7 +82,7 @@ function lostEpochOf(member: Announced): Epoch | null {
 
 /**
  * Compares two states to order them for `merge`. The most recently quorate state comes first. Ties go to the state with
- * more members, then to a state whose time is not `ahead`, then to a state that has been in use, and then to the state
+ * more members, then to a state that has been in use, then to a state whose time is not `ahead`, and then to the state
  * with more applied entries. A state that has only been read from disk may have run its timers by a wrong clock.
  */
 function compareForMerge(first: Holder, second: Holder, ahead: readonly Holder[]): number {
@@ -90,8 +90,8 @@ function compareForMerge(first: Holder, second: Holder, ahead: readonly Holder[]
   return (
     b.quorateSequence - a.quorateSequence ||
     b.members.length - a.members.length ||
-    Number(ahead.includes(first)) - Number(ahead.includes(second)) ||
     Number(a.isRestored ?? false) - Number(b.isRestored ?? false) ||
+    Number(ahead.includes(first)) - Number(ahead.includes(second)) ||
     compareProgress(a, b)
   );
 }

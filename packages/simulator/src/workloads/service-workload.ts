@@ -352,6 +352,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
 
   protected startProgram(node: SimulatedNode): Program<Client> {
     const { ipcName, definition } = this.service;
+    const { scheduler } = this.#cluster.context;
     const connection = node.open(ipcName);
     const connector: ServiceConnector = {
       shared: async () => soleConnection(await connection).shared(),
@@ -360,12 +361,11 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     const program = {
       node,
       connection,
-      client: createDefinedClient(
-        definition,
-        connector,
-        (ms, expired) => this.#setTimer(ms, expired),
-        () => this.#cluster.context.scheduler.nowMs + node.disk.timeOfDayOffsetMs,
-      ) as Client,
+      client: createDefinedClient(definition, connector, {
+        setTimer: (ms, expired) => this.#setTimer(ms, expired),
+        timeOfDayMs: () => scheduler.nowMs + node.disk.timeOfDayOffsetMs,
+        monotonicMs: () => scheduler.nowMs,
+      }) as Client,
     };
     this.#programs.add(program);
     // A node refuses clients until it is in a ring.
