@@ -70,6 +70,39 @@ describe("a token behind a grown window (spec totem 10.10)", { tags: "slow" }, (
     });
   });
 
+  it("outlasts a leave and a join together", () => {
+    const ring = new ShapedRing({ count: 5, settings: () => EMBEDDED });
+    const join = ring.prepare("join");
+    ring.load(FAILURE_TIMEOUT_MS);
+    ring.uplink(SENDER).bytesPerMs = (4 * FIXED_VISIT_BYTES) / (FAILURE_TIMEOUT_MS / 2);
+    ring.load(100);
+    ring.nodes[3]!.totem.leave();
+    ring.nodes[3]!.alive = false;
+    ring.load(100);
+    join();
+    const staying = ring.nodes.slice(0, 3);
+    const hasExcluded = () =>
+      staying.some(({ totem }) => staying.some(({ nodeId }) => !totem.members.includes(nodeId)));
+    ring.load(14 * FAILURE_TIMEOUT_MS, () => hasExcluded() || ring.network.isRing([1, 2, 3, 5]));
+    expect([hasExcluded(), ring.network.isRing([1, 2, 3, 5])]).toEqual([false, true]);
+  });
+
+  it("lets a quarantine end although the token is late in every rotation", () => {
+    const healthy = [1, 2, 3];
+    const ring = new ShapedRing({ count: 4, senders: healthy, settings: () => EMBEDDED });
+    const { network } = ring;
+    ring.load(300);
+    for (const id of healthy) ring.uplink(id).bytesPerMs = (3 * FIXED_VISIT_BYTES) / (FAILURE_TIMEOUT_MS / 2);
+    network.filter = ({ to, bytes }) => to !== 4 || bytes.length < 600;
+    const isQuarantined = () =>
+      network.isRing(healthy) && ring.nodes[0]!.logs.some((line) => line.includes("quarantine"));
+    ring.load(60_000, isQuarantined);
+    expect(isQuarantined()).toBe(true);
+    network.filter = () => true;
+    // The default `quarantine_time` is 5 s.
+    expect(ring.load(20_000, () => network.isRing(ring.ids))).toBeLessThan(10_000);
+  });
+
   it("is not awaited on a path that is far too slow for the fixed window", () => {
     const { ring, timeoutMs, slow, membersOf } = grownRing(EMBEDDED);
     slow("uplink", 100);
@@ -86,6 +119,20 @@ describe("a token behind a grown window (spec totem 10.10)", { tags: "slow" }, (
     ring.network.filter = (packet) => !drops.some((end) => packet[end] === nodeId);
     expect(ring.load(2 * timeoutMs, () => membersOf(nodeId).length === 1)).toBeLessThan(timeoutMs);
     expect(ring.load(2 * timeoutMs, () => membersOf(1).length === 2)).toBeLessThan(timeoutMs / 2);
+  });
+
+  it("lets a slow receiver that becomes mute act on the joins of an outside node", () => {
+    const ring = new ShapedRing({ count: 4, settings: () => EMBEDDED });
+    const join = ring.prepare("join");
+    ring.load(FAILURE_TIMEOUT_MS);
+    ring.downlink(RECEIVER).bytesPerMs = FIXED_VISIT_BYTES / (FAILURE_TIMEOUT_MS / 2);
+    ring.load(300);
+    join();
+    ring.load(300);
+    ring.network.filter = ({ from }) => from !== RECEIVER;
+    const lacks = (nodeId: number, other: number) => !ring.nodes[nodeId - 1]!.totem.members.includes(other);
+    ring.load(5 * FAILURE_TIMEOUT_MS, () => lacks(RECEIVER, 1) || lacks(1, RECEIVER));
+    expect([lacks(RECEIVER, 1), lacks(1, RECEIVER)]).toEqual([true, false]);
   });
 
   it("lets a slow sender that is then cut off give up before the others exclude it", () => {

@@ -78,6 +78,8 @@ export function isMisledByQueue(core: RingCore, { systemFrom, failed }: Join): b
   const { members, gather } = core;
   // Such a join can itself wait in the queue, and arrive after the last notice.
   if (core.nowMs - core.queuedToken.restartedMs > core.config.consensusMs) return false;
+  // A member has really failed, which may be this node itself. Dropped joins would then only delay the next ring.
+  if (gather.failed.some((id) => members.includes(id) && !gather.leavers.has(id))) return false;
   return !members.includes(systemFrom) && without(failed, gather.failed).some((id) => members.includes(id));
 }
 
