@@ -70,12 +70,13 @@ describe("a token behind a grown window (spec totem 10.10)", { tags: "slow" }, (
     });
   });
 
-  it("outlasts a leave and a join together", () => {
+  it("outlasts a join together with a leave that the slow sender does not receive", () => {
     const ring = new ShapedRing({ count: 5, settings: () => EMBEDDED });
     const join = ring.prepare("join");
     ring.load(FAILURE_TIMEOUT_MS);
     ring.uplink(SENDER).bytesPerMs = (4 * FIXED_VISIT_BYTES) / (FAILURE_TIMEOUT_MS / 2);
     ring.load(100);
+    ring.network.filter = ({ from, to }) => from !== 4 || to !== SENDER;
     ring.nodes[3]!.totem.leave();
     ring.nodes[3]!.alive = false;
     ring.load(100);

@@ -78,8 +78,10 @@ export function isMisledByQueue(core: RingCore, { systemFrom, failed }: Join): b
   const { members, gather } = core;
   // Such a join can itself wait in the queue, and arrive after the last notice.
   if (core.nowMs - core.queuedToken.restartedMs > core.config.consensusMs) return false;
-  // A member has really failed, which may be this node itself. Dropped joins would then only delay the next ring.
-  if (gather.failed.some((id) => members.includes(id) && !gather.leavers.has(id))) return false;
+  // If a member has given up on this node too, dropped joins would only delay this node's next ring.
+  const hasGivenUp = (id: number) =>
+    members.includes(id) && core.policy.observe(id).latestJoin?.failed.includes(core.nodeId);
+  if (gather.failed.some(hasGivenUp)) return false;
   return !members.includes(systemFrom) && without(failed, gather.failed).some((id) => members.includes(id));
 }
 
