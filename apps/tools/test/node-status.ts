@@ -63,7 +63,14 @@ export function serviceStatus(more: Partial<DetailedServiceStatus> = {}): Detail
   return {
     ...{ name: "jobs", id: 20, state: "serving", reason: null, waitingFor: [], requireQuorum: true },
     ...{ version: 1, declaredVersion: 1, members: [{ nodeId: 1, stored: 1 }], applied: 1 },
-    ...{ bytes: 0, limitBytes: 256 * 2 ** 20, journalBytes: 0, pendingTimers: 0 },
+    ...{
+      bytes: 0,
+      limitBytes: 256 * 2 ** 20,
+      heapBytes: 0,
+      heapLimitBytes: 0,
+      journalBytes: 0,
+      pendingTimers: 0,
+    },
     ...{ operations: [], unknownCalls: 0, errors: 0, problem: null, problems: [] },
     journalSyncs: { count: 0, sumMs: 0, buckets: [] },
     ...more,

@@ -64,6 +64,13 @@ export interface DetailedServiceStatus extends ServiceStatus {
   readonly applied: number | null;
   /** The supported size of the serialized state, in bytes. */
   readonly limitBytes: number;
+  /**
+   * The size in bytes of the objects in the heap of the service's process, including garbage that has not been collected
+   * yet. It is 0 if the service has no process of its own.
+   */
+  readonly heapBytes: number;
+  /** The setting `max_heap_mb` in bytes, or 0 if the service has no process of its own. */
+  readonly heapLimitBytes: number;
   /** The size in bytes of this node's journal file, which holds a snapshot and the later entries. */
   readonly journalBytes: number;
   /** The durations of the journal's writes since this node started. Each write includes its sync to disk. */
@@ -127,6 +134,7 @@ export interface ServiceProblem {
    *
    * - `clock`: the service's time is far ahead of the nodes' clocks.
    * - `conflict`: another node has an incompatible service with the same id.
+   * - `heap`: the heap of the service's process is nearly full.
    * - `size`: the state is larger than its limit.
    * - `timers`: pending timers need commands that not all nodes have.
    * - `upgrade`: an upgrade function has thrown.
@@ -145,6 +153,7 @@ export interface ServiceProblem {
     | "callback"
     | "conflict"
     | "difference"
+    | "heap"
     | "size"
     | "timers"
     | "upgrade";

@@ -6,6 +6,7 @@ import { Worker } from "node:worker_threads";
 import { disableDebugSignal } from "@corosync/support/system";
 import { outlineOf, type ServiceDefinition } from "./definition/definition.ts";
 import { GuardedMachine } from "./machine/guarded-machine.ts";
+import { reportHeap } from "./machine/heap-reporter.ts";
 import { reportsOf } from "./machine/reports.ts";
 import { installWrappers } from "./machine/transaction/determinism.ts";
 import {
@@ -88,12 +89,14 @@ async function load({ url, settings, commandTimeoutMs, hasOldEnvironment }: Load
 }
 
 function serve(machine: GuardedMachine): void {
+  const noteHeap = reportHeap((use) => void send({ type: "heap", use }));
   let running = Promise.resolve();
   // Tasks that arrive while others run are joined, so that they share a report.
   const waiting: Task[] = [];
   process.on("message", (message: ToProcess) => {
     if (message.type !== "tasks") return;
-    if (waiting.length === 0) running = running.then(() => runTasks(machine, waiting.splice(0))).catch(fail);
+    if (waiting.length === 0)
+      running = running.then(() => runTasks(machine, waiting.splice(0))).then(noteHeap, fail);
     for (const task of message.tasks) waiting.push(task);
   });
 }

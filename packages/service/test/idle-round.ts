@@ -11,6 +11,7 @@ import type { Task, TaskResult } from "../src/protocol/tasks.ts";
 import { rulesOf } from "../src/rules/rules-of.ts";
 import { Calls } from "../src/serving/calls.ts";
 import { Subscribers } from "../src/serving/subscribers.ts";
+import { HeapWatch } from "../src/status/heap-watch.ts";
 import { ServiceStatus } from "../src/status/service-status.ts";
 import { votersOf } from "./announcements.ts";
 import { idleHost, OUTLINE } from "./idle-host.ts";
@@ -52,6 +53,7 @@ export function idleRound({ nodeIds = [1, 2, 3], disk = new TestDisk(), ...field
   const replica = new LocalReplica(host, tasks, status, ignore);
   const parts = {
     ...{ outline, host, tasks, replica, status },
+    heap: new HeapWatch(status),
     rules: rulesOf(outline),
     calls: new Calls(ignore),
     subscribers: new Subscribers({ outline, host, status }, ignore),

@@ -2,10 +2,9 @@ import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { defineService } from "../src/index.ts";
 import { BACKLOG_BYTES } from "../src/process/task-queue.ts";
-import { command, MEGABYTE, POSTPONED, query, resumeDisk, UNANSWERED } from "./direct-calls.ts";
+import { command, MEGABYTE, query, resumeDisk, UNANSWERED } from "./direct-calls.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 
-const COMMAND_TIMEOUT_MS = 10_000;
 const ALL_SERVING = ["serving", "serving", "serving"];
 
 /** Node 3 joins with an empty disk, and takes long to load the state. */
@@ -55,7 +54,7 @@ describe.each([
     expect(query(ring, 5, "all")()).toEqual([long, "between"]);
   });
 
-  it("a new ring makes the node start again, and it misses nothing", () => {
+  it("a new ring makes the node miss nothing", () => {
     const ring = joining(service);
     command(ring, 1, "add", "first ring");
     ring.form(1, 2, 3);
@@ -83,15 +82,10 @@ describe("a joining node", () => {
     expect(query(ring, 3, "count")()).toBe(2);
   });
 
-  it("holds a bounded amount of commands, and withdraws rather than hold up the others", {
-    tags: "slow",
-  }, () => {
+  it("never makes the others wait, however many commands arrive", { tags: "slow" }, () => {
     const ring = joining();
-    const limit = Math.ceil(BACKLOG_BYTES / MEGABYTE.length);
-    let count = 0;
-    while (count <= limit && command(ring, 1, "cancel", MEGABYTE)() !== POSTPONED) count++;
-    expect(count).toBe(limit);
-    ring.pass(COMMAND_TIMEOUT_MS);
+    for (let count = 0; count <= BACKLOG_BYTES / MEGABYTE.length; count++)
+      expect(command(ring, 1, "cancel", MEGABYTE)()).toBe(false);
     expect(command(ring, 1, "add", "after")()).toBe(2);
     ring.resume(3);
     expect([ring.states, query(ring, 3, "all")()]).toEqual([ALL_SERVING, ["before", "after"]]);

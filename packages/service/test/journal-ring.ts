@@ -29,6 +29,7 @@ import {
   type Message,
   type ProtocolMessage,
 } from "../src/protocol/messages.ts";
+import { SIZES, type Sizes } from "../src/protocol/sizes.ts";
 import type { Suspect } from "../src/protocol/tasks.ts";
 import { type Client, type Journal, type JournalService, journal } from "./journal-service.ts";
 import { TestDisk } from "./test-disk.ts";
@@ -113,13 +114,14 @@ export class JournalRing extends TestRing<TestNode> {
   constructor(
     readonly service = journal(),
     readonly nodeIds = [1, 2, 3],
+    readonly sizes?: Sizes,
   ) {
     super();
     for (const nodeId of nodeIds) this.start(nodeId);
   }
 
-  static formed(service?: JournalService, nodeIds?: number[]): JournalRing {
-    const ring = new JournalRing(service, nodeIds);
+  static formed(service?: JournalService, nodeIds?: number[], sizes?: Partial<Sizes>): JournalRing {
+    const ring = new JournalRing(service, nodeIds, { ...SIZES, ...sizes });
     ring.form(...ring.nodeIds);
     return ring;
   }
@@ -141,9 +143,13 @@ export class JournalRing extends TestRing<TestNode> {
     node.startedAtMs = timeOfDayMs;
     node.quorum.provide();
     this.setNodelist(nodeId, this.nodeIds);
-    const runner = new StallingRunner(() => this.#machine(nodeId, service.definition, settings));
+    const runner = new StallingRunner((isTrial) =>
+      isTrial
+        ? new StateMachine(service.definition, settings)
+        : this.#machine(nodeId, service.definition, settings),
+    );
     this.#runners.set(nodeId, runner);
-    node.start(new DefinedEngine(outlineOf(service.definition), runner));
+    node.start(new DefinedEngine(outlineOf(service.definition), runner, this.sizes));
     this.#connectors.delete(nodeId);
     // Let the node read its files.
     node.pass(0);
@@ -182,6 +188,14 @@ export class JournalRing extends TestRing<TestNode> {
   reportStall(nodeId: number): void {
     this.#runners.get(nodeId)!.listener?.stalled();
     this.settle();
+  }
+
+  /** Tells a node which share of its process's heap is in use. */
+  reportHeap(nodeId: number, share: number): void {
+    const limitBytes = 100 * 2 ** 20;
+    this.#runners
+      .get(nodeId)!
+      .listener?.heapMeasured({ usedBytes: share * limitBytes, liveBytes: share * limitBytes, limitBytes });
   }
 
   /** @param nextStall the type of task before which the state machine pauses again */

@@ -19,7 +19,7 @@ describe.each(KINDS)("a restore $kind", ({ service }) => {
     async (nodeIds) => {
       const backup = await backupWith(["new"], service);
       const outcomes = new Set<string>();
-      for (let writes = 0; writes < 5; writes++) {
+      for (let writes = 0; writes < 7; writes++) {
         const ring = JournalRing.formed(service, nodeIds);
         await ring.on(1).add("old");
         for (const nodeId of nodeIds) ring.disk(nodeId).stallAfter(writes);

@@ -7,7 +7,7 @@ import { FORMAT_LINE, JournalEnd, JournalParser } from "../src/journal/journal-f
 import type { Step } from "../src/machine/changes/change-writer.ts";
 import { failureOf } from "../src/machine/outcomes.ts";
 import { PieceReader } from "../src/machine/piece-reader.ts";
-import { type Snapshot, writeSnapshot } from "../src/machine/snapshot.ts";
+import { captureOf, type Snapshot } from "../src/machine/snapshot.ts";
 import * as admin from "../src/protocol/admin-requests.ts";
 import { encodeChecksums, nextChecksum } from "../src/protocol/checksums.ts";
 import { decompress } from "../src/protocol/compression.ts";
@@ -34,12 +34,11 @@ import {
   SERVICE_FORMATS,
 } from "../src/protocol/requests.ts";
 import {
-  BATCHES,
   type Batch,
   isPackedBatches,
-  LAST_PIECE,
   packBatches,
   piecesOf,
+  unpackLine,
 } from "../src/protocol/transfer-lines.ts";
 import { encodeReply } from "../src/serving/calls.ts";
 import type { Verb } from "../src/values/guards/write-log.ts";
@@ -154,7 +153,7 @@ const sortedOnce = (lines: readonly string[]) => [...new Set(lines)].sort();
 const unpacked = (base64: string) => printable(decompress(base64, 2 ** 20));
 
 it("keeps the layout of the messages and the datagrams", () => {
-  const messages = [{ type: "tick", nowMs: 6, seed: SEED } as const, ...piecesOf("line"), LAST_PIECE];
+  const messages = [{ type: "tick", nowMs: 6, seed: SEED } as const, ...piecesOf("line")];
   // All commands share this buffer, in whose first 16 bytes the executive may have written its header.
   const header = encodeCommandHeader(TAG, { number: 6, nowMs: 7, connection: 8, seed: SEED }).subarray();
   expectPinned("messages", SERVICE_FORMATS, [
@@ -199,7 +198,7 @@ it("keeps the layout of the journal, which is also that of a state transfer", as
   for (const piece of lines.flatMap(piecesOf)) reader.read(piece);
   const batches = lines
     .filter(isPackedBatches)
-    .flatMap((line) => decompress(line.slice(BATCHES.length), 2 ** 20).split("\n"))
+    .flatMap((line) => unpackLine(line))
     .map((json): Batch => JSON.parse(json));
   const entries = batches.flatMap((batch) => batch.entries);
   expect(sortedOnce(entries.map(({ type }) => type))).toEqual(Object.keys(ENTRIES).sort());
@@ -210,7 +209,7 @@ it("keeps the layout of the journal, which is also that of a state transfer", as
   const packed = packBatches(["{}", "{}"]);
   expectPinned("journal", SERVICE_FORMATS, [
     ...[FORMAT_LINE, "é", "{}"].map((text) => `line: ${printable(end.encode(text))}`),
-    ...Array.from(writeSnapshot(SNAPSHOT), (line) => `slice: ${unpacked(line)}`),
+    `slice: ${printable(captureOf(SNAPSHOT).nextSlice())}`,
     ...sortedOnce(shapeOf("snapshot", { ...reader.finish(), state: {} })),
     `packed batches: ${packed[0]} ${unpacked(packed.slice(1))}`,
     `fields of a batch: ${sortedOnce(batches.flatMap(Object.keys)).join(" ")}`,

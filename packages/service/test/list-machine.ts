@@ -4,7 +4,7 @@ import { StateMachine } from "../src/machine/state-machine.ts";
 import { nextChecksum } from "../src/protocol/checksums.ts";
 import { type Entry, formatEntry, type RoundView } from "../src/protocol/entry.ts";
 import type { Culprit, Piece } from "../src/protocol/messages.ts";
-import type { Effects, Prepare, Task, TaskResult } from "../src/protocol/tasks.ts";
+import type { Effects, Prepare, Task, TaskResult, Write } from "../src/protocol/tasks.ts";
 import { packBatches, piecesOf } from "../src/protocol/transfer-lines.ts";
 import { serialize } from "../src/values/state-slices.ts";
 import { sampleCopy } from "./sample-copy.ts";
@@ -24,6 +24,7 @@ export class Machine {
   readonly inner: StateMachine;
   readonly view: Prepare["view"];
   #work: Work = () => undefined;
+  #captures = 0;
 
   constructor(options: Partial<ServiceDefinition<Lines>> = {}, running?: StateMachine["running"]) {
     const definition: ServiceDefinition<Lines> = {
@@ -82,15 +83,22 @@ export class Machine {
 
   pieces(initialAtMs?: number): Piece[] {
     const pieces: Piece[] = [];
-    const task = { type: "write", ...(initialAtMs !== undefined && { initialAtMs }) } as const;
-    for (;;) {
-      const result = this.run(task);
-      if ("failure" in result) throw new Error(result.failure);
-      if (result.line === null) break;
-      pieces.push(...piecesOf(result.line));
-    }
+    const next = this.capture(initialAtMs === undefined ? { isForJournal: true } : { initialAtMs });
+    while (next(pieces));
     this.run({ type: "reset" });
     return pieces;
+  }
+
+  /** Returns a function that adds the pieces of a capture's next line to a list, and returns false after the last line. */
+  capture(start: NonNullable<Write["begins"]>): (pieces: Piece[]) => boolean {
+    let task: Write = { type: "write", id: ++this.#captures, begins: start };
+    return (pieces) => {
+      const result = this.run(task);
+      if ("failure" in result) throw new Error(result.failure);
+      task = { type: "write", id: task.id };
+      pieces.push(...piecesOf(result.line));
+      return !result.isLast;
+    };
   }
 
   /** Prepares a state from these pieces of each part, or without any from its own. */
@@ -126,6 +134,24 @@ export class JournaledMachine extends Machine {
   takeSnapshot(): void {
     this.#snapshot = this.pieces();
     this.#batches = [];
+  }
+
+  /** Begins a snapshot of small slices. Returns a function that takes a slice, and returns false after the last one. */
+  beginSnapshot(): () => boolean {
+    const next = this.capture({ isForJournal: true, sliceCharacters: 40 });
+    const [pieces, earlier] = [[], this.#batches.length] as [Piece[], number];
+    next(pieces);
+    return () => {
+      if (next(pieces)) return true;
+      this.#snapshot = pieces;
+      this.#batches.splice(0, earlier);
+      return false;
+    };
+  }
+
+  /** Returns the pieces of the last batches. */
+  lastBatches(count: number): Piece[] {
+    return count === 0 ? [] : piecesOf(packBatches(this.#batches.slice(-count)));
   }
 
   override run<T extends Task>(task: T): TaskResult<T> {

@@ -7,8 +7,9 @@ import type { ServiceEngine } from "@corosync/engine";
 import { TestNode } from "@corosync/engine/testing";
 import { describe, expect, it, vi } from "vitest";
 import { outlineOf } from "../src/internal.ts";
-import { writePart } from "../src/machine/snapshot.ts";
+import { compress } from "../src/protocol/compression.ts";
 import { piecesOf } from "../src/protocol/transfer-lines.ts";
+import { serialize } from "../src/values/state-slices.ts";
 import { epochOf, votersOf } from "./announcements.ts";
 import { JournalRing, journal } from "./journal-ring.ts";
 import {
@@ -84,7 +85,7 @@ async function oldDisk(files: OldFiles): Promise<TestDisk> {
   // Format 3 kept the timers in a sorted list.
   const timers = { byKey: new Map(), inOrder: [] };
   const snapshot = { state: { lines }, version: 1, nowMs: 0, callers: new Set<never>(), timers };
-  const pieces = [...writePart(snapshot)].flatMap(piecesOf);
+  const pieces = piecesOf(compress(serialize(snapshot)));
   async function* texts() {
     yield JSON.stringify({ copy, nowMs: 0 });
     for (const { text } of pieces) yield text;

@@ -2,9 +2,10 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { guardedCopyOf } from "../src/machine/transaction/copy.ts";
 import { readOnly, Transaction } from "../src/machine/transaction/transaction.ts";
+import { INCOMING } from "../src/protocol/tasks.ts";
 import { Mark, numberingOf } from "../src/values/guards/marks.ts";
 import { deserialize, serialize } from "../src/values/state-slices.ts";
-import { JournaledMachine, refuse } from "./list-machine.ts";
+import { JournaledMachine, refuse, SEED } from "./list-machine.ts";
 import { applySteps, sampleState, steps } from "./random-changes.ts";
 
 // The serialized form shows the order of keys, holes, frozen objects, and shared and cyclic references.
@@ -83,6 +84,73 @@ describe("after random commands", () => {
         expect(loaded.pieces()).toEqual(live.pieces());
       }),
     );
+  });
+
+  it("a capture shows its own moment, while those commands run between its slices", async () => {
+    await fc.assert(
+      fc.property(steps, commands, (setUp, all) => {
+        const [live, kept, pieces] = [start(), [], []];
+        run(live, setUp, false, kept);
+        const before = serialize(live.lines);
+        const next = live.capture({ sliceCharacters: 40 });
+        let hasMore = next(pieces);
+        for (const { list, fails, takesSnapshot: slices } of all) {
+          run(live, list, fails === 0, kept);
+          for (let left = 4 * slices; left > 0; left--) hasMore &&= next(pieces);
+        }
+        while (hasMore) hasMore = next(pieces);
+        const loaded = start();
+        loaded.accept([pieces]);
+        expect(serialize(loaded.lines)).toBe(before);
+      }),
+    );
+  });
+
+  it("the records that follow a snapshot's moment continue it, even if a variable brings old objects back", async () => {
+    await fc.assert(
+      fc.property(steps, commands, (setUp, all) => {
+        const [live, kept] = [start(), []];
+        run(live, setUp, false, kept);
+        let next: (() => boolean) | null = live.beginSnapshot();
+        for (const { list, fails, takesSnapshot: slices } of all) {
+          run(live, list, fails === 0, kept);
+          for (let left = slices ** 4; left > 0 && next !== null; left--) if (!next()) next = null;
+        }
+        while (next?.());
+        const loaded = start();
+        loaded.accept([live.journal]);
+        expect(loaded.pieces()).toEqual(live.pieces());
+      }),
+    );
+  });
+
+  it("a node that applies missed records in memory gets the same state, or else an error", async () => {
+    let successes = 0;
+    await fc.assert(
+      fc.property(steps, commands, (setUp, all) => {
+        const [ahead, behind, kept] = [start(), start(), []];
+        run(ahead, setUp, false, kept);
+        run(behind, setUp, false);
+        for (const { list, fails } of all) run(ahead, list, fails === 0, kept);
+        behind.run({ type: "unload", isBase: true });
+        for (const piece of ahead.lastBatches(all.length))
+          behind.run({ type: "read", source: INCOMING, piece });
+        const parts = [{ source: INCOMING, members: [] }];
+        const result = behind.run({
+          type: "prepare",
+          parts,
+          version: 1,
+          view: behind.view,
+          startMs: 0,
+          seed: SEED,
+        });
+        if ("failure" in result) return;
+        successes++;
+        behind.run({ type: "accept" });
+        expect(behind.pieces()).toEqual(ahead.pieces());
+      }),
+    );
+    expect(successes).toBeGreaterThan(20);
   });
 
   it("the hashes do not depend on when a node takes snapshots", async () => {

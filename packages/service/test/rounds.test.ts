@@ -113,7 +113,9 @@ describe("the write of a record", () => {
     ring.form(1, 2, 3);
     ring.form(3);
     ring.resume(3);
-    expect([recordOf(ring, 3), ring.linesOf(3)]).toEqual([before, []]);
+    expect(recordOf(ring, 3)).toBe(before);
+    ring.start(3);
+    expect(ring.linesOf(3)).toEqual([]);
   });
 
   it("is left out at a clean stop if the journal lacks entries that the record names", async () => {
@@ -162,7 +164,7 @@ describe("a state transfer", () => {
   }
   const piecesQueued = (ring: JournalRing) => ring.node(1).sent.filter(({ fn }) => fn === MESSAGE.piece);
 
-  it("has three pieces under way, and ends with one empty piece", async () => {
+  it("has three pieces under way, and is ended once", async () => {
     const ring = JournalRing.formed();
     await ring.on(1).add(randomBytes(400_000).toString("base64"));
     ring.start(3, { hasLostDisk: true });
@@ -170,7 +172,7 @@ describe("a state transfer", () => {
     ring.settle();
     expect(ring.states).toEqual(["serving", "serving", "serving"]);
     expect(
-      ring.messages(1, "piece").filter(({ message }) => "text" in message && !message.text),
+      ring.messages(1, "portion").filter(({ message }) => "isLast" in message && message.isLast),
     ).toHaveLength(1);
   });
 
@@ -186,10 +188,12 @@ describe("a state transfer", () => {
   });
 
   it("of the initial state is ended once", () => {
-    const pieces = JournalRing.formed().messages(1, "piece");
-    expect(pieces.map(({ message }) => message)).toEqual([
+    const ring = JournalRing.formed();
+    expect(
+      [...ring.messages(1, "piece"), ...ring.messages(1, "portion")].map(({ message }) => message),
+    ).toEqual([
       { type: "piece", text: expect.stringMatching(/.\n$/) },
-      { type: "piece", text: "" },
+      { type: "portion", to: [1, 2, 3], begins: "state", isLast: true },
     ]);
   });
 

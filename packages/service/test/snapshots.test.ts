@@ -6,6 +6,7 @@ import { failSnapshots, startAgain } from "./recovery-steps.ts";
 
 /** A snapshot is due when a small journal has grown by this much. JSON allows the spaces before an entry. */
 const PADDING = " ".repeat(8 * 2 ** 20);
+const LINES = Array.from({ length: 20 }, (_, at) => `${at}`.padEnd(100, "x"));
 
 /**
  * Adds the line "large" with an entry that is so large on these nodes that their snapshots are due.
@@ -23,12 +24,6 @@ function addLargeEntry(ring: JournalRing, nodeIds = ring.nodeIds, pausing: numbe
     });
     ring.resume(nodeId, pausing.includes(nodeId) ? "write" : undefined);
   }
-  keepBusy(ring, nodeIds.at(-1)!);
-}
-
-/** Sends some commands, because a member asks for its turn only when it has seen the other members keep up. */
-function keepBusy(ring: JournalRing, nodeId: number): void {
-  for (let count = 0; count < 6; count++) command(ring, nodeId, "context");
 }
 
 /** Leaves node 1 at the beginning of its snapshot. */
@@ -37,10 +32,20 @@ function pauseInSnapshot(ring: JournalRing): void {
   expect(ring.isStalled(1)).toBe(true);
 }
 
+/** Lets a node that pauses before each slice take one slice, and then run the tasks that have been waiting. */
+const takeSlice = (ring: JournalRing, nodeId: number) => ring.resume(nodeId, "write");
+
 /** Returns a function that counts how often each node has replaced its journal since this call. */
 function countSnapshots(ring: JournalRing): () => number[] {
   const spies = ring.nodeIds.map((nodeId) => vi.spyOn(ring.disk(nodeId).journal, "replace"));
   return () => spies.map(({ mock }) => mock.calls.length);
+}
+
+/** Returns a ring whose state has 20 lines, each of which fills a slice and a write. */
+function withManySlices(nodeIds?: number[]): JournalRing {
+  const ring = JournalRing.formed(journal(), nodeIds, { sliceCharacters: 100, portionBytes: 100 });
+  for (const line of LINES) command(ring, 1, "add", line);
+  return ring;
 }
 
 function linesAfterCrash(ring: JournalRing, nodeId: number): unknown[] {
@@ -59,78 +64,118 @@ describe("a snapshot", () => {
     const ring = JournalRing.formed(journal(), [2]);
     command(ring, 2, "add", "before");
     growJournals(ring);
-    // The only node postpones its snapshot until the snapshot is overdue.
-    growJournals(ring);
     command(ring, 2, "add", "after");
     expect(ring.disk(2).journal.bytes!.length).toBeLessThan(3 * MEGABYTE.length);
     expect(linesAfterCrash(ring, 2)).toEqual(["before", "after"]);
   });
 
-  it.each([journal(), journal({ merge: concatenate })])(
-    "is taken by one member at a time, while the other members serve (%#)",
-    (service) => {
-      const ring = JournalRing.formed(service);
-      const snapshots = countSnapshots(ring);
-      addLargeEntry(ring, ring.nodeIds, ring.nodeIds);
-      const turns: number[] = [];
-      for (const count of [1, 2, 3]) {
-        const pausing = ring.nodeIds.filter((nodeId) => ring.isStalled(nodeId));
-        expect(pausing).toHaveLength(1);
-        const [nodeId] = pausing as [number];
-        turns.push(nodeId);
-        expect(command(ring, (nodeId % 3) + 1, "add", count)()).toBe(count + 1);
-        ring.resume(nodeId);
-        keepBusy(ring, nodeId);
-      }
-      expect([turns.sort(), snapshots()]).toEqual([ring.nodeIds, [1, 1, 1]]);
-      for (const nodeId of ring.nodeIds) expect(linesAfterCrash(ring, nodeId)).toEqual(["large", 1, 2, 3]);
-    },
-  );
-
-  it("waits while a node is receiving the state", () => {
-    const ring = JournalRing.formed(journal(), [1, 2, 3, 4, 5]);
-    ring.start(5, { hasLostDisk: true });
-    ring.stall(5, "prepare");
-    ring.form(...ring.nodeIds);
-    const snapshots = countSnapshots(ring);
-    addLargeEntry(ring, [1]);
-    expect(snapshots()[0]).toBe(0);
-    ring.resume(5);
-    keepBusy(ring, 1);
-    expect(snapshots()[0]).toBe(1);
-  });
-
-  it("waits until it is overdue if the majority needs its node", () => {
-    const ring = JournalRing.formed();
-    ring.form(1, 2);
-    const snapshots = countSnapshots(ring);
-    addLargeEntry(ring, [1]);
-    expect(snapshots()).toEqual([0, 0, 0]);
-    addLargeEntry(ring, [1]);
-    expect(snapshots()).toEqual([1, 0, 0]);
-  });
-
-  it("does not pause the majority that is left beside a stalled disk", () => {
-    const ring = JournalRing.formed();
-    ring.disk(3).stall();
-    addLargeEntry(ring, [1], [1]);
-    expect(command(ring, 2, "add", "line")()).toBe(2);
-  });
-
-  it("passes the turn on when its node's process is killed, and loses nothing", () => {
-    const ring = JournalRing.formed();
+  it("lets the only node answer between its slices, and the new journal has those commands", () => {
+    const ring = withManySlices([1]);
     const snapshots = countSnapshots(ring);
     pauseInSnapshot(ring);
-    addLargeEntry(ring, [2, 3]);
-    expect(snapshots()).toEqual([0, 0, 0]);
-    ring.killProcess(1);
-    ring.pass(250);
-    keepBusy(ring, 2);
-    expect([snapshots().slice(1), query(ring, 1, "all")()]).toEqual([
-      [1, 1],
-      ["large", "large"],
-    ]);
+    const added: number[] = [];
+    while (ring.isStalled(1)) {
+      const answer = command(ring, 1, "add", added.length);
+      takeSlice(ring, 1);
+      expect(answer()).toBe(LINES.length + 1 + added.push(added.length));
+    }
+    expect(added.length).toBeGreaterThan(5);
+    expect(snapshots()).toEqual([1]);
+    expect(linesAfterCrash(ring, 1)).toEqual([...LINES, "large", ...added]);
   });
+
+  it("goes to the disk while its slices are produced", () => {
+    const ring = withManySlices([1]);
+    pauseInSnapshot(ring);
+    const stage = vi.spyOn(ring.disk(1).journal, "stage");
+    for (let count = 0; count < 10; count++) takeSlice(ring, 1);
+    expect(ring.isStalled(1)).toBe(true);
+    expect(stage.mock.calls.length).toBeGreaterThan(2);
+  });
+
+  it("takes more slices in each step when the journal grows faster", () => {
+    const ring = withManySlices([1]);
+    pauseInSnapshot(ring);
+    command(ring, 1, "cancel", "x".repeat(10_000));
+    for (let count = 0; count < 3; count++) takeSlice(ring, 1);
+    expect(ring.isStalled(1)).toBe(false);
+  });
+
+  it("ends although the disk gets more new batches than one portion in each step", () => {
+    const ring = withManySlices([1]);
+    const snapshots = countSnapshots(ring);
+    pauseInSnapshot(ring);
+    ring.disk(1).stall();
+    ring.resume(1);
+    for (let step = 0; step < 200 && snapshots()[0] === 0; step++) {
+      command(ring, 1, "cancel", "x".repeat(1000));
+      ring.disk(1).finishWrite();
+      ring.settle();
+    }
+    expect(snapshots()).toEqual([1]);
+  });
+
+  it.each([journal(), journal({ merge: concatenate })])("is taken by all members at once (%#)", (service) => {
+    const ring = JournalRing.formed(service);
+    const snapshots = countSnapshots(ring);
+    addLargeEntry(ring, ring.nodeIds, ring.nodeIds);
+    expect(ring.nodeIds.filter((nodeId) => ring.isStalled(nodeId))).toEqual(ring.nodeIds);
+    for (const nodeId of ring.nodeIds) ring.resume(nodeId);
+    expect(snapshots()).toEqual([1, 1, 1]);
+    for (const nodeId of ring.nodeIds) expect(linesAfterCrash(ring, nodeId)).toEqual(["large"]);
+  });
+
+  it("continues across a membership change", () => {
+    const ring = withManySlices();
+    const snapshots = countSnapshots(ring);
+    pauseInSnapshot(ring);
+    takeSlice(ring, 1);
+    ring.form(1, 2);
+    ring.resume(1);
+    command(ring, 1, "add", "after");
+    expect(snapshots()).toEqual([1, 0, 0]);
+    expect(linesAfterCrash(ring, 1)).toEqual([...LINES, "large", "after"]);
+  });
+
+  it("does not replace the journal while another node is receiving it", () => {
+    const ring = withManySlices();
+    const snapshots = countSnapshots(ring);
+    pauseInSnapshot(ring);
+    ring.start(3, { hasLostDisk: true });
+    ring.form(1, 2, 3);
+    ring.node(1).room = 2;
+    takeSlice(ring, 1);
+    ring.resume(1);
+    expect(snapshots()[0]).toBe(0);
+    ring.node(1).room = Number.POSITIVE_INFINITY;
+    ring.settle();
+    expect([snapshots()[0], query(ring, 3, "count")()]).toEqual([1, LINES.length + 1]);
+  });
+
+  it("is not begun while the heap is nearly full", () => {
+    const ring = JournalRing.formed(journal(), [1]);
+    const snapshots = countSnapshots(ring);
+    ring.reportHeap(1, 0.95);
+    addLargeEntry(ring);
+    expect(snapshots()).toEqual([0]);
+    ring.reportHeap(1, 0.8);
+    command(ring, 1, "add", "after");
+    expect(snapshots()).toEqual([1]);
+  });
+});
+
+it("a full disk first costs the previous journal and an unfinished snapshot", () => {
+  const ring = withManySlices([1]);
+  const disk = ring.disk(1);
+  addLargeEntry(ring);
+  pauseInSnapshot(ring);
+  for (let count = 0; count < 5; count++) takeSlice(ring, 1);
+  expect([disk.journal.previous !== null, disk.journal.hasStaged]).toEqual([true, true]);
+  disk.error = new Error("ENOSPC");
+  command(ring, 1, "add", "after");
+  ring.resume(1);
+  ring.pass(250);
+  expect([disk.journal.previous !== null, disk.journal.hasStaged]).toEqual([false, false]);
 });
 
 describe("a snapshot that fails loses nothing", () => {
@@ -154,11 +199,21 @@ describe("a snapshot that fails loses nothing", () => {
     expect(linesAfterCrash(ring, 1)).toEqual(["large", "after"]);
   });
 
-  it("if a new ring cancels it", () => {
+  it("if something removes its file", () => {
+    const ring = withManySlices([1]);
+    pauseInSnapshot(ring);
+    for (let count = 0; count < 5; count++) takeSlice(ring, 1);
+    ring.disk(1).journal.discard("staged", () => undefined);
+    ring.resume(1);
+    expect(ring.node(1).log.at(-1)).toContain("something has removed the new file");
+    expect(linesAfterCrash(ring, 1)).toEqual([...LINES, "large"]);
+  });
+
+  it("if its node's process is killed", () => {
     const ring = JournalRing.formed();
     pauseInSnapshot(ring);
-    ring.form(1, 2, 3);
-    ring.resume(1);
+    ring.killProcess(1);
+    ring.pass(250);
     expect(command(ring, 1, "add", "after")()).toBe(2);
     expect(linesAfterCrash(ring, 1)).toEqual(["large", "after"]);
   });
@@ -173,7 +228,7 @@ describe("a snapshot that fails loses nothing", () => {
 });
 
 describe("change records that compress well count with their full size", () => {
-  /** Each call has a record of 3 MiB, of which the journal stores 20 KB. A single node takes its snapshot at 16 MiB. */
+  /** Each call has a record of 3 MiB, of which the journal stores 20 KB. */
   function withLargeRecords(): JournalRing {
     const { definition } = journal();
     const add = (state: object, digit: number) =>
@@ -185,10 +240,10 @@ describe("change records that compress well count with their full size", () => {
   it.each([false, true])("also across a restart: %s", async (restarts) => {
     const ring = withLargeRecords();
     const replace = vi.spyOn(ring.disk(1).journal, "replace");
-    for (const digit of [1, 2, 3]) command(ring, 1, "add", digit);
+    for (const digit of [1, 2]) command(ring, 1, "add", digit);
     if (restarts) await startAgain(ring, [1]);
     expect(replace).not.toHaveBeenCalled();
-    for (const digit of [4, 5, 6]) command(ring, 1, "add", digit);
+    command(ring, 1, "add", 3);
     expect(replace).toHaveBeenCalledOnce();
   });
 });

@@ -32,6 +32,10 @@ export class TestDisk {
       append: (offset, bytes, done) => this.#write(done, () => journal.append(offset, bytes, done)),
       rewrite: (offset, bytes, done) => this.#write(done, () => journal.rewrite(offset, bytes, done)),
       replace: (chunks, done) => this.#write(done, () => journal.replace(chunks, done)),
+      stage: (offset, bytes, done) => this.#write(done, () => journal.stage(offset, bytes, done)),
+      install: (keepsPrevious, done) => this.#write(done, () => journal.install(keepsPrevious, done)),
+      readPrevious: (...parameters) => journal.readPrevious(...parameters),
+      discard: (file, done) => journal.discard(file, done),
       setAside: (done) => this.#write(done, () => journal.setAside(done)),
       close: () => undefined,
     };
@@ -70,6 +74,11 @@ export class TestDisk {
     this.#stalled = null;
     this.#writesLeft = Number.POSITIVE_INFINITY;
     for (const write of writes) write();
+  }
+
+  /** Finishes only the writes that are waiting now. */
+  finishWrite(): void {
+    for (const write of this.#stalled?.splice(0) ?? []) write();
   }
 
   /** Forgets the waiting writes, as a crash of the node does. */

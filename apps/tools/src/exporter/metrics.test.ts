@@ -19,7 +19,7 @@ const latency = { count: 7, sumMs: 40, buckets: [{ upToMs: 2.5, count: 6 }] };
 const JOBS = serviceStatus({
   operations: [{ name: "add", kind: "command", calls: 7, errors: 2, latency }],
   journalSyncs: { count: 3, sumMs: 6, buckets: [] },
-  ...{ journalBytes: 900, pendingTimers: 4, unknownCalls: 5 },
+  ...{ heapBytes: 700, heapLimitBytes: 800, journalBytes: 900, pendingTimers: 4, unknownCalls: 5 },
 });
 
 /** Returns the sample lines whose names have the given prefix. */
@@ -103,6 +103,8 @@ describe("the metrics of a cluster", () => {
   it("have the journal, the timers and the unknown calls of a service", async () => {
     expect(await samples(cluster({ services: [JOBS] }), "corosync_service_")).toEqual(
       expect.arrayContaining([
+        'corosync_service_heap_bytes{service_name="jobs"} 700',
+        'corosync_service_heap_limit_bytes{service_name="jobs"} 800',
         'corosync_service_journal_size_bytes{service_name="jobs"} 900',
         'corosync_service_journal_sync_duration_seconds_sum{service_name="jobs"} 0.006',
         'corosync_service_pending_timers{service_name="jobs"} 4',

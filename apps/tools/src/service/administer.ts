@@ -93,12 +93,15 @@ async function watchNode(context: Context, service: LocalService, ended: AbortSi
 }
 
 function progressOf({ streams }: Context, action: string): (done: number, total: number) => void {
-  let shownPercent = -1;
+  let shown = "";
   return (done, total) => {
-    const percent = Math.floor((100 * done) / total);
-    if (!streams.isTerminal(2) || percent === shownPercent) return;
-    shownPercent = percent;
-    const line = done === total ? "" : `${action}: ${percent} % of ${(total / 1e6).toFixed(1)} MB`;
+    const amount =
+      total === 0
+        ? `${Math.floor(done / 1e6)} MB`
+        : `${Math.floor((100 * done) / total)} % of ${(total / 1e6).toFixed(1)} MB`;
+    const line = done === total ? "" : `${action}: ${amount}`;
+    if (!streams.isTerminal(2) || line === shown) return;
+    shown = line;
     streams.stderr(Buffer.from(CLEAR_LINE + line));
   };
 }

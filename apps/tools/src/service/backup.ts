@@ -7,6 +7,8 @@ import { type Context, EXIT, note, type Subcommand } from "./subcommand.ts";
 
 /** A backup has all of the service's data. */
 const PRIVATE_MODE = 0o600;
+const FROM_JOURNAL =
+  "The service's heap is nearly full, or its state is not loaded, so this backup is a copy of the journal. It also holds recent commands, and data that they have deleted.";
 
 type Chunks = AsyncIterable<Uint8Array>;
 /** Connects to the node, and passes the bytes of a backup to `write`. */
@@ -30,7 +32,8 @@ export const backup: Subcommand = (command, context) =>
       // The node serializes the state only when the first chunk is needed, that is, after the file has been opened.
       async function* chunksOf({ admin, whenReady, progress }: Administered): Chunks {
         const request = { isLocal: local, progress: progress("Writing the backup") };
-        const { head, bytes } = await whenReady(() => admin.backup(request));
+        const { head, bytes, isJournal } = await whenReady(() => admin.backup(request));
+        if (isJournal) note(context, FROM_JOURNAL);
         summary.version = head.copy.release.version;
         summary.time = isoTime(head.copy.timeMs);
         for await (const chunk of bytes) {

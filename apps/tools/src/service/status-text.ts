@@ -53,6 +53,9 @@ export function statusText(status: DetailedServiceStatus, { localId, names }: No
       version === declaredVersion ? running : `${running}; this node's code has ${declaredVersion}`,
     ],
     ["State size:", bytes === 0 ? "not measured yet" : `${sizeText(bytes)} of ${sizeText(limitBytes)}`],
+    ...(status.heapLimitBytes === 0
+      ? []
+      : [["Heap:", `${sizeText(status.heapBytes)} of ${sizeText(status.heapLimitBytes)}`]]),
     ["Journal size:", sizeText(status.journalBytes)],
     ["Pending timers:", count(status.pendingTimers)],
     ["Errors in the code:", count(status.errors)],

@@ -33,6 +33,18 @@ export const SERVICE_METRICS: readonly Metric[] = [
     "Supported size of a service's state",
     ({ limitBytes }) => limitBytes,
   ),
+  perService(
+    "gauge",
+    "heap_bytes",
+    "Used heap of a service's process, including garbage",
+    ({ heapBytes }) => heapBytes,
+  ),
+  perService(
+    "gauge",
+    "heap_limit_bytes",
+    "Size of the heap of a service's process",
+    ({ heapLimitBytes }) => heapLimitBytes,
+  ),
   perService("gauge", "problem", "Whether a service reports a problem", ({ problem, isInformation }) =>
     Number(problem !== null && !isInformation),
   ),

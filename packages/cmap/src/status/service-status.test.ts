@@ -15,7 +15,16 @@ const JOBS = {
     requireQuorum: true,
   },
   ...{ version: 1, declaredVersion: 2, members: [{ nodeId: 1, stored: null }], applied: null },
-  ...{ bytes: 3, limitBytes: 4, journalBytes: 5, pendingTimers: 6, operations: [], unknownCalls: 7 },
+  ...{
+    bytes: 3,
+    limitBytes: 4,
+    heapBytes: 8,
+    heapLimitBytes: 9,
+    journalBytes: 5,
+    pendingTimers: 6,
+    operations: [],
+    unknownCalls: 7,
+  },
   ...{ errors: 8, problem: "Lost.", problems: [{ kind: "loss", text: "Lost." }] },
   journalSyncs: { count: 1, sumMs: 0.5, buckets: [{ upToMs: 1, count: 1 }] },
 };

@@ -48,6 +48,8 @@ const problemKind = v.custom<ServiceProblem["kind"]>((kind) => typeof kind === "
 const detailedSchema = v.object({
   ...serviceSchema.entries,
   ...v.entriesFromList(["id", "limitBytes", "journalBytes", "pendingTimers", "unknownCalls"], number),
+  // A node of release 0.3.0 does not report its heap.
+  ...v.entriesFromList(["heapBytes", "heapLimitBytes"], v.optional(number, 0)),
   requireQuorum: v.boolean(),
   waitingFor: v.array(number),
   members: v.array(v.object({ nodeId: number, stored: v.nullable(number) })),

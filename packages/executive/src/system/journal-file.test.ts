@@ -57,6 +57,38 @@ const read = (offset: number, length: number) =>
 /** The contents of a file, without the zeros at its end. */
 const textOf = (name = path) => fs.readFileSync(name, "utf8").replace(/\0+$/, "");
 
+describe("the staged journal", () => {
+  const stage = (offset: number, text: string) =>
+    new Promise((done) => file.stage(offset, Buffer.from(text), done));
+  const install = (keepsPrevious: boolean) => new Promise((done) => file.install(keepsPrevious, done));
+  const readPrevious = () => new Promise((done) => file.readPrevious(1, 2, (result) => done(`${result}`)));
+
+  it("replaces the journal, which is kept as the previous one until the next replacement", async () => {
+    await create("old");
+    await stage(0, "abandoned");
+    expect([await stage(0, "n"), await append(3, "er"), await stage(1, "ew")]).toEqual([null, null, null]);
+    expect([await install(true), await append(3, "est")]).toEqual([true, null]);
+    expect([textOf(), textOf(`${path}.previous`), await readPrevious()]).toEqual(["newest", "older", "ld"]);
+    expect([fs.statSync(path).mode & 0o777, await file.isDisplaced()]).toEqual([0o600, false]);
+    await stage(0, "received");
+    await install(false);
+    expect(fs.readdirSync(folder)).toEqual([NAME]);
+  });
+
+  it("is not installed if something has removed it", async () => {
+    await create("old");
+    await stage(0, "n");
+    fs.rmSync(`${path}.next`);
+    expect([await stage(1, "ew"), await install(true), textOf()]).toEqual([null, false, "old"]);
+  });
+
+  it("can be discarded", async () => {
+    await stage(0, "new");
+    await new Promise<void>((done) => file.discard("staged", done));
+    expect(fs.readdirSync(folder)).toEqual([]);
+  });
+});
+
 /** Makes the next system call write only this many bytes, as on a disk that is almost full. */
 function writeOnly(count: number): void {
   write.mockImplementationOnce((fd, bytes, at, _length, position, done) =>

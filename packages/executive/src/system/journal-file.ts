@@ -10,6 +10,7 @@ import {
   syncDirectory,
   writeNewFile,
 } from "@corosync/support/system";
+import { PREVIOUS_SUFFIX } from "./service-file-names.ts";
 import type { StateDirectory } from "./state-directory.ts";
 
 /** A large file is synced in portions of this size, so that no single sync looks like a stalled disk. */
@@ -63,6 +64,9 @@ export class DiskJournalFile implements JournalFile {
   /** The last write before the previous check, and the last write since. An older copy of the file lacks them. */
   #checkedMark: Mark | null = null;
   #lastMark: Mark | null = null;
+  /** The size that the staged journal should have. */
+  #stagedBytes = 0;
+  readonly #paths: Readonly<Record<"staged" | "previous", string>>;
 
   constructor(
     readonly directory: StateDirectory,
@@ -70,6 +74,7 @@ export class DiskJournalFile implements JournalFile {
     readonly mode: number,
   ) {
     this.name = basename(path);
+    this.#paths = { staged: `${path}.next`, previous: path + PREVIOUS_SUFFIX };
   }
 
   read(offset: number, length: number, done: (result: Uint8Array | Error) => void): void {
@@ -87,6 +92,23 @@ export class DiskJournalFile implements JournalFile {
   // The directory does not watch this write, because a large snapshot takes seconds on a healthy disk.
   replace(chunks: Iterable<Uint8Array>, done: (error: Error | null) => void): void {
     this.#report(this.#replace(chunks), done);
+  }
+
+  stage(offset: number, bytes: Uint8Array, done: (error: Error | null) => void): void {
+    this.#report(this.#stage(offset, bytes), done);
+  }
+
+  install(keepsPrevious: boolean, done: (result: boolean | Error) => void): void {
+    this.#report(this.#install(keepsPrevious), done);
+  }
+
+  readPrevious(offset: number, length: number, done: (result: Uint8Array | Error) => void): void {
+    const read = (file: OpenFile) => file.read(length, offset).finally(() => file.close());
+    this.#report(files.open(this.#paths.previous, "r").then(read), done);
+  }
+
+  discard(file: "staged" | "previous", done: () => void): void {
+    this.#report(removeSoon(this.#paths[file]), () => done());
   }
 
   setAside(done: (result: string | null | Error) => void): void {
@@ -209,6 +231,33 @@ export class DiskJournalFile implements JournalFile {
     await writer?.file.close().catch(() => undefined);
   }
 
+  /** If something has removed the staged journal, the write is skipped, and `install` reports the loss. */
+  async #stage(offset: number, bytes: Uint8Array): Promise<null> {
+    const path = this.#paths.staged;
+    if (offset === 0) await this.directory.withDirectory(() => writeNewFile(path, "", this.mode));
+    const file = await files.open(path, constants.O_WRONLY | constants.O_DSYNC).catch(nullIfMissing);
+    if (file !== null) await writeAtLeast(file, bytes, bytes.length, offset).finally(() => file.close());
+    this.#stagedBytes = offset + bytes.length;
+    return null;
+  }
+
+  async #install(keepsPrevious: boolean): Promise<boolean> {
+    const staged = await statOrMissing(this.#paths.staged);
+    if (staged?.size !== BigInt(this.#stagedBytes)) return false;
+    await this.#closeWriter();
+    await this.#renameOver(this.#paths.staged, staged, keepsPrevious);
+    return true;
+  }
+
+  async #renameOver(path: string, written: FileStats, keepsPrevious: boolean): Promise<void> {
+    const { previous } = this.#paths;
+    await removeSoon(previous);
+    // Without hard links there is no previous journal, because a copy would delay the next write.
+    if (keepsPrevious) await files.link(this.path, previous).catch(() => undefined);
+    await files.rename(path, this.path);
+    this.#expect(written);
+  }
+
   /** Unlike `replaceFile`, this leaves the directory's sync to the next append, so that an error means "unchanged". */
   async #replace(chunks: Iterable<Uint8Array>): Promise<null> {
     const temporary = `${this.path}.new`;
@@ -229,8 +278,7 @@ export class DiskJournalFile implements JournalFile {
       // The chunks can be read only once, so a removed directory is created again before the write.
       await this.directory.withDirectory(() => files.stat(dirname(this.path)).then(() => undefined));
       await writeNewFile(temporary, writeChunks, this.mode);
-      await files.rename(temporary, this.path);
-      this.#expect(written);
+      await this.#renameOver(temporary, written!, false);
       return null;
     } catch (error) {
       // A partial file would keep a full disk full.
@@ -238,6 +286,13 @@ export class DiskJournalFile implements JournalFile {
       throw error;
     }
   }
+}
+
+/** Removes a file's name, without waiting until its blocks are free, which takes long for a large file. Never rejects. */
+async function removeSoon(path: string): Promise<void> {
+  const file = await files.open(path, constants.O_RDONLY | constants.O_NONBLOCK).catch(() => null);
+  await files.remove(path).catch(() => undefined);
+  file?.close().catch(() => undefined);
 }
 
 /**

@@ -10,6 +10,8 @@ import { createHash } from "node:crypto";
 import type { OtherFile } from "@corosync/engine";
 
 export const JOURNAL_SUFFIX = ".journal";
+/** Follows `JOURNAL_SUFFIX` in the name of the journal from before the last snapshot. */
+export const PREVIOUS_SUFFIX = ".previous";
 export const SNAPSHOT_SUFFIX = ".snapshot";
 /** An identity that is used in a file name as it is. Its length keeps the longest name far below 255 bytes. */
 const PLAIN_IDENTITY = /^[\w-]{1,48}$/;

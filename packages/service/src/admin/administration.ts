@@ -4,6 +4,8 @@ import { responseHeader } from "@corosync/engine";
 import { describeNodes, writeResponseHeader } from "@corosync/engine/internal";
 import type { ServerConnection } from "@corosync/ipc";
 import * as v from "valibot";
+import type { LocalFiles } from "../journal/local-files.ts";
+import type { LocalReplica } from "../journal/local-replica.ts";
 import type { PlanRules } from "../plan/plan.ts";
 import {
   ADMIN_CODES,
@@ -25,11 +27,12 @@ import { PIECE_CHARACTERS } from "../protocol/transfer-lines.ts";
 import type { Round } from "../rounds/round.ts";
 import type { Rounds } from "../rounds/rounds.ts";
 import type { Serving } from "../serving/serving.ts";
+import type { HeapWatch } from "../status/heap-watch.ts";
 import type { Availability } from "../status/service-status.ts";
 import type { CopySurvey } from "./copy-survey.ts";
 import { decideForced, forecastOf } from "./forecast.ts";
 import { HAS_DATA, Restoration, type RestoreParts } from "./restoration.ts";
-import { type ExportParts, StateExport } from "./state-export.ts";
+import { type ExportParts, type ExportSource, StateExport } from "./state-export.ts";
 
 /** The most connections for which a node holds an exported state or a backup. */
 const TRANSFERS_MAX = 4;
@@ -41,6 +44,10 @@ const FORBIDDEN: AdminReply = {
   kind: "forbidden",
   text: "Only root and the node's own user may show, back up, restore or force a service, or reset its time.",
 };
+const RESTARTED: AdminReply = {
+  kind: "notYet",
+  text: "The service's process has ended while the state was being read. Run the command again.",
+};
 const DONE: AdminReply = { kind: "result", text: "" };
 
 const envelope = v.pipe(v.string(), v.parseJson(), v.looseObject({ format: v.number() }));
@@ -51,6 +58,9 @@ type AdminParts = ExportParts &
     readonly host: Pick<ServiceHost, "isAdministrator">;
     readonly rounds: Pick<Rounds, "current" | "force">;
     readonly survey: Pick<CopySurvey, "ask">;
+    readonly replica: Pick<LocalReplica, "isLoaded">;
+    readonly files: Pick<LocalFiles, "unloadableCopy">;
+    readonly heap: Pick<HeapWatch, "isHigh">;
     availability(): Availability;
   };
 
@@ -100,7 +110,7 @@ export class Administration {
   connectionClosed(connection: ServerConnection): void {
     const session = this.#sessions.get(connection);
     this.#sessions.delete(connection);
-    session?.exported?.cancel();
+    session?.exported?.fail(RESTARTED);
     session?.restoration?.abandon();
   }
 
@@ -116,9 +126,14 @@ export class Administration {
     this.restoration?.interrupt();
   }
 
+  /** Called when the state machine has been lost. An export of the journal needs none. */
+  machineFailed(): void {
+    for (const { exported } of this.#sessions.values()) exported?.machineFailed(RESTARTED);
+  }
+
   #interruptRequests(): void {
     for (const { exported, interrupt } of this.#sessions.values()) {
-      exported?.cancel();
+      exported?.roundEnded();
       interrupt?.();
     }
   }
@@ -126,7 +141,7 @@ export class Administration {
   #handle(connection: ServerConnection, session: Session, request: AdminRequest, respond: Respond): void {
     if (!this.parts.host.isAdministrator(connection.credentials)) respond(FORBIDDEN);
     else if (request.type === "export") this.#export(connection, session, request, respond);
-    else if (request.type === "read") respond(this.#read(session));
+    else if (request.type === "read") this.#read(session, respond);
     else if (request.type === "resetTime") this.#resetTime(session, request.isDryRun, respond);
     else if (request.type === "write") respond(this.#write(session, request.text));
     else if (request.type === "force") respond(this.#force(request.forecastId));
@@ -146,19 +161,26 @@ export class Administration {
     request: Extract<AdminRequest, { type: "export" }>,
     respond: Respond,
   ): void {
-    const { rounds, replica, survey } = this.parts;
+    const { rounds, replica, files, survey } = this.parts;
     const state = rounds.current?.state;
     const availability = this.parts.availability();
-    const isHeldUp = state?.name === "waiting" || availability.state === "stopped";
+    const copyOf = () => replica.copy ?? files.unloadableCopy;
+    const copy = copyOf();
+    const isHeldUp = state?.name === "waiting" || availability.state === "stopped" || replica.copy === null;
     const begin = (serving: Serving | null) => {
-      if (this.#isBusyFor(session)) respond(BUSY);
-      else
-        session.exported = new StateExport(this.parts, request.path, serving, (reply) => {
+      const source = this.#sourceOf(request.path);
+      session.exported?.fail(RESTARTED);
+      if (source === null) respond(notYet(this.parts.availability()));
+      else if (this.#isBusyFor(session)) respond(BUSY);
+      else {
+        const exported: StateExport = new StateExport(this.parts, source, serving, (reply) => {
           if (reply.kind !== "result") session.exported = null;
           respond(reply);
         });
+        session.exported = exported;
+        exported.begin();
+      }
     };
-    const { copy } = replica;
     if (copy === null) respond(notYet(availability));
     else if (request.isLocal && (isHeldUp || state?.name === "serving")) begin(null);
     else if (availability.state === "serving" && state?.name === "serving") begin(state.serving);
@@ -166,9 +188,19 @@ export class Administration {
     else
       survey.ask((doubt) => {
         if (doubt !== null) respond({ kind: "notYet", text: doubt });
-        else if (replica.copy === copy && this.#sessions.has(connection)) begin(null);
+        else if (copyOf() === copy && this.#sessions.has(connection)) begin(null);
         else respond(notYet(this.parts.availability()));
       });
+  }
+
+  /** Returns null if nothing can be exported now. */
+  #sourceOf(path: readonly string[] | null): ExportSource | null {
+    const { replica, heap } = this.parts;
+    const isInMemory = replica.copy !== null && replica.isLoaded;
+    // The journal is read between its writes, so it cannot be read while a write keeps failing.
+    if (path === null && (heap.isHigh || !isInMemory) && !replica.journal.isBlocked) return "journal";
+    if (!isInMemory) return null;
+    return path === null ? "snapshot" : { path };
   }
 
   #resetTime(session: Session, isDryRun: boolean, respond: Respond): void {
@@ -192,11 +224,13 @@ export class Administration {
     );
   }
 
-  #read(session: Session): AdminReply {
-    if (!session.exported?.isComplete) return { kind: "refused", text: "This connection has no export." };
-    const { text } = session.exported.nextPiece();
-    if (text === "") session.exported = null;
-    return { kind: "result", text };
+  #read(session: Session, respond: Respond): void {
+    if (!session.exported?.isRevealed) respond({ kind: "refused", text: "This connection has no export." });
+    else
+      session.exported.read((reply) => {
+        if (reply.kind !== "result" || reply.text === "") session.exported = null;
+        respond(reply);
+      });
   }
 
   #write(session: Session, text: string): AdminReply {

@@ -23,16 +23,13 @@ import { offsetOf } from "../plan/agreed-time.ts";
 import { noteCommand } from "../plan/history.ts";
 import type { Decision, Part } from "../plan/plan.ts";
 import type { RoundFacts } from "../plan/round-facts.ts";
-import type { TaskQueue } from "../process/task-queue.ts";
 import { type AdminReply, type Respond, type RestoreRequest, resultOf } from "../protocol/admin-requests.ts";
 import type { Announcement, Copy, Piece } from "../protocol/messages.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
 import type { Round } from "../rounds/round.ts";
 import type { RoundOverride } from "../rounds/rounds.ts";
 import type { Serving } from "../serving/serving.ts";
-
-/** The `source` of the backup's `read` tasks during the trial. The parts of a round have the numbers from 0 on. */
-const TRIAL_SOURCE = -1;
+import { type TrialParts, tryLoading } from "./trial-load.ts";
 
 export const HAS_DATA: AdminReply = {
   kind: "hasData",
@@ -61,14 +58,13 @@ export interface RestoreRules {
   isRestored(serving: Serving, chosen: Chosen): boolean;
 }
 
-export interface RestoreParts {
+export interface RestoreParts extends TrialParts {
   readonly rules: RestoreRules;
-  readonly tasks: Pick<TaskQueue, "run">;
   readonly replica: Pick<LocalReplica, "copy" | "nowMs" | "keptFile">;
 }
 
 type Stage =
-  /** The state machine is loading the backup as a trial, while the service keeps serving. */
+  /** A separate state machine is loading the backup as a trial, while the service keeps serving. */
   | { readonly name: "trying" }
   | { readonly name: "requested" }
   | { readonly name: "announcing"; readonly round: RoundContext }
@@ -78,6 +74,7 @@ type Stage =
 
 export class Restoration implements RoundOverride {
   #stage: Stage = { name: "trying" };
+  #stopTrial: (() => void) | null = null;
 
   /**
    * @param round the round in which the administrator has asked
@@ -91,7 +88,7 @@ export class Restoration implements RoundOverride {
     private readonly pieces: Piece[],
     private readonly respond: Respond,
   ) {
-    this.#try(0);
+    this.#try();
   }
 
   get hasEnded(): boolean {
@@ -170,40 +167,29 @@ export class Restoration implements RoundOverride {
 
   /** Called when the administrator's connection has closed. A backup that has been announced is still restored. */
   abandon(): void {
-    if (this.#stage.name === "trying") this.pieces.length = 0;
+    if (this.#stage.name === "trying") this.#end(INTERRUPTED);
   }
 
-  /**
-   * Loads the backup into this node's state machine, one piece at a time so that entries run in between. A backup that
-   * the service's code cannot load is thus refused before any member stops serving.
-   */
-  #try(at: number): void {
-    const { members } = this.round;
-    const { tasks, replica } = this.parts;
-    const piece = this.pieces[at];
-    if (this.#stage.name !== "trying") return;
-    if (piece !== undefined) {
-      tasks.run({ type: "read", source: TRIAL_SOURCE, piece }, () => this.#try(at + 1));
-      return;
-    }
+  /** A backup that the service's code cannot load is refused before any member stops serving. */
+  #try(): void {
+    const { members, send } = this.round;
+    const { replica } = this.parts;
     const { epoch, release } = this.forced ?? replica.copy!;
     const view = { epochId: epoch.id, members: [...members.values()], operations: release.operations };
-    const parts = [{ source: TRIAL_SOURCE, members: [] }];
-    const trial = { parts, view, version: release.version, startMs: replica.nowMs, seed: "" };
-    tasks.run({ type: "prepare", ...trial, isTrial: true }, (result) => {
-      if (this.#stage.name !== "trying") return;
-      const failure = "failure" in result ? result.failure : result.upgradeFailure;
-      if (failure !== null || this.pieces.length === 0) {
-        this.#end({ kind: "refused", text: `The service's code cannot load the backup: ${failure}.` });
+    const trial = { view, version: release.version, startMs: replica.nowMs, seed: "" };
+    this.#stopTrial = tryLoading(this.parts, this.pieces, trial, (failure) => {
+      if (failure !== null) {
+        this.#end({ kind: "refused", text: failure });
         return;
       }
       this.#stage = { name: "requested" };
       replica.keptFile = null;
-      this.round.send({ type: "nextRound" });
+      send({ type: "nextRound" });
     });
   }
 
   #end(reply: AdminReply): void {
+    this.#stopTrial?.();
     this.#stage = { name: "ended" };
     this.pieces.length = 0;
     this.respond(reply);

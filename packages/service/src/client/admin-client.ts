@@ -18,16 +18,15 @@ import {
   timeResetSchema,
 } from "../protocol/admin-requests.ts";
 import { decompress } from "../protocol/compression.ts";
-import type { Head } from "../protocol/messages.ts";
 import { piecesOf } from "../protocol/transfer-lines.ts";
-import { SliceReader } from "../values/state-slices.ts";
+import { SliceReader } from "../values/slice-reader.ts";
 import { type Backup, writeBackup } from "./backup-file.ts";
 import { encodeCall, textOf } from "./call-codec.ts";
 
 const OPERATION = "corosync-service";
 const OLD_NODE = "The node runs a release that does not know this request. Upgrade the node.";
 
-/** Is told how much of a transfer is done, in characters. */
+/** Is told how much of a transfer is done, in characters. `total` is 0 while it is not known. */
 type Progress = (done: number, total: number) => void;
 
 interface ExportOptions {
@@ -52,11 +51,10 @@ export class AdminClient {
     readonly connector: ServiceConnector,
   ) {}
 
-  /** Resolves when the node has serialized the state. The result's `bytes` then yields the file's contents. */
-  async backup(options: ExportOptions = {}): Promise<{ head: Head; bytes: AsyncIterable<Uint8Array> }> {
+  /** Resolves when the node has begun to serialize the state. The result's `bytes` then yields the file's contents. */
+  async backup(options: ExportOptions = {}): Promise<Exported & { bytes: AsyncIterable<Uint8Array> }> {
     const exported = await this.#export(null, options);
-    const { head } = exported;
-    return { head, bytes: writeBackup(this.name, head, this.#lines(exported, options)) };
+    return { ...exported, bytes: writeBackup(this.name, exported.head, this.#lines(exported, options)) };
   }
 
   /** Returns the part of the state that `path` names; see `valueAt`. */
@@ -123,6 +121,7 @@ export class AdminClient {
       yield line.slice(0, -1);
       line = "";
     }
+    progress?.(done, done);
   }
 
   async #askFor<Output>(schema: v.GenericSchema<unknown, Output>, request: AdminRequest): Promise<Output> {

@@ -64,6 +64,7 @@ export async function readBackup(chunks: Chunks): Promise<Backup> {
       throw new Error(`the file has other data after its end at byte ${parser.end.bytes}`);
   }
   checkIsComplete(parser);
+  lines.length -= parser.uncountedLines;
   return { ...(description ?? describe(parser)), lines };
 }
 

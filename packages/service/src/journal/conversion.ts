@@ -45,7 +45,7 @@ export class Conversion {
   finish({ copy, nowMs }: Head, loaded: Loaded, isCancelled: () => boolean): void {
     const { replica, tasks, host, status } = this.parts;
     replica.accept(copy, nowMs - host.nowMs(), loaded);
-    replica.saveSnapshot("required", (failure) => {
+    replica.saveSnapshot((failure) => {
       if (failure !== null)
         tasks.failMachine(`This node cannot convert its file ${host.storage.journal.name}: ${failure}.`);
       else

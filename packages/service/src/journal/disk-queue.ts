@@ -25,10 +25,14 @@ export class DiskQueue {
   #cancelStallTimer: (() => void) | null = null;
   readonly #backOff: BackOff;
 
-  /** @param blocked called with the cause, once until the queue has become empty */
+  /**
+   * @param blocked called with the cause, once until the queue has become empty
+   * @param makeRoom called before an operation is repeated, because the disk may be full
+   */
   constructor(
     readonly host: Pick<ServiceHost, "nowMs" | "setTimer">,
     readonly blocked: (cause: string) => void,
+    readonly makeRoom: (done: () => void) => void = (done) => done(),
   ) {
     this.#backOff = new BackOff(host);
   }
@@ -86,7 +90,7 @@ export class DiskQueue {
       if (this.#state === "closed") return;
       this.#cancelStallTimer?.();
       if (error !== null) {
-        this.#backOff.retry(() => this.#continue());
+        this.#backOff.retry(() => this.makeRoom(() => this.isClosed || this.#continue()));
         this.#block(error.message);
         return;
       }

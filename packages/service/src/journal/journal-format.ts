@@ -6,8 +6,11 @@
  * missing or out of place is noticed. The texts are, in this order:
  *
  * 1. `#format 6`.
- * 2. The lines of a state transfer (snapshot.ts): a snapshot, and possibly the entries that followed it on the sender.
+ * 2. The lines of a state transfer (transfer-lines.ts): a snapshot, and possibly the entries that followed it on the sender.
  * 3. At least one `Batch` as JSON. Each further batch is one write, and is appended after its entries have run.
+ *
+ * The entries that a node has missed are appended as lines of a state transfer. Such lines count only if a batch follows
+ * them, so an interrupted transfer leaves the copy as it was.
  *
  * A power cut can tear the last write, which leaves a line that is too short or contains zeros. No caller has been told
  * of such a write, so it is ignored, and so are zeros at the end of the file. Any other invalid line is damage.
@@ -19,9 +22,9 @@
 import { unreadableFormat } from "@corosync/codec/internal";
 import * as v from "valibot";
 import { concatenate, crc32, encodeUtf8, STRING_CHARACTERS_MAX } from "../node-library.ts";
-import { type Head, headSchema } from "../protocol/messages.ts";
+import { type Copy, type Head, headSchema } from "../protocol/messages.ts";
 import { decodeText, JOURNAL_FORMATS } from "../protocol/requests.ts";
-import { isPackedBatches, packBatches } from "../protocol/transfer-lines.ts";
+import { isBatch, isPackedBatches, packLines } from "../protocol/transfer-lines.ts";
 
 const FORMAT_PREFIX = "#format ";
 export const FORMAT_LINE = formatLineOf(JOURNAL_FORMATS.newest);
@@ -33,6 +36,27 @@ const NEWLINE = 0x0a;
 const LINE_BYTES_MAX = HEADER_BYTES + STRING_CHARACTERS_MAX;
 /** The typical factor by which compression shrinks batches. */
 const BATCH_COMPRESSION = 8;
+/** The least distance between two marks, and so about the most that a search for an entry reads in vain. */
+const MARK_BYTES = 256 * 1024;
+const ENTRIES_FIELD = ',"entries":[';
+const headText = v.pipe(v.string(), v.parseJson(), headSchema);
+
+/** A position between two lines, with the checksum of the lines before it. */
+export interface Point {
+  readonly bytes: number;
+  readonly checksum: number;
+}
+
+export const START: Point = { bytes: 0, checksum: 0 };
+
+/** The point before a batch, and the position of the copy after that batch. */
+type Mark = Point & Pick<Copy, "epoch" | "applied">;
+
+/** Returns the description in a batch without parsing the entries, or null if the description is invalid. */
+export function headOf(batch: string | null): Head | null {
+  const head = v.safeParse(headText, `${batch?.slice(0, batch.indexOf(ENTRIES_FIELD))}}`);
+  return head.success ? head.output : null;
+}
 
 export function formatLineOf(format: number): string {
   return FORMAT_PREFIX + format;
@@ -46,6 +70,16 @@ export class JournalEnd {
   snapshotBytes = 0;
   /** The estimated size of the batches, uncompressed. */
   batchBytes = 0;
+  /** The point at which the snapshot's slices end. */
+  firstBatch: Point | null = null;
+  /** The last batch so far, as JSON. */
+  lastBatch: string | null = null;
+  /** Marks of some batches, in the order of the file. */
+  marks: readonly Mark[] = [];
+
+  get point(): Point {
+    return { bytes: this.bytes, checksum: this.checksum };
+  }
 
   clone(): JournalEnd {
     return Object.assign(new JournalEnd(), this);
@@ -66,11 +100,20 @@ export class JournalEnd {
   }
 
   advance(text: string, length: number, checksum: number): void {
+    if (isBatch(text) || isPackedBatches(text)) this.firstBatch ??= this.point;
+    if (isBatch(text)) this.#noteBatch(text);
     this.bytes += HEADER_BYTES + length + 1;
     this.checksum = checksum;
     if (isBatch(text)) this.batchBytes += length;
     else if (isPackedBatches(text)) this.batchBytes += BATCH_COMPRESSION * length;
     else this.snapshotBytes += length;
+  }
+
+  #noteBatch(text: string): void {
+    this.lastBatch = text;
+    const copy = this.bytes - (this.marks.at(-1)?.bytes ?? 0) >= MARK_BYTES ? headOf(text)?.copy : undefined;
+    if (copy !== undefined)
+      this.marks = [...this.marks, { ...this.point, epoch: copy.epoch, applied: copy.applied }];
   }
 }
 
@@ -83,8 +126,19 @@ export class JournalParser {
   /** True if an invalid line with its newline follows the last valid line. */
   #hasInvalidLine = false;
   #remains = new Remains();
+  /** The number of lines after the last batch, and the size of the file without those lines. */
+  uncountedLines = 0;
+  countedBytes = 0;
+
+  /** @param start where the bytes begin */
+  constructor({ bytes, checksum }: Point = START) {
+    Object.assign(this.end, { bytes, checksum });
+  }
+
   /** The last batch so far, as JSON. */
-  lastBatch: string | null = null;
+  get lastBatch(): string | null {
+    return this.end.lastBatch;
+  }
 
   /** True if no valid line can follow. The rest of the file is then a torn write, zeros, or damage. */
   get isPastEnd(): boolean {
@@ -102,6 +156,11 @@ export class JournalParser {
    * @throws Error if the journal is damaged, or has another format
    */
   push(bytes: Uint8Array): string[] {
+    return packLines(this.parse(bytes));
+  }
+
+  /** Like `push`, but returns the texts of the lines as they are. */
+  parse(bytes: Uint8Array): string[] {
     const texts: string[] = [];
     let start = 0;
     let validBytes = 0;
@@ -119,10 +178,7 @@ export class JournalParser {
     if (validBytes > 0) this.#remains = new Remains();
     this.#remains.add(bytes.subarray(validBytes));
     if (!this.#remains.isTorn) throw this.#damage();
-    const batches = texts.filter(isBatch);
-    if (batches.length === 0) return texts;
-    this.lastBatch = batches.at(-1)!;
-    return [...texts.slice(0, -batches.length), packBatches(batches)];
+    return texts;
   }
 
   /**
@@ -131,7 +187,7 @@ export class JournalParser {
    * @throws Error if the journal is damaged
    */
   finish(): Head {
-    const head = v.safeParse(v.pipe(v.string(), v.parseJson(), headSchema), this.lastBatch);
+    const head = v.safeParse(headText, this.lastBatch);
     if (!head.success) throw this.#damage();
     return head.output;
   }
@@ -152,6 +208,8 @@ export class JournalParser {
     const text = decodeText(body);
     const isFirst = this.end.bytes === 0;
     this.end.advance(text, body.length, checksum);
+    this.uncountedLines = isBatch(text) ? 0 : this.uncountedLines + 1;
+    if (isBatch(text)) this.countedBytes = this.end.bytes;
     if (!isFirst) return text;
     const unreadable = unreadableFormat(Number(text.slice(FORMAT_PREFIX.length)), JOURNAL_FORMATS);
     if (unreadable !== null) throw new Error(`the file ${unreadable}`);
@@ -248,10 +306,6 @@ function headerOf(line: Uint8Array): Header | null {
   const [, checksum, length = ""] = HEADER.exec(decodeText(line.subarray(0, HEADER_BYTES))) ?? [];
   if (checksum === undefined) return null;
   return { checksum: Number.parseInt(checksum, 16), lineBytes: HEADER_BYTES + Number.parseInt(length, 16) };
-}
-
-function isBatch(text: string): boolean {
-  return text.startsWith("{");
 }
 
 function hex(value: number): string {

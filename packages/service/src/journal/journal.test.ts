@@ -4,7 +4,10 @@ import { sampleCopy } from "../../test/sample-copy.ts";
 import { TestDisk } from "../../test/test-disk.ts";
 import { decompress } from "../protocol/compression.ts";
 import { type Batch, isPackedBatches } from "../protocol/transfer-lines.ts";
-import { Journal, type JournalReader } from "./journal.ts";
+import { Journal } from "./journal.ts";
+import type { PortionReader } from "./journal-view.ts";
+
+type JournalReader = ReturnType<Journal["readForRestore"]>;
 
 const MIB = 2 ** 20;
 const FULL = new Error("the disk is full");
@@ -174,16 +177,6 @@ describe("a replacement", () => {
     expect(restored(disk).lines).toEqual(["new", "a"]);
   });
 
-  it("that may fail leaves the old file in use", () => {
-    const { disk, journal, causes, write } = setUp();
-    const errors: Error[] = [];
-    disk.error = FULL;
-    journal.replace(["new"], sampleHead(), (error) => errors.push(error));
-    disk.error = null;
-    write("a");
-    expect([restored(disk).lines, errors, causes]).toEqual([["old", "a"], [FULL], []]);
-  });
-
   it("waits until the old file has been set aside", () => {
     const { node, disk, journal } = setUp();
     const kept: string[] = [];
@@ -198,10 +191,25 @@ describe("a replacement", () => {
 });
 
 describe("a transfer", () => {
+  function readForTransfer(journal: Journal): JournalReader {
+    let [read, head] = [] as unknown as [PortionReader, ReturnType<typeof sampleHead>];
+    journal.views.open((view) => {
+      [read, head] = [view.readAll(), view.head!];
+    });
+    return (done) =>
+      read((portion) =>
+        done(
+          portion instanceof Error
+            ? portion
+            : { ...portion, isOld: false, head: portion.isLast ? head : null },
+        ),
+      );
+  }
+
   it("has the entries that were added before it began, and no later ones", () => {
     const { disk, journal, add, write } = setUp();
     add("a".repeat(MIB / 2), "b");
-    const read = journal.readForTransfer();
+    const read = readForTransfer(journal);
     write("c");
     expect(readAll(read)).toEqual({ lines: ["old", "ab"], applied: 2 });
     write("d");
@@ -216,7 +224,7 @@ describe("a transfer", () => {
     const { disk, journal, write } = setUp();
     write("a");
     disk.changeJournal(change);
-    expect(() => readAll(journal.readForTransfer())).toThrow("damaged");
+    expect(() => readAll(readForTransfer(journal))).toThrow("damaged");
   });
 });
 
@@ -239,6 +247,14 @@ describe("growth", () => {
     readAll(restarted.readForRestore());
     expect(journal.growth).toBeCloseTo(growth, 3);
     expect(restarted.growth).toBe(journal.growth);
+  });
+
+  it("is relative to the state's size, if that is less than four snapshots", () => {
+    const { journal, write } = setUp();
+    journal.replace(["s".repeat(9 * MIB)], sampleHead());
+    write("x".repeat(MIB));
+    journal.stateBytes = 10 * MIB;
+    expect(journal.growth).toBeCloseTo(1 / 10, 3);
   });
 
   it("starts from 0 after an attempt at a snapshot, and after the snapshot", () => {

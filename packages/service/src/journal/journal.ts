@@ -10,15 +10,21 @@
  * A write to an open file succeeds even if the file has been deleted. So the journal checks twice a second that the
  * service's files are still in place. If the journal is not, no entry counts as stored until the file has been replaced.
  */
-import type { ServiceHost } from "@corosync/engine";
+import type { JournalFile, ServiceHost } from "@corosync/engine";
 import type { Head } from "../protocol/messages.ts";
+import { SIZES, type Sizes } from "../protocol/sizes.ts";
 import type { Batch } from "../protocol/transfer-lines.ts";
 import { Histogram } from "../status/histogram.ts";
 import { type DiskOperation, DiskQueue } from "./disk-queue.ts";
-import { FORMAT_LINE, JournalEnd, JournalParser } from "./journal-format.ts";
+import { FORMAT_LINE, JournalEnd } from "./journal-format.ts";
+import { JournalViews } from "./journal-views.ts";
+import { type LoadedPortion, LoadReader } from "./load-reader.ts";
+import type { StagedJournal } from "./staged-journal.ts";
 
-/** A snapshot is due when the batches exceed both this size and `GROWTH` times the size of the compressed snapshot. */
-const BATCHES_BYTES_MIN = 8 * 1024 * 1024;
+/**
+ * A snapshot is due when the batches exceed this multiple of the compressed snapshot, or earlier if they exceed the
+ * state's size. A node that loads the journal keeps every object of every batch in its heap until the end.
+ */
 const GROWTH = 4;
 /** The size at which a batch takes no further entries. */
 const BATCH_BYTES = 1024 * 1024;
@@ -27,7 +33,6 @@ const BATCH_BYTES = 1024 * 1024;
  * which must not make all nodes withdraw as if their disks were too slow.
  */
 const COUNTED_ENTRY_BYTES_MAX = 32 * 1024 * 1024;
-const READ_BYTES = 256 * 1024;
 const CHECK_PERIOD_MS = 500;
 
 /** A batch that is waiting for the disk. */
@@ -41,25 +46,17 @@ interface WaitingBatch {
   json: string;
 }
 
-/** Some consecutive lines of the journal, in the form of a state transfer. `head` is set in the last portion. */
-export interface Portion {
-  readonly lines: readonly string[];
-  readonly head: Head | null;
-  /** True if the file has an older format. */
-  readonly isOld: boolean;
-}
-
-/** Reads the next portion of a journal. Call it again only after `done` has been called. */
-export type JournalReader = (done: (portion: Portion | Error) => void) => void;
-
-/** The file could not be read, for example because of its permissions. Its contents may be intact. */
-export class ReadError extends Error {}
-
 export class Journal {
   /** How long the batches took to reach the disk. */
   readonly syncs = new Histogram();
+  readonly views: JournalViews;
+  /** The size of all entries that have been passed to `append`. */
+  appendedBytes = 0;
+  /** The serialized size of the state, when it was last measured. */
+  stateBytes: number = Number.POSITIVE_INFINITY;
+  /** True while the staged journal holds a state that this node is receiving, and so is not deleted to make room. */
+  needsStaged = false;
   readonly #queue: DiskQueue;
-  /** The end of the file after the operations that have finished. */
   #end = new JournalEnd();
   #open: WaitingBatch | null = null;
   /**
@@ -88,9 +85,24 @@ export class Journal {
     public exists: boolean,
     blocked: (cause: string) => void,
     private readonly displaced: (names: readonly string[]) => void = () => undefined,
+    readonly sizes: Sizes = SIZES,
   ) {
-    this.#queue = new DiskQueue(host, blocked);
+    this.#queue = new DiskQueue(host, blocked, (done) => this.#makeRoom(done));
+    this.views = new JournalViews(this);
     this.#checkLater();
+  }
+
+  get file(): JournalFile {
+    return this.host.storage.journal;
+  }
+
+  /** The end of the file after the operations that have finished. */
+  get end(): JournalEnd {
+    return this.#end;
+  }
+
+  get isClosed(): boolean {
+    return this.#queue.isClosed;
   }
 
   get isBlocked(): boolean {
@@ -111,7 +123,8 @@ export class Journal {
   get growth(): number {
     const { batchBytes, snapshotBytes } = this.#end;
     const grown = Math.max(batchBytes - this.#attemptedAtBytes, this.recordCharacters);
-    return grown / Math.max(BATCHES_BYTES_MIN, GROWTH * snapshotBytes);
+    const dueBytes = Math.min(GROWTH * snapshotBytes, Math.max(snapshotBytes, this.stateBytes));
+    return grown / Math.max(this.sizes.batchesBytesMin, dueBytes);
   }
 
   /** Makes `growth` start from 0, so that a snapshot that fails is not attempted again at once. */
@@ -136,6 +149,7 @@ export class Journal {
     batch.head = head;
     batch.stored = stored;
     batch.bytes += bytes;
+    this.appendedBytes += bytes;
     this.#queue.addBytes(bytes);
     if (batch.bytes >= BATCH_BYTES) this.#closeBatch();
   }
@@ -145,13 +159,11 @@ export class Journal {
   }
 
   /**
-   * Replaces the file with the lines of a state transfer.
+   * Replaces the file with the lines of a snapshot. The write is repeated until it succeeds.
    *
    * @param head describes the copy that the lines hold
-   * @param failed if given, the old file holds the same copy. An error is then passed to this function, and the old file
-   *   stays in use. Otherwise the write is repeated until it succeeds.
    */
-  replace(lines: readonly string[], head: Omit<Batch, "entries">, failed?: (error: Error) => void): void {
+  replace(lines: readonly string[], head: Omit<Batch, "entries">): void {
     const texts = [FORMAT_LINE, ...lines, JSON.stringify({ ...head, entries: [] } satisfies Batch)];
     const queue = this.#queue;
     function* chunks(end: JournalEnd): Generator<Uint8Array> {
@@ -165,16 +177,59 @@ export class Journal {
     this.enqueue((done) => {
       const end = new JournalEnd();
       this.host.storage.journal.replace(chunks(end), (error) => {
-        if (error === null) {
-          this.#end = end;
-          this.#attemptedAtBytes = 0;
-          this.#unsureLine = null;
-        } else failed?.(error);
-        if (error !== null || this.#unstored === null || queue.isClosed)
-          done(failed === undefined ? error : null);
+        if (error === null) this.#switchTo(end, false);
+        if (error !== null || this.#unstored === null || queue.isClosed) done(error);
         else this.#storeUnstored(texts.at(-1)!, done);
       });
     });
+  }
+
+  /**
+   * Replaces the file with the staged journal; see `JournalFile.install`. Call it within a disk operation.
+   *
+   * @param isSnapshot true if both files end with the same entry, so that the old file is kept as the previous journal
+   */
+  install(end: JournalEnd, isSnapshot: boolean, done: (result: boolean | Error) => void): void {
+    this.file.install(isSnapshot, (result) => {
+      if (result === true) this.#switchTo(end, isSnapshot);
+      if (!(result instanceof Error)) this.needsStaged = false;
+      done(result);
+    });
+  }
+
+  /** Installs a state that this node has received. If its file has disappeared, the journal counts as displaced. */
+  installReceived(staged: StagedJournal): void {
+    this.enqueue((done) =>
+      this.install(staged.end, false, (result) => {
+        if (result === false) this.#noteDisplaced([this.file.name]);
+        done(result instanceof Error ? result : null);
+      }),
+    );
+  }
+
+  discardStaged(): void {
+    this.enqueue((done) => {
+      this.needsStaged = false;
+      this.file.discard("staged", () => done(null));
+    });
+  }
+
+  /**
+   * Writes a line behind `end`, and passes the new end. The next batch overwrites such lines, unless `commitExtension`
+   * is called first. Nothing is written while the file is not in place. Call it within a disk operation.
+   */
+  extend(end: JournalEnd, text: string, done: (result: JournalEnd | Error) => void): void {
+    if (this.#unstored !== null) done(end);
+    else
+      this.#write(end, text, (result) => {
+        // Repeating the write would not help if the file is gone.
+        if (result instanceof Error) this.check(() => done(this.#unstored === null ? result : end));
+        else done(result);
+      });
+  }
+
+  commitExtension(end: JournalEnd): void {
+    this.#end = end;
   }
 
   /** Gives the file a second name, so that the next `replace` does not destroy it. Calls `kept` with that name. */
@@ -191,21 +246,25 @@ export class Journal {
    * Reads the whole file for a new state machine. Afterwards, entries are appended behind the last valid line. A file of
    * an older format must be replaced first.
    */
-  readForRestore(): JournalReader {
+  readForRestore(): (take: (portion: LoadedPortion | Error) => void) => void {
     // Whichever file is in place now becomes the journal.
     this.afterWrites(() => {
       this.#unstored = null;
     });
-    return this.#reader(null);
-  }
-
-  /** Reads the file for another node, up to the last entry that has been appended so far. */
-  readForTransfer(): JournalReader {
-    const limit = { bytes: 0 };
-    this.afterWrites(() => {
-      limit.bytes = this.#end.bytes;
-    });
-    return this.#reader(limit);
+    // A missing file reads like the end of a file, so the lines might pass for the whole state.
+    const reader = new LoadReader(this.file, this.sizes.portionBytes, (done) =>
+      this.check(() =>
+        done(this.isDisplaced ? new Error("it was removed or replaced while it was being read") : null),
+      ),
+    );
+    return (take) =>
+      this.enqueue((done) =>
+        reader.read((portion) => {
+          if (!(portion instanceof Error) && portion.head !== null) this.#adopt(reader.parser.end);
+          if (!this.isClosed) take(portion);
+          done(null);
+        }),
+      );
   }
 
   /** Runs a disk operation after everything that has been added so far. */
@@ -235,7 +294,18 @@ export class Journal {
 
   /** Checks that the service's files are in place, after everything that has been added so far. */
   checkFiles(): void {
-    this.enqueue((done) => this.#check(() => done(null)));
+    this.enqueue((done) => this.check(() => done(null)));
+  }
+
+  /** Like `checkFiles`, within a disk operation. */
+  check(done: () => void): void {
+    const { storage } = this.host;
+    if (storage.findDisplaced === undefined) done();
+    else
+      storage.findDisplaced((names) => {
+        this.#noteDisplaced(names);
+        done();
+      });
   }
 
   close(): void {
@@ -249,41 +319,55 @@ export class Journal {
     this.#open = batch;
     this.#queue.add((done) => {
       if (this.#open === batch) this.#closeBatch();
-      const finish = (error: Error | null) => {
-        if (error === null && !this.#queue.isClosed) {
-          this.#queue.addBytes(-batch.bytes);
-          this.#noteStored(batch.stored);
-        }
-        done(error);
-      };
-      // Repeating the write would not help if the file is gone.
-      const written = (error: Error | null) =>
-        error === null ? finish(null) : this.#check(() => finish(this.#unstored === null ? error : null));
-      if (this.#unstored === null) this.#write(batch.json, written);
-      else finish(null);
+      this.extend(this.#end, batch.json, (result) => {
+        if (result instanceof Error) return done(result);
+        this.#end = result;
+        this.#queue.addBytes(-batch.bytes);
+        if (!this.isClosed) this.#noteStored(batch.stored);
+        done(null);
+      });
     });
     return batch;
   }
 
-  #write(text: string, done: (error: Error | null) => void): void {
-    const { journal } = this.host.storage;
+  #write(before: JournalEnd, text: string, done: (result: JournalEnd | Error) => void): void {
+    const { file } = this;
     const unsure = this.#unsureLine;
     if (unsure !== null) {
-      journal.rewrite(this.#end.bytes - unsure.length, unsure, (error) => {
+      file.rewrite(this.#end.bytes - unsure.length, unsure, (error) => {
         if (error !== null) return done(error);
         this.#unsureLine = null;
-        this.#write(text, done);
+        this.#write(before, text, done);
       });
       return;
     }
-    const end = this.#end.clone();
+    const end = before.clone();
     const bytes = end.encode(text);
     const startedMs = this.host.nowMs();
-    journal.append(this.#end.bytes, bytes, (error) => {
+    file.append(before.bytes, bytes, (error) => {
       this.syncs.add(this.host.nowMs() - startedMs);
-      if (error === null) this.#end = end;
-      done(error);
+      done(error ?? end);
     });
+  }
+
+  /** Continues a file that has been read. */
+  #adopt(end: JournalEnd): void {
+    if (end.bytes !== this.#end.bytes || end.checksum !== this.#end.checksum) this.views.replaced(null);
+    this.#end = end;
+    this.#unsureLine = end.encodeLast(end.lastBatch!);
+  }
+
+  #switchTo(end: JournalEnd, keepsPrevious: boolean): void {
+    this.views.replaced(keepsPrevious ? end.point : null);
+    this.#end = end;
+    this.#attemptedAtBytes = 0;
+    this.#unsureLine = null;
+  }
+
+  /** Deletes the files that the node can do without. */
+  #makeRoom(done: () => void): void {
+    this.views.forgetPrevious();
+    this.file.discard("previous", () => (this.needsStaged ? done() : this.file.discard("staged", done)));
   }
 
   #noteStored(stored: () => void): void {
@@ -296,9 +380,11 @@ export class Journal {
    * displaced file is of no use. So this method appends an empty batch before any entry counts as stored.
    */
   #storeUnstored(emptyBatch: string, done: (error: Error | null) => void): void {
-    this.#write(emptyBatch, (error) => {
-      if (error === null) for (const stored of this.#takeUnstored()) stored();
-      done(error);
+    this.#write(this.#end, emptyBatch, (result) => {
+      if (result instanceof Error) return done(result);
+      this.#end = result;
+      for (const stored of this.#takeUnstored()) stored();
+      done(null);
     });
   }
 
@@ -316,15 +402,9 @@ export class Journal {
     });
   }
 
-  #check(done: () => void): void {
-    const { storage } = this.host;
-    if (storage.findDisplaced === undefined) done();
-    else
-      storage.findDisplaced((names) => {
-        if (names.includes(storage.journal.name)) this.#unstored ??= [];
-        if (names.length > 0 && !this.#queue.isClosed) this.displaced(names);
-        done();
-      });
+  #noteDisplaced(names: readonly string[]): void {
+    if (names.includes(this.file.name)) this.#unstored ??= [];
+    if (names.length > 0 && !this.isClosed) this.displaced(names);
   }
 
   #closeBatch(): void {
@@ -332,43 +412,5 @@ export class Journal {
     if (batch === null) return;
     batch.json = `${JSON.stringify(batch.head).slice(0, -1)},"entries":[${batch.entries.splice(0).join(",")}]}`;
     this.#open = null;
-  }
-
-  #reader(limit: { readonly bytes: number } | null): JournalReader {
-    const parser = new JournalParser();
-    let offset = 0;
-    const parse = (bytes: Uint8Array): Portion => {
-      offset += bytes.length;
-      if (bytes.length > 0) return { lines: parser.push(bytes), head: null, isOld: parser.isOld };
-      // A missing file reads like the end of a file, so the lines might pass for the whole state.
-      if (limit === null && this.isDisplaced)
-        throw new Error("it was removed or replaced while it was being read");
-      const head = parser.finish();
-      if (limit === null) {
-        this.#end = parser.end;
-        this.#unsureLine = parser.end.encodeLast(parser.lastBatch!);
-      } else if (parser.end.bytes !== limit.bytes)
-        throw new Error("the end of the file is missing or damaged");
-      return { lines: [], head, isOld: parser.isOld };
-    };
-    return (take) =>
-      this.enqueue((done) => {
-        const length = limit === null ? READ_BYTES : Math.min(READ_BYTES, limit.bytes - offset);
-        const finish = (bytes: Uint8Array | Error) => {
-          let portion: Portion | Error;
-          try {
-            portion = bytes instanceof Error ? new ReadError(bytes.message) : parse(bytes);
-          } catch (error) {
-            portion = error as Error;
-          }
-          if (!this.#queue.isClosed) take(portion);
-          done(null);
-        };
-        this.host.storage.journal.read(offset, length, (bytes) => {
-          const endsRestore = limit === null && !(bytes instanceof Error) && bytes.length === 0;
-          if (endsRestore) this.#check(() => finish(bytes));
-          else finish(bytes);
-        });
-      });
   }
 }

@@ -3,14 +3,15 @@ import { votersOf } from "@corosync/engine/internal";
 import { shellOperand } from "@corosync/support";
 import type { ServiceOutline } from "../definition/definition.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
-import { type Announcement, coversRecord, type Head } from "../protocol/messages.ts";
+import { encodeChecksums } from "../protocol/checksums.ts";
+import { type Announcement, type Copy, coversRecord, type Head } from "../protocol/messages.ts";
 import { describeThrown } from "../protocol/requests.ts";
 import { piecesOf } from "../protocol/transfer-lines.ts";
 import type { ServiceStatus } from "../status/service-status.ts";
 import { Conversion, type ConversionParts } from "./conversion.ts";
 import { hasFormat3, readSnapshot } from "./format-3.ts";
-import { ReadError } from "./journal.ts";
 import type { Loaded } from "./local-replica.ts";
+import { ReadError } from "./range-reader.ts";
 
 const KEEPS_FILE = "The node keeps the file, and takes the state from the other nodes if they have it.";
 
@@ -42,6 +43,10 @@ export class LocalFiles {
   readonly unusedNodeIds: readonly number[];
   /** True if this node has begun anew next to the journal of another node; see `announced`. */
   hasBegunAnew = false;
+  /** The copy in the journal, while no state machine can load it, as when the heap is too small. It can be backed up. */
+  unloadableCopy: Copy | null = null;
+  /** Stands for the reading of a journal that no state machine could load, until a later attempt has succeeded. */
+  #scan: object | null = null;
   /** The journals of other nodes next to which this node has begun anew, until it has reported them. */
   #journalsInDoubt: OtherFile[] = [];
   /** Whether the node has a snapshot of format 3, and whether that snapshot still has to be converted. */
@@ -85,14 +90,18 @@ export class LocalFiles {
   }
 
   /**
-   * Loads the node's copy into a new state machine, and calls `done`. Files that cannot be used are reported and kept,
+   * Loads the node's copy into a new state machine, and calls `restored`. Files that cannot be used are reported and kept,
    * and the node then has no copy. A journal of an older format makes the node start further state machines instead, and
-   * only the last one calls its `done`; see conversion.ts.
+   * only the last one calls its `restored`; see conversion.ts.
    *
    * @param isCancelled returns true once the state machine has been lost, or the node has stopped
    */
-  restore(done: () => void, isCancelled: () => boolean): void {
+  restore(restored: () => void, isCancelled: () => boolean): void {
     const conversion = this.#conversion;
+    const done = () => {
+      this.#scan = this.unloadableCopy = null;
+      restored();
+    };
     if (conversion.isRunning)
       this.#load({
         loaded: (head, loaded) => conversion.finish(head, loaded, isCancelled),
@@ -110,6 +119,29 @@ export class LocalFiles {
         unusable: done,
         isCancelled,
       });
+  }
+
+  /** Called when a state machine has failed before it had loaded the journal. Finds out which copy the journal holds. */
+  loadFailed(): void {
+    const { journal } = this.parts.replica;
+    if (this.#scan !== null || !journal.exists) return;
+    const scan = {};
+    const read = journal.readForRestore();
+    const next = () =>
+      read((portion) => {
+        if (this.#scan !== scan || portion instanceof Error || portion.isOld) return;
+        if (portion.head === null) next();
+        else this.unloadableCopy = this.#copyOf(portion.head);
+      });
+    this.#scan = scan;
+    next();
+  }
+
+  /** Returns what this node adds to its reply to a survey; see admin/copy-survey.ts. */
+  surveyFields(): Partial<Announcement> {
+    const copy = this.unloadableCopy;
+    if (copy === null) return {};
+    return { copy, checksums: encodeChecksums([copy.checksum ?? 0]), isFromDisk: true };
   }
 
   /** Called when the record has been written in a round. Renames a snapshot of format 3, which is then outdated. */
@@ -187,6 +219,7 @@ export class LocalFiles {
           loading.unusable();
         } else if (portion.isOld && !this.#conversion.isRunning) this.#conversion.begin(loading.isCancelled);
         else if (portion.head !== null) this.#prepare(portion.head, loading);
+        else if (portion.restarts) tasks.run({ type: "reset" }, next);
         else {
           for (const piece of portion.lines.flatMap(piecesOf)) tasks.run({ type: "read", source: 0, piece });
           tasks.run({ type: "ping" }, next);
@@ -219,12 +252,20 @@ export class LocalFiles {
         `The file ${host.storage.journal.name} lacks entries that this node has stored, so it has been truncated or replaced.`,
         "The node takes the state from the other nodes if they have it. Check the node's disk.",
       ]);
-    // The first record is written after the journal, and before any command.
-    const isUnused = record === null && copy.history.length === 0;
-    const isOutdated = copy.isOutdated || !(isUnused || coversRecord(copy, record));
-    replica.accept({ ...copy, isRestored: true, isOutdated }, nowMs - host.nowMs(), loaded);
+    replica.accept(this.#copyOf({ copy, nowMs }), nowMs - host.nowMs(), loaded);
     replica.isFromDisk = true;
     if (replica.journal.isDisplaced) replica.writeFilesAgain();
+  }
+
+  #copyOf({ copy }: Head): Copy {
+    const { record } = this.parts.replica;
+    // The first record is written after the journal, and before any command.
+    const isUnused = record === null && copy.history.length === 0;
+    return {
+      ...copy,
+      isRestored: true,
+      isOutdated: copy.isOutdated || !(isUnused || coversRecord(copy, record)),
+    };
   }
 
   #describeUnloadable(cause: string): string {

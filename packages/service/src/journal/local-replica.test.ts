@@ -147,16 +147,18 @@ it("a journal that must be kept is renamed once, instead of being replaced", () 
 
 it("the write that follows the renaming of a journal must succeed", () => {
   const { disk, replica, causes } = setUp();
-  const failed = vi.fn();
   disk.journal.replace = (_chunks, done) => done(FULL);
   replica.mustKeepJournal = true;
-  replica.replaceJournal(["state"], copyOf("a"), failed);
-  expect([causes, failed.mock.calls]).toEqual([[FULL.message], []]);
+  replica.replaceJournal(["state"], copyOf("a"));
+  expect(causes).toEqual([FULL.message]);
 });
 
-describe("a snapshot", () => {
+describe("a snapshot that the journal needs", () => {
   /** The results of the tasks of `saveSnapshot`. */
-  const WRITTEN = [null, { line: "first" }, { line: "second" }, { line: null }];
+  const WRITTEN = [
+    { line: "first", isLast: false },
+    { line: "second", isLast: true },
+  ];
 
   function withEntry() {
     const setting = setUp();
@@ -175,45 +177,32 @@ describe("a snapshot", () => {
     tasks.run({ type: "ping" }, () => {
       replica.copy = copyOf("later");
     });
-    replica.saveSnapshot("required", done);
+    replica.saveSnapshot(done);
     tasks.completed([null, ...WRITTEN]);
     expect(text()).toMatch(/^.*\n.* first\n.* second\n.*"later".*\n$/);
     expect(done.mock.calls).toEqual([[null]]);
   });
 
-  it("asks the state machine for no further line once it is cancelled", () => {
-    const { replica, tasks, sent } = withEntry();
-    replica.saveSnapshot("optional", ignore, () => true);
-    tasks.completed([null, { line: "first" }]);
-    expect(sent).toEqual(["accept", "ping", "write"]);
-  });
-
   it("is not written if the node has no copy", () => {
     const { disk, replica, tasks } = setUp();
-    replica.saveSnapshot("optional");
+    replica.saveSnapshot(ignore);
     tasks.completed(WRITTEN);
     expect(disk.journal.bytes).toBeNull();
   });
 
-  it.each([
-    ["fails", false, [["why"]]],
-    ["is cancelled", true, []],
-  ])("that %s leaves the journal as it is", (_, isCancelled, calls) => {
+  it("that fails leaves the journal as it is", () => {
     const { replica, tasks, text } = withEntry();
     const [before, done] = [text(), vi.fn()];
-    replica.saveSnapshot("optional", done, () => isCancelled);
-    tasks.completed([null, isCancelled ? { line: null } : { failure: "why" }]);
-    expect([text(), done.mock.calls]).toEqual([before, calls]);
+    replica.saveSnapshot(done);
+    tasks.completed([{ failure: "why" }]);
+    expect([text(), done.mock.calls]).toEqual([before, [["why"]]]);
   });
 
-  it.each([
-    ["required", [FULL.message], []],
-    ["optional", [], [expect.stringContaining("the journal keeps growing")]],
-  ] as const)("that is %s blocks the node on a full disk only if it is required", (use, blocked, log) => {
-    const { node, disk, replica, tasks, causes } = withEntry();
+  it("blocks the node on a full disk", () => {
+    const { disk, replica, tasks, causes } = withEntry();
     disk.error = FULL;
-    replica.saveSnapshot(use);
+    replica.saveSnapshot(ignore);
     tasks.completed(WRITTEN);
-    expect([causes, node.log]).toEqual([blocked, log]);
+    expect(causes).toEqual([FULL.message]);
   });
 });

@@ -3,13 +3,18 @@ import type { ServiceHost } from "@corosync/engine";
 import { MemoryJournalFile } from "@corosync/engine/internal";
 import { invariantViolated } from "@corosync/support";
 import * as v from "valibot";
+import { readAtOnce } from "../process/capture-reader.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
 import { decodeChecksums, FIRST_CHECKSUM } from "../protocol/checksums.ts";
 import { type Copy, type EpochRecord, type Head, recordSchema, stateIdOf } from "../protocol/messages.ts";
 import { RECORD_FORMATS } from "../protocol/requests.ts";
+import { SIZES, type Sizes } from "../protocol/sizes.ts";
+import type { Batch } from "../protocol/transfer-lines.ts";
 import type { ServiceStatus } from "../status/service-status.ts";
+import { BackgroundSnapshot } from "./background-snapshot.ts";
 import { ChecksumLog } from "./checksum-log.ts";
 import { upgradeRecord } from "./format-3.ts";
+import { IncomingState } from "./incoming-state.ts";
 import { Journal } from "./journal.ts";
 
 const START_ANEW =
@@ -43,6 +48,11 @@ export class LocalReplica {
   keptFile: string | null = null;
   /** True if the copy has been read from disk, and no round has accepted it yet. It may be outdated. */
   isFromDisk = false;
+  /** False while the copy is only in the journal, because the state machine has made room for another state. */
+  isLoaded = true;
+  /** The state that this node is receiving, or was receiving when its round ended. */
+  incoming: IncomingState | null = null;
+  #snapshot: BackgroundSnapshot | null = null;
   /**
    * Functions that send the answers and events that are being withheld, because their entries were not committed when
    * their round ended.
@@ -57,12 +67,21 @@ export class LocalReplica {
    */
   constructor(
     private readonly host: Pick<ServiceHost, "storage" | "nowMs" | "timeOfDayMs" | "setTimer">,
-    private readonly tasks: Pick<TaskQueue, "run" | "repeat" | "loseMachine" | "failMachine">,
+    private readonly tasks: Pick<
+      TaskQueue,
+      "run" | "repeat" | "takeCaptureId" | "loseMachine" | "failMachine"
+    >,
     private readonly status: Pick<ServiceStatus, "log" | "reportKeptFile" | "reportIncident">,
     diskBlocked: (cause: string) => void,
+    sizes: Sizes = SIZES,
   ) {
     this.record = parseRecord(host.storage.load(), host.storage.fileName);
-    this.journal = new Journal(host, false, diskBlocked, (names) => this.#filesDisplaced(names));
+    const blocked = (cause: string) => {
+      // The journal deletes the snapshot's file to make room.
+      this.#snapshot?.cancel();
+      diskBlocked(cause);
+    };
+    this.journal = new Journal(host, false, blocked, (names) => this.#filesDisplaced(names), sizes);
   }
 
   /** This node's estimate of the service's monotonic time. A node without a state uses its time of day. */
@@ -82,6 +101,36 @@ export class LocalReplica {
     this.#withheld = [];
     this.journal.forgetUnstored();
     this.tasks.loseMachine();
+    this.#snapshot?.cancel();
+    this.discardIncoming();
+    this.isLoaded = true;
+  }
+
+  /** Discards the state in memory, and begins to receive another; see `IncomingState`. */
+  receive(isCatchUp: boolean): IncomingState {
+    this.#leaveMemory();
+    this.incoming = new IncomingState(this.tasks, this.journal, isCatchUp);
+    return this.incoming;
+  }
+
+  /** Discards the state in memory, and whatever this node has received of another. The copy stays in the journal. */
+  unload(): void {
+    this.#leaveMemory();
+    this.tasks.run({ type: "unload", isBase: false });
+  }
+
+  discardIncoming(): void {
+    this.incoming?.cancel();
+    this.incoming = null;
+  }
+
+  /** Makes the incoming state the journal's state. Call it after `accept`. */
+  commitIncoming(copy: Copy): void {
+    const { incoming } = this;
+    if (incoming === null) invariantViolated("a state is stored that has not been received");
+    this.incoming = null;
+    if (!incoming.isCatchUp) this.#keepJournalIfNeeded();
+    incoming.commit(this.#firstBatchOf(copy));
   }
 
   /**
@@ -115,6 +164,7 @@ export class LocalReplica {
     copy.checksum = this.checksums.last;
     this.copy = copy;
     this.isFromDisk = false;
+    this.isLoaded = true;
     this.tasks.run({ type: "accept" });
   }
 
@@ -125,46 +175,49 @@ export class LocalReplica {
     this.journal.append(entry, this.#headOf(copy), stored);
   }
 
-  /** Replaces the journal with the lines of a state transfer, which hold `copy`. */
-  replaceJournal(lines: readonly string[], copy: Copy, failed?: (error: Error) => void): void {
-    if (this.mustKeepJournal) this.journal.setAside((name) => this.#kept(name));
-    // A journal that must be kept is not fit for further entries, so the node cannot continue without the new journal.
-    const head = { ...this.#headOf(copy), checksums: this.checksums.encode() };
-    this.journal.replace(lines, head, this.mustKeepJournal ? undefined : failed);
-    this.mustKeepJournal = false;
+  /** Replaces the journal with the lines of a snapshot, which hold `copy`. */
+  replaceJournal(lines: readonly string[], copy: Copy): void {
+    this.#keepJournalIfNeeded();
+    this.journal.replace(lines, this.#firstBatchOf(copy));
+  }
+
+  /** Begins a snapshot if the journal has grown enough. Entries are applied and stored meanwhile. */
+  snapshotIfDue(): void {
+    const { tasks, journal, status, copy } = this;
+    if (this.#snapshot !== null || journal.growth < 1 || copy === null) return;
+    this.#snapshot = new BackgroundSnapshot(tasks, journal, {
+      describe: () => (copy === this.copy && !this.#lacksJournal ? this.#firstBatchOf(copy) : null),
+      ended: (failure) => {
+        this.#snapshot = null;
+        if (failure !== null)
+          status.log("warning", `A snapshot cannot be written, so the journal keeps growing: ${failure}.`);
+      },
+    });
   }
 
   /**
-   * Replaces the journal with a snapshot of the state as it is after the pending tasks. Later tasks wait meanwhile.
+   * Replaces a journal that does not hold the current state with a snapshot of the state as it is after the pending
+   * tasks. No later entry could be stored without that snapshot, so later tasks wait meanwhile.
    *
-   * @param use "required" if the journal does not hold the current state, so that the write must succeed
    * @param done called when the snapshot has been passed to the journal, or with the reason why the state cannot be
    *   serialized
-   * @param isCancelled is asked after each slice. If it returns true, nothing is written and `done` is not called.
    */
-  saveSnapshot(
-    use: "required" | "optional",
-    done: (failure: string | null) => void = () => undefined,
-    isCancelled: () => boolean = () => false,
-  ): void {
-    const { tasks, status, checksums } = this;
-    const lines: string[] = [];
-    const failed = ({ message }: Error) =>
-      status.log("warning", `A snapshot cannot be written, so the journal keeps growing: ${message}.`);
-    tasks.run({ type: "ping" }, () => this.journal.noteSnapshotAttempt());
-    tasks.repeat({ type: "write" }, (result) => {
-      if (isCancelled()) return false;
+  saveSnapshot(done: (failure: string | null) => void): void {
+    const { tasks, checksums } = this;
+    this.#snapshot?.cancel();
+    if (!this.isLoaded) {
+      done("the state is not in memory");
+      return;
+    }
+    readAtOnce(tasks, { isForJournal: true }, (result) => {
       // A pending `prepare` has since led to another copy. Its task `accept` comes after this task.
-      if (checksums !== this.checksums) this.saveSnapshot(use, done, isCancelled);
-      else if ("failure" in result) {
-        if (use === "optional") failed(new Error(result.failure));
-        done(result.failure);
-      } else if (result.line !== null) return lines.push(result.line) > 0;
+      if (checksums !== this.checksums) this.saveSnapshot(done);
+      else if ("failure" in result) done(result.failure);
       else if (this.copy !== null) {
-        this.replaceJournal(lines, this.copy, use === "optional" ? failed : undefined);
+        this.journal.noteSnapshotAttempt();
+        this.replaceJournal(result, this.copy);
         done(null);
       }
-      return false;
     });
   }
 
@@ -204,10 +257,30 @@ export class LocalReplica {
   writeFilesAgain(): void {
     const { tasks, record } = this;
     if (this.journal.isDisplaced)
-      this.saveSnapshot("required", (failure) => {
+      this.saveSnapshot((failure) => {
         if (failure !== null) tasks.failMachine(`The state cannot be serialized: ${failure}.`);
       });
     if (record !== null) this.afterTasksAndWrites(() => this.saveRecord(this.#lastRecord ?? record));
+  }
+
+  /** True if the journal is about to be replaced, because it does not hold the current state. */
+  get #lacksJournal(): boolean {
+    return this.mustKeepJournal || this.journal.isDisplaced;
+  }
+
+  #leaveMemory(): void {
+    this.#snapshot?.cancel();
+    this.discardIncoming();
+    this.isLoaded = false;
+  }
+
+  #keepJournalIfNeeded(): void {
+    if (this.mustKeepJournal) this.journal.setAside((name) => this.#kept(name));
+    this.mustKeepJournal = false;
+  }
+
+  #firstBatchOf(copy: Copy): Omit<Batch, "entries"> {
+    return { ...this.#headOf(copy), checksums: this.checksums.encode() };
   }
 
   #kept(name: string): void {

@@ -3,15 +3,16 @@ import { decodeChecksums } from "../protocol/checksums.ts";
 import { decompress } from "../protocol/compression.ts";
 import type { Piece } from "../protocol/messages.ts";
 import { describeThrown } from "../protocol/requests.ts";
-import { BATCHES, type Batch, isPackedBatches } from "../protocol/transfer-lines.ts";
+import { type Batch, isPackedBatches, unpackLine } from "../protocol/transfer-lines.ts";
 import { numberingOf } from "../values/guards/marks.ts";
-import { SliceReader } from "../values/state-slices.ts";
+import { tableOf } from "../values/object-table.ts";
+import { SliceReader } from "../values/slice-reader.ts";
 import { ChangeReader } from "./changes/change-reader.ts";
 import { ChangeWriter } from "./changes/change-writer.ts";
 import { loadEntry } from "./changes/entry-record.ts";
 import { recount } from "./idempotency.ts";
 import type { Snapshot, StoredSnapshot } from "./snapshot.ts";
-import { upgradeTimerQueue } from "./timer-queue.ts";
+import { timerQueueOf } from "./timer-queue.ts";
 import { guardedCopyOf } from "./transaction/copy.ts";
 
 /** The least number of checksums that are kept of a journal, so that a difference can be found after a restart. */
@@ -25,7 +26,9 @@ export class PieceReader {
   recordCharacters = 0;
   readonly #slices = new SliceReader("state" satisfies keyof Snapshot);
   /** The snapshot, once all its slices have been read. */
-  #snapshot: Snapshot | null = null;
+  #snapshot: Snapshot | null;
+  /** True if the slices have given the state's objects with their numbers. */
+  #hasTable = false;
   /** True while the state's objects lack their numbers, because the snapshot has an older format. */
   #isOld = false;
   #changes: ChangeReader | null = null;
@@ -35,8 +38,16 @@ export class PieceReader {
   #line = "";
   #failure: string | null = null;
 
-  /** @param runOldEntries applies a batch of an older format to the snapshot */
-  constructor(readonly runOldEntries: (snapshot: Snapshot, batch: Batch) => void) {}
+  /**
+   * @param runOldEntries applies a batch of an older format to the snapshot
+   * @param base the state to which the batches are applied, if the pieces have no slices
+   */
+  constructor(
+    readonly runOldEntries: (snapshot: Snapshot, batch: Batch) => void,
+    base: Snapshot | null = null,
+  ) {
+    this.#snapshot = base;
+  }
 
   /** The checksums of the last entries; see `ChecksumLog`. The list is empty if the copy has an older format. */
   get checksums(): number[] {
@@ -51,12 +62,11 @@ export class PieceReader {
     if (this.#failure !== null) return;
     this.#line += text;
     if (!text.endsWith("\n")) return;
-    const hasBatches = isPackedBatches(this.#line);
+    const line = this.#line;
+    this.#line = "";
     try {
-      const json = decompress(this.#line.slice(hasBatches ? BATCHES.length : 0), STRING_CHARACTERS_MAX);
-      this.#line = "";
-      if (!hasBatches) this.#slices.read(json);
-      else for (const batch of json.split("\n")) this.#readBatch(JSON.parse(batch), batch.length);
+      if (!isPackedBatches(line)) this.#slices.read(decompress(line, STRING_CHARACTERS_MAX));
+      else for (const batch of unpackLine(line)) this.#readBatch(JSON.parse(batch), batch.length);
     } catch (error) {
       this.#failure = describeThrown(error).message;
     }
@@ -89,12 +99,9 @@ export class PieceReader {
     }
     const snapshot = this.#upgraded();
     const reader = () => {
-      const slices = this.#slices;
-      this.#changes ??= new ChangeReader(
-        numberingOf(snapshot.state)!,
-        slices.guardedObjects(),
-        slices.restrictions,
-      );
+      if (this.#changes !== null) return this.#changes;
+      const table = this.#hasTable ? this.#slices.table : tableOf(snapshot.state);
+      this.#changes = new ChangeReader(numberingOf(snapshot.state)!, table, this.#slices.restrictions);
       return this.#changes;
     };
     this.recordCharacters += characters;
@@ -110,8 +117,9 @@ export class PieceReader {
     if (!(stored?.callers instanceof Set)) throw new Error("a state cannot be read: the data is incomplete");
     const { lastNumber, ...snapshot } = stored;
     this.#isOld = lastNumber === undefined;
+    this.#hasTable = !this.#isOld;
     numberingOf(snapshot.state)!.last = lastNumber ?? 0;
-    this.#snapshot = { ...snapshot, timers: upgradeTimerQueue(snapshot.timers) };
+    this.#snapshot = { ...snapshot, timers: timerQueueOf(snapshot.timers) };
     return this.#snapshot;
   }
 
@@ -119,7 +127,7 @@ export class PieceReader {
   #upgraded(): Snapshot {
     const snapshot = this.#endSlices();
     if (!this.#isOld) return snapshot;
-    this.#isOld = false;
+    this.#isOld = this.#hasTable = false;
     // Old entries may have left objects without guards.
     if (this.hasOldEntries) snapshot.state = guardedCopyOf(snapshot.state);
     else new ChangeWriter(numberingOf(snapshot.state)!, null).numberAll(snapshot.state);

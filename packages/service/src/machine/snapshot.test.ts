@@ -5,7 +5,7 @@ import type { Piece } from "../protocol/messages.ts";
 import { linesOf, packBatches, piecesOf } from "../protocol/transfer-lines.ts";
 import { serialize } from "../values/state-slices.ts";
 import { PieceReader } from "./piece-reader.ts";
-import { type Snapshot, writeSnapshot } from "./snapshot.ts";
+import { captureOf, type Snapshot } from "./snapshot.ts";
 import { emptyTimerQueue } from "./timer-queue.ts";
 import { guardedCopyOf } from "./transaction/copy.ts";
 
@@ -20,6 +20,10 @@ const snapshotOf = (state: object): Snapshot => ({
 /** Text that cannot be compressed. */
 const noise = (bytes: number) => createHash("shake128", { outputLength: bytes }).digest("base64");
 const pieceOf = (text: string): Piece => ({ type: "piece", text: `${text}\n` });
+
+function* writeSnapshot(snapshot: Snapshot): Generator<string> {
+  for (const capture = captureOf(snapshot); !capture.isComplete;) yield compress(capture.nextSlice());
+}
 
 const writePieces = (snapshot: Snapshot) => [...writeSnapshot(snapshot)].flatMap(piecesOf);
 /** Each batch puts its number at the start of the state, which is a list. */
@@ -43,7 +47,7 @@ it("a state is sent in pieces that are short, but not empty", () => {
   expect(linesOf(pieces.map(({ text }) => text))).toEqual([...writeSnapshot(snapshot)]);
 });
 
-it("a line that exactly fills a piece is not followed by the empty piece that ends a state", () => {
+it("a line that exactly fills a piece is not followed by an empty piece", () => {
   const pieceLength = piecesOf("x".repeat(200_000))[0]!.text.length;
   expect(piecesOf("x".repeat(pieceLength - 1))).toHaveLength(1);
 });

@@ -1,10 +1,9 @@
 import type { Caller } from "../definition/definition.ts";
-import { compress } from "../protocol/compression.ts";
+import { Capture, type CaptureOptions } from "../values/capture.ts";
 import { numberingOf } from "../values/guards/marks.ts";
-import { writeSlices } from "../values/state-slices.ts";
 import type { ReplyTable } from "./idempotency.ts";
 import type { KnownMembers } from "./known-members.ts";
-import type { TimerQueue } from "./timer-queue.ts";
+import type { StoredTimers, TimerQueue } from "./timer-queue.ts";
 
 /**
  * Everything that is replicated: the state that the service's author defines, and the state machine's own bookkeeping.
@@ -25,7 +24,10 @@ export interface Snapshot {
 }
 
 /** A snapshot as it is serialized. `lastNumber` is that of the state's `Numbering`, which older formats lack. */
-export type StoredSnapshot = Snapshot & { readonly lastNumber?: number };
+export type StoredSnapshot = Omit<Snapshot, "timers"> & {
+  readonly timers: StoredTimers;
+  readonly lastNumber?: number;
+};
 
 /**
  * Returns the values that must be equal on all members. The order of the timers may differ, and so may the messages of
@@ -35,21 +37,18 @@ export function comparedPartOf({ state, version, nowMs, callers, timers, knownMe
   return { state, version, nowMs, callers, timers: Object.fromEntries(timers.byKey), knownMembers };
 }
 
-/**
- * Serializes a snapshot, and yields one line at a time. The slices are compressed, because the ring takes longer to
- * carry a state than the nodes take to write and read it.
- *
- * @throws TypeError for a value that cannot be serialized
- */
-export function* writeSnapshot(snapshot: Snapshot): Generator<string, undefined, undefined> {
+/** Begins to serialize a snapshot as it is now. */
+export function captureOf(snapshot: Snapshot, options?: CaptureOptions): Capture {
+  const { callers, replies, timers } = snapshot;
   const numbering = numberingOf(snapshot.state)!;
-  const stamp = numbering.beginSnapshot();
-  const stored: StoredSnapshot = { ...snapshot, lastNumber: numbering.last };
-  for (const slice of writeSlices(stored, stamp)) yield compress(slice);
-  numbering.stamp = stamp;
-}
-
-/** Like `writeSnapshot`, for a part of the author's state. */
-export function* writePart(value: unknown): Generator<string, undefined, undefined> {
-  for (const slice of writeSlices(value)) yield compress(slice);
+  const stored: StoredSnapshot = {
+    ...snapshot,
+    timers: { byKey: timers.byKey },
+    ...(replies !== undefined && { replies: { ...replies } }),
+    lastNumber: numbering.last,
+  };
+  const capture = new Capture(stored, numbering, options);
+  // The other objects of the bookkeeping are replaced instead of being changed.
+  for (const container of [callers, timers.byKey, replies?.current ?? []]) capture.keep(container);
+  return capture;
 }

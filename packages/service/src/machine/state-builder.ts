@@ -21,6 +21,11 @@ export interface ReceivedPart {
   readonly shiftMs: number;
 }
 
+export function emptySnapshot(nowMs: number): Snapshot {
+  const state = guardedCopyOf({});
+  return { state, version: FIRST_VERSION, nowMs, callers: new Set(), timers: emptyTimerQueue() };
+}
+
 /**
  * Returns a new initial snapshot.
  *
@@ -31,13 +36,7 @@ export function initialSnapshot(
   settings: ServiceSettings,
   nowMs: number,
 ): Snapshot {
-  const snapshot = {
-    state: {},
-    version: FIRST_VERSION,
-    nowMs,
-    callers: new Set<string>(),
-    timers: emptyTimerQueue(),
-  };
+  const snapshot = emptySnapshot(nowMs);
   const state = setUp(definition, snapshot, "initial", (timers) =>
     definition.initial(settings, { now: nowMs, timers }),
   );

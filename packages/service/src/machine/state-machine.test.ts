@@ -13,7 +13,8 @@ import {
 } from "../../test/list-machine.ts";
 import { MEMBERS_CHANGED, type ServiceDefinition } from "../definition/definition.ts";
 import { MAX_BYTES } from "../protocol/requests.ts";
-import type { Effects } from "../protocol/tasks.ts";
+import type { Effects, Task } from "../protocol/tasks.ts";
+import { numberingOf } from "../values/guards/marks.ts";
 import { deserialize, serialize } from "../values/state-slices.ts";
 
 /** Returns the effects that are not only for the journal and the checksum. */
@@ -308,18 +309,44 @@ describe("membersChanged", () => {
   });
 });
 
-it("any other task abandons a serialization, so that no snapshot mixes two states", () => {
+it("a capture shows the timers, the callers and the keys of its moment too", () => {
   const machine = new Machine();
-  const write = () => machine.run({ type: "write" });
-  const before = write();
-  machine.call(`add ${serialize("a")}`);
-  const after = write();
-  expect([after, write()]).toEqual([{ line: expect.any(String) }, { line: null }]);
-  expect(after).not.toEqual(before);
+  const change = (name: string) => {
+    machine.do((_lines, { timers }) => timers.set(name, 5, "add", name), `1.7.${name}`);
+    machine.run({
+      type: "command",
+      text: `add ${serialize(name)}`,
+      key: name,
+      caller: ONE,
+      nowMs: 0,
+      seed: SEED,
+      needsReply: false,
+    });
+  };
+  change("2");
+  const [before, pieces] = [machine.pieces(), []];
+  const next = machine.capture({ sliceCharacters: 1 });
+  for (let count = 3; next(pieces); count++) change(`${count}`);
+  const loaded = new Machine();
+  loaded.accept([pieces]);
+  expect(loaded.pieces()).toEqual(before);
 });
 
-it("the walk that measures the state begins anew after its last step, and in each round", () => {
-  const machine = new Machine({ initial: () => new Array(30_000).fill("text") });
+it.each<Task>([
+  { type: "release", id: 1 },
+  { type: "unload", isBase: false },
+])("a capture ends with $type", (task) => {
+  const machine = new Machine();
+  const numbering = numberingOf(machine.lines)!;
+  machine.run({ type: "write", id: 1, begins: { sliceCharacters: 1 } });
+  expect(numbering.observers).toHaveLength(1);
+  machine.run(task);
+  expect(numbering.observers).toEqual([]);
+  expect(machine.run({ type: "write", id: 1 })).toHaveProperty("failure");
+});
+
+it("the capture that measures the state begins anew after its last step, and in each round", () => {
+  const machine = new Machine({ initial: () => new Array(50_000).fill("text") });
   const measure = () => machine.run({ type: "measure" });
   const first = measure();
   expect([first, measure(), measure()]).toMatchObject([{ isLast: false }, { isLast: true }, first]);

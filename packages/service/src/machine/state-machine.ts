@@ -4,22 +4,33 @@ import { FIRST_VERSION, type ServiceDefinition } from "../definition/definition.
 import { encodeChecksums } from "../protocol/checksums.ts";
 import type { RoundView } from "../protocol/entry.ts";
 import { argumentOf, describeThrown, describeWithStack, operationOf } from "../protocol/requests.ts";
-import type { Activity, Effects, Failure, Prepare, Task, TaskResult, Verdict } from "../protocol/tasks.ts";
+import {
+  type Activity,
+  type Effects,
+  type Failure,
+  INCOMING,
+  type Prepare,
+  type Task,
+  type TaskResult,
+  type Verdict,
+  type Write,
+} from "../protocol/tasks.ts";
+import { Capture } from "../values/capture.ts";
 import { digestOf } from "../values/digest.ts";
+import { numberingOf } from "../values/guards/marks.ts";
 import { deserialize } from "../values/state-slices.ts";
+import { Captures } from "./captures.ts";
 import { EntryRunner } from "./entry-runner.ts";
 import { argumentDigestOf, hasKey, tableKeyOf } from "./idempotency.ts";
 import { runOldEntries } from "./old-entries.ts";
 import { failureOf, noteMistake, replyOf, requireSynchronous, unsupported } from "./outcomes.ts";
 import { PieceReader } from "./piece-reader.ts";
-import { comparedPartOf, type Snapshot, writePart, writeSnapshot } from "./snapshot.ts";
-import { initialSnapshot, StateBuilder } from "./state-builder.ts";
+import { captureOf, comparedPartOf, type Snapshot } from "./snapshot.ts";
+import { emptySnapshot, initialSnapshot, StateBuilder } from "./state-builder.ts";
 import { valueAt } from "./state-path.ts";
-import { sizeSteps } from "./state-size.ts";
 import { leaveWorld, runIn } from "./transaction/determinism.ts";
 import { endReading, readOnly } from "./transaction/transaction.ts";
 import { Validators } from "./validators.ts";
-import { Walk } from "./walk.ts";
 
 const BEFORE_FIRST_ROUND: RoundView = { epochId: "", members: [], operations: [] };
 
@@ -29,10 +40,9 @@ const BEFORE_FIRST_ROUND: RoundView = { epochId: "", members: [], operations: []
  */
 export class StateMachine {
   #entries: EntryRunner;
-  #writer: Iterator<string, undefined> | null = null;
+  readonly #captures = new Captures();
   readonly #readers = new Map<number, PieceReader>();
   #prepared: EntryRunner | null = null;
-  readonly #sizes = new Walk(sizeSteps);
   readonly #validators: Validators;
 
   /**
@@ -59,13 +69,12 @@ export class StateMachine {
     this.#validators = new Validators(definition.schemas ?? {});
   }
 
-  /** The replicated state. Until the first `accept` task, this is a placeholder initial state that no client sees. */
+  /** The replicated state. Until the next `accept` task, a new machine and `unload` leave a placeholder that no client sees. */
   get snapshot(): Snapshot {
     return this.#entries.snapshot;
   }
 
   run(task: Task): TaskResult {
-    if (task.type !== "write") this.#writer = null;
     switch (task.type) {
       case "query":
         return this.#query(task.text);
@@ -74,29 +83,32 @@ export class StateMachine {
       case "verdict":
         return this.#validators.verdict(task.id, task.isLast);
       case "measure":
-        return orFailure(() => this.#sizes.step(this.snapshot));
+        return orFailure(() => this.#captures.measure(() => captureOf(this.snapshot, { isForSize: true })));
       case "write":
-        return orFailure(() => {
-          this.#writer ??= this.#linesOf(task);
-          return { line: this.#writer.next().value ?? null };
-        });
+        return orFailure(() => this.#captures.write(task, (start) => this.#capture(start)));
+      case "release":
+        this.#captures.release(task.id);
+        return null;
+      case "unload":
+        this.#readers.set(INCOMING, this.#createReader(task.isBase ? this.snapshot : null));
+        this.#replace(new EntryRunner(this.definition, emptySnapshot(0), BEFORE_FIRST_ROUND, this.running));
+        return null;
       case "read":
         this.#ensureReader(task.source).read(task.piece);
         return null;
-      case "prepare": {
-        const result = orFailure(() => this.#prepare(task));
-        if (task.isTrial) this.#discardParts();
-        return result;
-      }
+      case "prepare":
+        return orFailure(() => this.#prepare(task));
       case "accept":
-        this.#entries = this.#prepared ?? invariantViolated("a state is accepted, but none is prepared");
+        this.#replace(this.#prepared ?? invariantViolated("a state is accepted, but none is prepared"));
+        this.#readers.clear();
         return this.run({ type: "reset" });
       case "ping":
         return null;
       case "reset":
-        this.#sizes.reset();
+        this.#captures.endMeasuring();
         this.#validators.reset();
-        this.#discardParts();
+        this.#prepared = null;
+        for (const source of this.#readers.keys()) if (source !== INCOMING) this.#readers.delete(source);
         return null;
       default:
         return this.#entries.apply(task);
@@ -109,15 +121,17 @@ export class StateMachine {
     endReading();
   }
 
-  #discardParts(): void {
-    this.#readers.clear();
-    this.#prepared = null;
+  #replace(entries: EntryRunner): void {
+    // A capture would keep the old state in memory.
+    if (entries.snapshot.state !== this.snapshot.state) this.#captures.releaseAll();
+    this.#entries = entries;
   }
 
-  #linesOf({ initialAtMs, path }: Extract<Task, { type: "write" }>): Iterator<string, undefined> {
-    if (initialAtMs !== undefined)
-      return writeSnapshot(initialSnapshot(this.definition, this.settings, initialAtMs));
-    return path === undefined ? writeSnapshot(this.snapshot) : writePart(valueAt(this.snapshot.state, path));
+  #capture({ initialAtMs, path, ...options }: NonNullable<Write["begins"]>): Capture {
+    const { snapshot, definition, settings } = this;
+    if (initialAtMs !== undefined) return captureOf(initialSnapshot(definition, settings, initialAtMs));
+    if (path === undefined) return captureOf(snapshot, options);
+    return new Capture(valueAt(snapshot.state, path), numberingOf(snapshot.state)!, options);
   }
 
   #validate({ id, text, key }: Extract<Task, { type: "validate" }>): Verdict {
@@ -148,9 +162,13 @@ export class StateMachine {
   }
 
   #ensureReader(source: number): PieceReader {
+    return this.#readers.getOrInsertComputed(source, () => this.#createReader(null));
+  }
+
+  #createReader(base: Snapshot | null): PieceReader {
     const runOld: PieceReader["runOldEntries"] = (snapshot, batch) =>
       runOldEntries(this.definition, snapshot, batch, () => this.running(null));
-    return this.#readers.getOrInsertComputed(source, () => new PieceReader(runOld));
+    return new PieceReader(runOld, base);
   }
 
   #prepare(task: Prepare): TaskResult<Prepare> {

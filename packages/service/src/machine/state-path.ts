@@ -1,4 +1,4 @@
-import { containerKindOf, contentsOf, hasKeys } from "../values/value-kinds.ts";
+import { sourceOf } from "../values/guards/guard.ts";
 
 const LISTED_KEYS_MAX = 10;
 const KEY_CHARACTERS_MAX = 60;
@@ -12,37 +12,48 @@ const KEY_CHARACTERS_MAX = 60;
 export function valueAt(state: unknown, path: readonly string[]): unknown {
   let value = state;
   for (const [depth, step] of path.entries()) {
-    const { keys, values } = childrenOf(value);
-    let at = keys.indexOf(step);
-    if (at === -1) at = keys.findIndex((key) => isPrimitive(key) && String(key) === step);
-    if (at === -1) {
-      const parent = depth === 0 ? "The state" : `The value at ${path.slice(0, depth).join(".")}`;
-      throw new RangeError(`${parent} has no key ${JSON.stringify(step)}. ${describeKeys(keys)}`);
+    const parent = isContainer(value) ? sourceOf(value) : {};
+    const found = childOf(parent, step);
+    if (found.length === 0) {
+      const name = depth === 0 ? "The state" : `The value at ${path.slice(0, depth).join(".")}`;
+      throw new RangeError(`${name} has no key ${JSON.stringify(step)}. ${describeKeys(parent)}`);
     }
-    value = values[at];
+    [value] = found;
   }
   return value;
 }
 
-function childrenOf(value: unknown): { keys: unknown[]; values: unknown[] } {
-  const kind = isPrimitive(value) ? undefined : containerKindOf(value as object);
-  if (kind === undefined) return { keys: [], values: [] };
-  const contents = contentsOf(value as object, kind);
-  if (!hasKeys(kind)) return { keys: contents.map((_, at) => at), values: contents };
-  return {
-    keys: contents.filter((_, at) => at % 2 === 0),
-    values: contents.filter((_, at) => at % 2 === 1),
-  };
+/** Returns a list with the child, or an empty list. Calls wait meanwhile, so no container is copied. */
+function childOf(parent: object, step: string): unknown[] {
+  if (parent instanceof Map) {
+    const keys = [step, Number(step), /^-?\d+$/.test(step) && BigInt(step), true, false, null, undefined];
+    return keys.filter((key) => String(key) === step && parent.has(key)).map((key) => parent.get(key));
+  }
+  if (parent instanceof Set)
+    return /^(0|[1-9]\d{0,9})$/.test(step) ? parent.values().drop(Number(step)).take(1).toArray() : [];
+  return Object.prototype.propertyIsEnumerable.call(parent, step) ? [Reflect.get(parent, step)] : [];
 }
 
-function isPrimitive(value: unknown): boolean {
-  return typeof value !== "object" || value === null;
+function isContainer(value: unknown): value is object {
+  return typeof value === "object" && value !== null && !ArrayBuffer.isView(value);
 }
 
-function describeKeys(keys: readonly unknown[]): string {
-  const names = keys.filter(isPrimitive);
-  if (names.length === 0) return "It has no keys that a path can name.";
-  const listed = names.slice(0, LISTED_KEYS_MAX).map((key) => String(key).slice(0, KEY_CHARACTERS_MAX));
-  const rest = names.length - listed.length;
+function describeKeys(parent: object): string {
+  const { keys, count } = keysOf(parent);
+  const listed = Iterator.from(keys)
+    .filter((key) => typeof key !== "object" || key === null)
+    .take(LISTED_KEYS_MAX)
+    .map((key) => String(key).slice(0, KEY_CHARACTERS_MAX))
+    .toArray();
+  if (listed.length === 0) return "It has no keys that a path can name.";
+  const rest = count - listed.length;
   return `Its keys are ${listed.join(", ")}${rest > 0 ? `, and ${rest} more` : ""}.`;
+}
+
+function keysOf(parent: object): { keys: Iterable<unknown>; count: number } {
+  if (parent instanceof Map) return { keys: parent.keys(), count: parent.size };
+  if (parent instanceof Set) return { keys: parent.values().map((_, at) => at), count: parent.size };
+  if (Array.isArray(parent)) return { keys: parent.keys(), count: parent.length };
+  const keys = Object.keys(parent);
+  return { keys, count: keys.length };
 }

@@ -1,17 +1,18 @@
 import { slowdownAt } from "@corosync/lab-process";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { SliceReader, writeSlices } from "../values/state-slices.ts";
+import { deserialize, serialize } from "../values/state-slices.ts";
 import {
   cancelTimer,
   emptyTimerQueue,
   firstTimer,
   parkFirstTimer,
+  type StoredTimers,
   setTimer,
   type Timer,
   type TimerQueue,
+  timerQueueOf,
   unparkTimers,
-  upgradeTimerQueue,
 } from "./timer-queue.ts";
 import { plainCopyOf } from "./transaction/copy.ts";
 
@@ -29,9 +30,7 @@ const sorted = (timers: Iterable<Timer>) =>
   [...timers].sort((a, b) => a.atMs - b.atMs || (a.key < b.key ? -1 : 1));
 
 function transferred(timers: TimerQueue): TimerQueue {
-  const reader = new SliceReader("state");
-  for (const slice of writeSlices({ state: {}, timers })) reader.read(slice);
-  return (reader.finish() as { timers: TimerQueue }).timers;
+  return timerQueueOf(deserialize(serialize({ byKey: timers.byKey })) as StoredTimers);
 }
 
 function drain(queue: TimerQueue): Timer[] {
@@ -58,8 +57,10 @@ it("behaves as a sorted list, and holds at most twice as many timers as are pend
           pending.set(timer.key, timer);
         } else if (each.type === "cancel")
           expect(cancelTimer(queue, each.key)).toBe(pending.delete(each.key));
-        else if (each.type === "transfer") queue = transferred(queue);
-        else if (each.type === "copy") queue = plainCopyOf(queue);
+        else if (each.type === "transfer") {
+          queue = transferred(queue);
+          parked.clear();
+        } else if (each.type === "copy") queue = plainCopyOf(queue);
         else if (each.type === "unpark") {
           unparkTimers(queue);
           parked.clear();
@@ -86,7 +87,7 @@ it("keeps many timers through a state transfer of several slices", () => {
       text: "x".repeat(500),
       caller: "",
     });
-  expect([...writeSlices({ state: {}, timers: queue })].length).toBeGreaterThan(1);
+  expect(serialize(queue.byKey).split("\n").length).toBeGreaterThan(1);
   const keysOf = (timers: Timer[]) => timers.map(({ key }) => key).join();
   expect(keysOf(drain(transferred(queue)))).toBe(keysOf(sorted(queue.byKey.values())));
 });
@@ -94,7 +95,7 @@ it("keeps many timers through a state transfer of several slices", () => {
 it("converts the sorted list of an older snapshot", () => {
   const inOrder = [10, 20, 30].map((atMs) => ({ key: `${atMs}`, atMs, text: "run ", caller: "" }));
   const old = { byKey: new Map(inOrder.map((timer) => [timer.key, timer])), inOrder };
-  const queue = upgradeTimerQueue(old as never);
+  const queue = timerQueueOf(old as never);
   setTimer(queue, { ...inOrder[0]!, atMs: 25 });
   expect(drain(queue).map(({ atMs }) => atMs)).toEqual([20, 25, 30]);
 });

@@ -9,7 +9,7 @@ export interface Timer {
   readonly caller: Caller;
 }
 
-/** The pending timers of a service. The queue is plain data, so that it can be serialized with the state. */
+/** The pending timers of a service. The queue is plain data, so that it can be copied with the state. */
 export interface TimerQueue {
   readonly byKey: Map<string, Timer>;
   /**
@@ -25,9 +25,14 @@ export function emptyTimerQueue(): TimerQueue {
   return { byKey: new Map(), heap: [], parked: [] };
 }
 
-/** Converts the queue in a snapshot of format 3 or 4, which had a sorted list. A sorted list is a valid heap. */
-export function upgradeTimerQueue(queue: TimerQueue & { readonly inOrder?: Timer[] }): TimerQueue {
-  return queue.inOrder === undefined ? queue : { byKey: queue.byKey, heap: queue.inOrder, parked: [] };
+/** The timers in a snapshot. Older formats have further fields, which repeat the same timers. */
+export type StoredTimers = Pick<TimerQueue, "byKey">;
+
+/** Returns the queue of a snapshot's timers. None of them is parked, as at the start of each round. */
+export function timerQueueOf({ byKey }: StoredTimers): TimerQueue {
+  const heap: Timer[] = [];
+  for (const timer of byKey.values()) push(heap, timer);
+  return { byKey, heap, parked: [] };
 }
 
 export function setTimer(queue: TimerQueue, timer: Timer): void {

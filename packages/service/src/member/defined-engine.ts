@@ -15,6 +15,7 @@ import type { Runner } from "../process/runner.ts";
 import { ADMIN_REQUEST } from "../protocol/admin-requests.ts";
 import { MESSAGE } from "../protocol/messages.ts";
 import { REQUEST, REQUEST_FORMATS, SERVICE_FORMATS } from "../protocol/requests.ts";
+import type { Sizes } from "../protocol/sizes.ts";
 import { rulesOf } from "../rules/rules-of.ts";
 import type { ServiceRules } from "../rules/service-rules.ts";
 import { ServiceMember } from "./service-member.ts";
@@ -58,6 +59,7 @@ export class DefinedEngine implements ServiceEngine {
   constructor(
     readonly outline: ServiceOutline,
     readonly runner: Runner,
+    private readonly sizes?: Sizes,
   ) {
     this.id = outline.id;
     this.name = outline.name;
@@ -74,7 +76,7 @@ export class DefinedEngine implements ServiceEngine {
   }
 
   start(host: ServiceHost): void {
-    const member = new ServiceMember(this.outline, this.#rules, this.runner, host);
+    const member = new ServiceMember(this.outline, this.#rules, this.runner, host, this.sizes);
     const forceKey = FORCE_PREFIX + this.name;
     let cancelCheck = (): void => undefined;
     // A reload changes the nodelist one key at a time, so read the complete list in a later turn of the event loop.

@@ -1,5 +1,6 @@
 import type { DetailedServiceStatus } from "@corosync/engine";
 import type { Journal } from "../journal/journal.ts";
+import type { HeapUse } from "../protocol/process-messages.ts";
 import type { Round } from "../rounds/round.ts";
 import { STATE_BYTES_MAX } from "../serving/size-watch.ts";
 import type { ServiceStatus } from "../status/service-status.ts";
@@ -8,6 +9,7 @@ import type { ServiceStatus } from "../status/service-status.ts";
 export function detailedStatus(
   status: ServiceStatus,
   journal: Pick<Journal, "bytes" | "syncs">,
+  heap: HeapUse,
   round: Round | null,
 ): DetailedServiceStatus {
   const serving = round?.state.name === "serving" ? round.state.serving : null;
@@ -20,6 +22,8 @@ export function detailedStatus(
     members: nodeIds.map((nodeId) => ({ nodeId, stored: serving?.commit.stored.get(nodeId) ?? null })),
     applied: serving?.copy.applied ?? null,
     limitBytes: STATE_BYTES_MAX,
+    heapBytes: heap.usedBytes,
+    heapLimitBytes: heap.limitBytes,
     journalBytes: journal.bytes,
     journalSyncs: journal.syncs.read(),
     pendingTimers: status.pendingTimers,

@@ -7,6 +7,7 @@ import { LocalReplica } from "../journal/local-replica.ts";
 import type { Runner, RunnerListener } from "../process/runner.ts";
 import { TaskQueue } from "../process/task-queue.ts";
 import { decodeDatagram } from "../protocol/datagrams.ts";
+import type { Sizes } from "../protocol/sizes.ts";
 import { BacklogWatch } from "../rounds/backlog-watch.ts";
 import { Culprits } from "../rounds/culprits.ts";
 import { Departure } from "../rounds/departure.ts";
@@ -20,6 +21,7 @@ import type { ServiceRules } from "../rules/service-rules.ts";
 import { Calls } from "../serving/calls.ts";
 import type { Serving } from "../serving/serving.ts";
 import { Subscribers } from "../serving/subscribers.ts";
+import { HeapWatch } from "../status/heap-watch.ts";
 import { type Availability, ServiceStatus } from "../status/service-status.ts";
 import { availabilityOf } from "./availability.ts";
 import { ClientRequests } from "./client-requests.ts";
@@ -46,12 +48,26 @@ export class ServiceMember {
   readonly #subscribers: Subscribers;
   readonly #replica: LocalReplica;
   readonly #status: ServiceStatus;
+  readonly #heap: HeapWatch;
   readonly #availability: () => Availability;
 
-  constructor(outline: ServiceOutline, rules: ServiceRules, runner: Runner, host: ServiceHost) {
+  constructor(
+    outline: ServiceOutline,
+    rules: ServiceRules,
+    runner: Runner,
+    host: ServiceHost,
+    sizes?: Sizes,
+  ) {
     const status = new ServiceStatus(outline, host);
+    const heap = new HeapWatch(status);
     const tasks = new TaskQueue(runner, () => this.#backlog.changed());
-    const replica = new LocalReplica(host, tasks, status, (cause) => this.#participation.diskBlocked(cause));
+    const replica = new LocalReplica(
+      host,
+      tasks,
+      status,
+      (cause) => this.#participation.diskBlocked(cause),
+      sizes,
+    );
     // Postponed requests are retried after each token. Registering this empty callback makes an idle ring pass the
     // token.
     const calls = new Calls(() => host.afterToken(() => true));
@@ -72,7 +88,21 @@ export class ServiceMember {
       this.#participation.outvoted(reason),
     );
     const rounds = new Rounds(
-      { outline, rules, host, self, channel, tasks, replica, files, calls, subscribers, culprits, status },
+      {
+        outline,
+        rules,
+        host,
+        self,
+        channel,
+        tasks,
+        replica,
+        files,
+        calls,
+        subscribers,
+        culprits,
+        status,
+        heap,
+      },
       {
         override: () => this.#admin.restoration,
         changed: (round) => this.#roundChanged(round),
@@ -92,8 +122,25 @@ export class ServiceMember {
     );
     const availabilityParts = { rules, host, departure, participation, rounds, channel, replica };
     const availability = () => availabilityOf(availabilityParts);
-    const survey = new CopySurvey({ outline, rules, self, channel, describe: () => rounds.describe() });
-    const admin = new Administration({ rules, host, rounds, tasks, replica, survey, availability });
+    const survey = new CopySurvey({
+      outline,
+      rules,
+      self,
+      channel,
+      describe: () => ({ ...rounds.describe(), ...files.surveyFields() }),
+    });
+    const admin = new Administration({
+      rules,
+      host,
+      runner,
+      rounds,
+      tasks,
+      replica,
+      files,
+      heap,
+      survey,
+      availability,
+    });
 
     this.channel = channel;
     this.rounds = rounds;
@@ -108,6 +155,7 @@ export class ServiceMember {
     this.#subscribers = subscribers;
     this.#replica = replica;
     this.#status = status;
+    this.#heap = heap;
     this.#availability = availability;
 
     this.#publish();
@@ -118,7 +166,11 @@ export class ServiceMember {
       },
       uncaught: (text) => status.logRarely(`Service ${outline.name} threw an uncaught error: ${text}`),
       stalled: () => participation.fallBehind(),
-      failed: (reason, suspect) => participation.machineFailed(reason, suspect),
+      failed: (reason, suspect) => {
+        participation.machineFailed(reason, suspect);
+        admin.machineFailed();
+      },
+      heapMeasured: (use) => heap.measured(use),
       restarted: () => participation.machineStarted(),
     };
     runner.start(listener, host);
@@ -131,6 +183,7 @@ export class ServiceMember {
   }
 
   stop(): void {
+    this.#admin.restoration?.abandon();
     this.#participation.stop();
     this.#departure.finish();
   }
@@ -159,7 +212,7 @@ export class ServiceMember {
   }
 
   status(): DetailedServiceStatus {
-    return detailedStatus(this.#status, this.#replica.journal, this.rounds.current);
+    return detailedStatus(this.#status, this.#replica.journal, this.#heap.use, this.rounds.current);
   }
 
   /** @param round null between two rings */

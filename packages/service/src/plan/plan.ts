@@ -169,7 +169,9 @@ function partOf({ nodeId, copy }: Holder, members: readonly Announced[]): Part {
   const isSame = (other: Holder) =>
     stateIdOf(other.copy) === stateIdOf(copy) && other.copy.release.version === copy.release.version;
   const holders = idsOf(members.filter(isHolder).filter(isSame));
-  return { copy, holders, sender: nodeId };
+  // Only the sender of an interrupted transfer can continue it.
+  const resuming = holders.find((id) => members.some(({ transfer }) => transfer?.nodeId === id));
+  return { copy, holders, sender: resuming ?? nodeId };
 }
 
 /**

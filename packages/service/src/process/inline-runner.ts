@@ -19,12 +19,16 @@ export class InlineRunner implements Runner {
   /** The listener and the host that were passed to `start`. Null before `start` and after `stop`. */
   #node: { readonly listener: RunnerListener; readonly host: ServiceHost } | null = null;
 
-  /** @param delayMs returns how long the next batch of tasks waits before it runs. Defaults to no delay. */
+  /**
+   * @param createMachine gets true if the machine only tries a backup
+   * @param delayMs returns how long the next batch of tasks waits before it runs. Defaults to no delay.
+   */
   constructor(
-    readonly createMachine: () => Machine,
+    readonly createMachine: (isTrial: boolean) => Machine,
     readonly delayMs: () => number = () => 0,
+    private readonly isTrial = false,
   ) {
-    this.#machine = createMachine();
+    this.#machine = isTrial ? null : createMachine(false);
   }
 
   start(listener: RunnerListener, host: ServiceHost): void {
@@ -57,8 +61,12 @@ export class InlineRunner implements Runner {
   restart(hasOldEnvironment = false): void {
     this.hasOldEnvironment = hasOldEnvironment;
     this.#tasks.length = 0;
-    this.#machine = this.createMachine();
+    this.#machine = this.createMachine(this.isTrial);
     this.#node?.listener.restarted();
+  }
+
+  createTrial(): Runner {
+    return new InlineRunner(this.createMachine, this.delayMs, true);
   }
 
   stop(): void {

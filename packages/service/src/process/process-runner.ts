@@ -99,6 +99,12 @@ export class ProcessRunner implements Runner {
     this.#kill();
   }
 
+  createTrial(): Runner {
+    const trial = new ProcessRunner(this.#load.url, new Map(this.#load.settings));
+    trial.#outline = this.#outline;
+    return trial;
+  }
+
   async #reload(): Promise<void> {
     const outline = await this.#startProcess().loaded;
     // The other nodes have been told the name, the version and the operations.
@@ -149,6 +155,10 @@ export class ProcessRunner implements Runner {
   #receive(report: Report): void {
     if (report.type === "uncaught") {
       this.#node?.listener.uncaught(report.text);
+      return;
+    }
+    if (report.type === "heap") {
+      this.#node?.listener.heapMeasured({ ...report.use, limitBytes: this.#heapMb * 2 ** 20 });
       return;
     }
     this.#silentMs = 0;

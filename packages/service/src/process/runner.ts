@@ -1,4 +1,5 @@
 import type { ServiceHost } from "@corosync/engine";
+import type { HeapUse } from "../protocol/process-messages.ts";
 import type { Suspect, Task, TaskResult } from "../protocol/tasks.ts";
 
 export const DEFAULT_COMMAND_TIMEOUT_MS = 10_000;
@@ -30,6 +31,8 @@ export interface Runner {
    */
   restart(hasOldEnvironment?: boolean): void;
   stop(): void;
+  /** Returns another runner for the same code and limits. It has no state machine until `restart` is called. */
+  createTrial(): Runner;
 }
 
 export interface RunnerListener {
@@ -48,4 +51,6 @@ export interface RunnerListener {
    */
   failed(reason: string, suspect?: Suspect): void;
   restarted(): void;
+  /** Called from time to time if the state machine has a heap of its own. */
+  heapMeasured(use: HeapUse): void;
 }

@@ -70,7 +70,7 @@ describe("tasks", () => {
       const { tasks, results, ask, answer } = setUp();
       tasks[method]({ type: "ping" }, () => {
         tasks.loseMachine();
-        return false;
+        return null;
       });
       ask("a");
       answer("12");
@@ -87,7 +87,9 @@ describe("a repeated task", () => {
     const { tasks, sent, results, ask, answer } = setUp();
     ask("a");
     for (const text of ["first", "second"])
-      tasks.repeat({ type: "query", text }, ({ lostEvent }) => lostEvent === "+");
+      tasks.repeat({ type: "query", text }, ({ lostEvent }) =>
+        lostEvent === "+" ? { type: "query", text } : null,
+      );
     ask("b");
     answer("1+");
     answer("+");
@@ -102,7 +104,7 @@ describe("a repeated task", () => {
 
   it("does not hold up the tasks of the next state machine", () => {
     const { tasks, sent, ask } = setUp();
-    tasks.repeat({ type: "write" }, () => true);
+    tasks.repeat({ type: "write", id: 1 }, () => ({ type: "write", id: 1 }));
     ask("lost");
     tasks.loseMachine();
     tasks.machineRestarted();

@@ -4,8 +4,8 @@ import type { Runner } from "./runner.ts";
 
 /**
  * The backlog limit. When a member's backlog exceeds this size, all members stop sending commands until that backlog has
- * shrunk to half of this size. The limit leaves room for the commands that arrive while the member takes a snapshot or
- * receives the state.
+ * shrunk to half of this size. The limit leaves room for the commands that arrive while a member's process pauses, for
+ * example to collect its garbage.
  */
 export const BACKLOG_BYTES = 64 * 1024 * 1024;
 /** The fixed overhead that each task adds to the backlog, in addition to the length of its text. */
@@ -15,7 +15,7 @@ interface PendingTask {
   readonly task: Task;
   readonly canWait: boolean;
   readonly isRepeated: boolean;
-  /** For a repeated task, returns true if the task must run again. */
+  /** For a repeated task, returns the task that runs next, or null. */
   done(result: TaskResult): unknown;
 }
 
@@ -39,6 +39,7 @@ export class TaskQueue {
   #isHeld = false;
   #hasMachine = true;
   #backlogBytes = 0;
+  #lastCaptureId = 0;
 
   /** @param backlogChanged called when the backlog becomes full, or stops being full */
   constructor(
@@ -83,9 +84,13 @@ export class TaskQueue {
     this.#add({ task, canWait, isRepeated: false, done: done as PendingTask["done"] });
   }
 
-  /** Runs a task again and again, for as long as `again` returns true for its result. Later tasks wait meanwhile. */
-  repeat<T extends Task>(task: T, again: (result: TaskResult<T>) => boolean): void {
+  /** Runs a task, and then the tasks that `again` returns for each result, until it returns null. Later tasks wait. */
+  repeat<T extends Task>(task: T, again: (result: TaskResult<T>) => T | null): void {
     this.#add({ task, canWait: false, isRepeated: true, done: again as PendingTask["done"] });
+  }
+
+  takeCaptureId(): number {
+    return ++this.#lastCaptureId;
   }
 
   /** Passes results from the state machine to the callbacks of the oldest pending tasks. */
@@ -115,7 +120,7 @@ export class TaskQueue {
 
   /**
    * Adds to the size of the backlog. Besides tasks, the backlog has the events that are waiting to be written to
-   * subscribers, and the messages that a joining node holds until it has the state.
+   * subscribers.
    *
    * @param bytes the size of new work, or a negative number for finished work
    */
@@ -147,8 +152,9 @@ export class TaskQueue {
   #complete(result: TaskResult): void {
     const { task, isRepeated, done } =
       this.#pending[this.#first] ?? invariantViolated("a result belongs to no task");
-    if (isRepeated && done(result)) {
-      this.runner.run(task);
+    const next = isRepeated ? (done(result) as Task | null) : null;
+    if (next !== null) {
+      this.runner.run(next);
       return;
     }
     if (!this.#hasMachine) return;

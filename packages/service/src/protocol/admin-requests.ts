@@ -43,7 +43,13 @@ export function formatOf(request: AdminRequest): number {
   return request.type === "resetTime" || "offsetMs" in request ? 2 : 1;
 }
 
-export const exportedSchema = v.object({ head: headSchema, characters: count });
+export const exportedSchema = v.object({
+  head: headSchema,
+  /** The length of all pieces, or 0 if the node sends them while it produces them. */
+  characters: count,
+  /** Set if the pieces are the node's journal, and so also hold the recent commands. */
+  isJournal: v.optional(v.literal(true)),
+});
 
 export const restoredSchema = v.object({
   /** The path under which this node has kept its former journal, or null if the node had no journal on disk. */

@@ -16,7 +16,6 @@ import {
   stateIdOf,
 } from "./messages.ts";
 import { decodeText, encodeText, formatRequest, MAX_BYTES } from "./requests.ts";
-import { LAST_PIECE } from "./transfer-lines.ts";
 
 const tag = { ring: 4, round: 2 };
 const epoch = { sequence: 4, round: 1, id: "id" };
@@ -93,13 +92,12 @@ it.each<ProtocolMessage>([
   },
   { type: "failure", reason: "why" },
   { type: "stored", position: 1, checksum: 0xffff_ffff },
-  { type: "snapshot", isDone: true },
+  { type: "portion", to: [2], begins: "rest", cursor: { file: 1, bytes: 2, checksum: 3 }, isLast: true },
   { type: "callerLeft", caller: "1.1.1", nowMs: 1, seed },
   { type: "tick", nowMs: 1, seed },
   { type: "clock", offsetMs: -2, resets: true, nowMs: 1, seed },
   { type: "survey", number: 1 },
   { type: "confirm", number: 1 },
-  LAST_PIECE,
   { type: "piece", text: "text" },
 ])("the message $type arrives as it was sent", (message) => {
   expect(roundTrip(message)).toEqual({ ...tag, message });

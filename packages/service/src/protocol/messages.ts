@@ -135,6 +135,9 @@ const culprit = v.variant("type", [
   }),
 ]);
 
+/** A point between two lines of a sender's journal. `file` tells that journal from the sender's earlier ones. */
+const cursor = v.object({ file: count, bytes: count, checksum: u32 });
+
 const announcement = v.object({
   type: v.literal("announcement"),
   /** The version and the operations that the sender's code declares. */
@@ -142,6 +145,10 @@ const announcement = v.object({
   copy: v.nullable(copy),
   /** The checksums of the copy's last entries; see checksum-log.ts. The text is empty if there is no copy. */
   checksums: v.string(),
+  /** Set if the copy is only on disk, because the sender has made room for a state that it was receiving. */
+  isUnloaded: v.optional(v.literal(true)),
+  /** The member from which the sender has been receiving a state, and where that transfer can continue. */
+  transfer: v.optional(v.object({ nodeId: u32, incarnation: u32, cursor })),
   /** The hashes of the timers in the copy's uncommitted entries, by command; see held-timers.ts. */
   timerRuns: v.optional(v.array(v.object({ position: count, command: v.string(), hash: u32 }))),
   /** The commands whose timers were still held back in the copy's last entry. */
@@ -197,10 +204,18 @@ export const controlSchema = v.variant("type", [
   // These messages begin a round, and establish its state.
   v.object({ type: v.literal("nextRound") }),
   announcement,
+  v.object({
+    type: v.literal("portion"),
+    /** The receivers of the pieces since the sender's previous message of this type. */
+    to: v.array(u32),
+    /** In the first portion for these receivers, what the transfer consists of; see part-sender.ts. */
+    begins: v.optional(v.picklist(["state", "entries", "rest"])),
+    cursor: v.optional(cursor),
+    isLast: v.boolean(),
+  }),
   v.object({ type: v.literal("failure"), reason: v.string() }),
   // These messages are sent while the service is serving.
   v.object({ type: v.literal("stored"), position: count, checksum: u32 }),
-  v.object({ type: v.literal("snapshot"), isDone: v.boolean() }),
   v.object({ type: v.literal("callerLeft"), caller: v.string(), nowMs: count, seed: v.string() }),
   v.object({
     type: v.literal("tick"),
@@ -236,6 +251,7 @@ export type History = v.InferOutput<typeof history>;
 export type Copy = v.InferOutput<typeof copy>;
 export type Loss = NonNullable<Copy["loss"]>;
 export type Head = v.InferOutput<typeof headSchema>;
+export type Cursor = v.InferOutput<typeof cursor>;
 export type Culprit = v.InferOutput<typeof culprit>;
 /**
  * The message with which each member begins a round. It describes the member's code, copy, record, clock and
@@ -253,10 +269,7 @@ export interface CommandHeader {
   readonly seed: string;
 }
 
-/**
- * One message of a state transfer, with as much of a line as fits (snapshot.ts). A newline ends a line, and an empty
- * piece ends the state.
- */
+/** One message of a state transfer, with as much of a line as fits (transfer-lines.ts). A newline ends a line. */
 export interface Piece {
   readonly type: "piece";
   readonly text: string;
@@ -268,6 +281,8 @@ export interface CommandMessage extends CommandHeader, Request {
 
 export type ProtocolMessage = v.InferOutput<typeof controlSchema> | Piece;
 export type Message = ProtocolMessage | CommandMessage;
+/** Follows the pieces of some whole lines of a state transfer. */
+export type PortionEnd = Extract<Message, { type: "portion" }>;
 export type SurveyMessage = Extract<Message, { type: "survey" | "surveyReply" }>;
 
 /**

@@ -39,11 +39,20 @@ export interface Load {
 
 export type ToProcess = Load | { readonly type: "tasks"; readonly tasks: readonly Task[] };
 
+export interface HeapUse {
+  /** The size of the heap's objects, including garbage that has not been collected yet. */
+  readonly usedBytes: number;
+  /** That size after the last full garbage collection. */
+  readonly liveBytes: number;
+  readonly limitBytes: number;
+}
+
 /** What a process sends once it has loaded its module. */
 export type Report =
   | { readonly type: "results"; readonly results: readonly TaskResult[] }
   /** Some events of the next result. Reading many at once would delay the ring. */
   | { readonly type: "events"; readonly events: readonly string[] }
+  | { readonly type: "heap"; readonly use: Omit<HeapUse, "limitBytes"> }
   /** An exception or rejection outside the functions that the state machine calls. */
   | { readonly type: "uncaught"; readonly text: string };
 

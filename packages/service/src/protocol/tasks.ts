@@ -101,11 +101,33 @@ export interface Prepare {
   readonly seed: string;
   /** The culprits that the round drops. A merge must not run their `callerLeft` either. */
   readonly culprits?: readonly Culprit[];
-  /** Set if only the result is needed. The parts and the prepared state are then discarded. */
+  /** Set if the state will not be accepted, and so needs no checksum. */
   readonly isTrial?: true;
   /** Set if the only part is this node's journal. The result then has the journal's `checksums`. */
   readonly isFromDisk?: true;
 }
+
+/**
+ * Returns the next line of a capture, which is the state as it was at the capture's first task. Other tasks may run
+ * between the tasks of a capture. The capture ends with its last line, with `release`, and when the state is replaced.
+ */
+export interface Write {
+  readonly type: "write";
+  readonly id: number;
+  /** Set in the capture's first task. */
+  readonly begins?: {
+    /** Serializes a new initial state instead, created at this agreed time. */
+    readonly initialAtMs?: number;
+    /** Serializes only this part of the author's state. */
+    readonly path?: readonly string[];
+    /** True if the lines begin a journal, to which all later entries are appended. */
+    readonly isForJournal?: boolean;
+    readonly sliceCharacters?: number;
+  };
+}
+
+/** The `source` of the state that follows `unload`. Unlike the parts of a merge, it lasts across rounds. */
+export const INCOMING = -1;
 
 export type Task =
   | Entry
@@ -124,16 +146,17 @@ export type Task =
   /** Does nothing. Its result shows that the earlier tasks are done. */
   | { readonly type: "ping" }
   /**
-   * Discards what is left from an earlier round: an unfinished state transfer, the prepared state, the results of
-   * schemas, and the walk that measures the size.
+   * Discards what is left from an earlier round: the parts of a merge, the prepared state, the results of schemas, and
+   * the capture that measures the size.
    */
   | { readonly type: "reset" }
+  | Write
+  | { readonly type: "release"; readonly id: number }
   /**
-   * Returns the next line of this node's serialized state, or null at the end. Any other task abandons the
-   * serialization. If `initialAtMs` is set, serializes a new initial state instead, created at that agreed time. If
-   * `path` is set, serializes only that part of the author's state.
+   * Discards the state, so that the heap has room for the source `INCOMING`, which begins anew. If `isBase` is true,
+   * that source continues the discarded state instead, and its pieces hold only batches.
    */
-  | { readonly type: "write"; readonly initialAtMs?: number; readonly path?: readonly string[] }
+  | { readonly type: "unload"; readonly isBase: boolean }
   | { readonly type: "read"; readonly source: number; readonly piece: Piece }
   | Prepare
   /** Replaces the current state with the state that the `prepare` task has built. */
@@ -152,9 +175,9 @@ export interface Failure {
 interface Results
   extends Record<Entry["type"] | "query", Effects>,
     Record<"validate" | "verdict", Verdict>,
-    Record<"ping" | "reset" | "read" | "accept", null> {
+    Record<"ping" | "reset" | "release" | "unload" | "read" | "accept", null> {
   measure: SizeStep | Failure;
-  write: { readonly line: string | null } | Failure;
+  write: { readonly line: string; readonly isLast: boolean } | Failure;
   /**
    * The result of a `prepare` task. If `upgradeFailure` is set, the prepared state is the state before the upgrade.
    * `withStack` describes the error with its stack, and is only for the log: in the service's status, a stack would

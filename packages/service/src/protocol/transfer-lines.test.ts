@@ -1,6 +1,5 @@
 import { expect, it } from "vitest";
-import { decompress } from "./compression.ts";
-import { BATCHES, packBatches } from "./transfer-lines.ts";
+import { packBatches, packLines, unpackLine } from "./transfer-lines.ts";
 
 it.each([
   [1000, true],
@@ -9,5 +8,11 @@ it.each([
   const batch = "x".repeat(length);
   const line = packBatches([batch]);
   expect(line.length < length).toBe(isCompressed);
-  expect(decompress(line.slice(BATCHES.length), length) === batch).toBe(true);
+  expect(unpackLine(line)[0] === batch).toBe(true);
+});
+
+it("each series of batches is packed into one line, in its place", () => {
+  const packed = packBatches(["{3}"]);
+  const lines = packLines(["slice", "{1}", "{2}", packed, "{4}"]);
+  expect(lines.map(unpackLine)).toEqual([[], ["{1}", "{2}"], ["{3}"], ["{4}"]]);
 });

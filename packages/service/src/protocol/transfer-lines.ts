@@ -4,7 +4,8 @@
  * changes the receiver applies to the snapshot.
  */
 
-import { compress, NO_COMPRESSION } from "./compression.ts";
+import { STRING_CHARACTERS_MAX } from "../node-library.ts";
+import { compress, decompress, NO_COMPRESSION } from "./compression.ts";
 import type { StoredEntry } from "./entry.ts";
 import type { Head, Piece } from "./messages.ts";
 
@@ -16,7 +17,7 @@ export interface Batch extends Head {
 }
 
 /** Begins a line that holds batches. This character does not occur in base64. */
-export const BATCHES = "!";
+const BATCHES = "!";
 
 /**
  * The maximum length of one message of a state transfer. Longer lines are split, so that queued pieces do not delay
@@ -27,12 +28,32 @@ export const PIECE_CHARACTERS = 80 * 1024;
 /** Longer batches hold a record that is already compressed. A second attempt would block the ring's thread for seconds. */
 const COMPRESSED_CHARACTERS_MAX = 4 * 1024 * 1024;
 
-export const LAST_PIECE: Piece = { type: "piece", text: "" };
-
 /** Returns the line for some batches, which are given as JSON. */
 export function packBatches(batches: readonly string[]): string {
   const text = batches.join("\n");
   return BATCHES + compress(text, text.length > COMPRESSED_CHARACTERS_MAX ? NO_COMPRESSION : undefined);
+}
+
+/** Turns the lines of a journal into those of a state transfer, by packing each series of batches. */
+export function packLines(texts: readonly string[]): string[] {
+  const lines: string[] = [];
+  const batches: string[] = [];
+  for (const [at, text] of texts.entries()) {
+    if (!isBatch(text)) lines.push(text);
+    else if (batches.push(text) > 0 && !isBatch(texts[at + 1] ?? ""))
+      lines.push(packBatches(batches.splice(0)));
+  }
+  return lines;
+}
+
+/** Returns the batches in a line of a journal, as JSON. */
+export function unpackLine(line: string): string[] {
+  if (isPackedBatches(line)) return decompress(line.slice(BATCHES.length), STRING_CHARACTERS_MAX).split("\n");
+  return isBatch(line) ? [line] : [];
+}
+
+export function isBatch(line: string): boolean {
+  return line.startsWith("{");
 }
 
 export function isPackedBatches(line: string): boolean {

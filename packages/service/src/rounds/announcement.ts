@@ -14,7 +14,10 @@ export type Conditions = Pick<Announcement, "isQuorate" | "voters" | "isForced">
 export interface AnnouncementParts {
   readonly outline: Pick<ServiceOutline, "version" | "operations" | "hasCallerLeft" | "waitsAfterLoss">;
   readonly host: Pick<ServiceHost, "random" | "timeOfDayMs">;
-  readonly replica: Pick<LocalReplica, "copy" | "checksums" | "record" | "nowMs" | "isFromDisk">;
+  readonly replica: Pick<
+    LocalReplica,
+    "copy" | "checksums" | "record" | "nowMs" | "isFromDisk" | "isLoaded" | "incoming"
+  >;
   readonly files: Pick<LocalFiles, "hasBegunAnew" | "unusedNodeIds">;
   readonly calls: Pick<Calls, "clients">;
   readonly culprits: Pick<Culprits, "list">;
@@ -36,6 +39,7 @@ export function announcementOf(
     release: { version: outline.version, operations: [...outline.operations] },
     copy: replica.copy,
     checksums: replica.copy === null ? "" : replica.checksums.encode(),
+    ...(!replica.isLoaded && { isUnloaded: true, transfer: replica.incoming?.position }),
     timerRuns: replica.checksums.timerRunsAfter(replica.copy?.committed ?? 0),
     heldCommands: [...replica.checksums.heldCommands],
     record: replica.record,

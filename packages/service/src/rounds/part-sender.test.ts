@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { idleRound, samplePlan } from "../../test/idle-round.ts";
-import { sampleCopy, sampleHead } from "../../test/sample-copy.ts";
-import type { Portion } from "../journal/journal.ts";
+import { sampleCopy } from "../../test/sample-copy.ts";
+import type { JournalView, Portion } from "../journal/journal-view.ts";
 import { LocalFiles } from "../journal/local-files.ts";
 import type { Part } from "../plan/plan.ts";
 import { PartSender } from "./part-sender.ts";
@@ -11,13 +11,17 @@ function setUp(fields: Partial<Part> = {}) {
   const { round, parts, replica, sent } = setting;
   /** The callbacks of the reads of the journal that have not finished. */
   const reads: ((portion: Portion | Error) => void)[] = [];
-  replica.journal.readForTransfer = () => (done) => void reads.push(done);
+  replica.journal.views.open = (opened) => {
+    opened({ readAll: () => (done) => void reads.push(done) } as JournalView);
+    return { close: () => undefined };
+  };
   replica.copy = sampleCopy();
   const sender = new PartSender(
     round,
     { ...parts, files: new LocalFiles(parts) },
+    samplePlan(),
     { ...samplePlan().parts[0], ...fields },
-    0,
+    [{ nodeId: 2 }],
   );
   const texts = () => sent.map((message) => (message.type === "piece" ? message.text.trim() : message.type));
   return { ...setting, sender, reads, texts };
@@ -28,7 +32,7 @@ describe("a journal", () => {
 
   it("has at most three pieces in transit", () => {
     const { sender, reads, texts } = setUp();
-    reads.pop()!({ lines, head: null });
+    reads.pop()!({ lines, isLast: false });
     expect(texts()).toEqual(["a", "b", "c"]);
     sender.delivered();
     expect(texts()).toEqual(["a", "b", "c", "d"]);
@@ -36,23 +40,23 @@ describe("a journal", () => {
 
   it("is read further only when its pieces have been sent", () => {
     const { sender, reads } = setUp();
-    reads.pop()!({ lines, head: null });
+    reads.pop()!({ lines, isLast: false });
     sender.delivered();
     expect(reads).toHaveLength(0);
     sender.delivered();
     expect(reads).toHaveLength(1);
   });
 
-  it("ends with an empty piece after its last portion", () => {
+  it("has a message after the pieces of each portion", () => {
     const { reads, texts } = setUp();
-    reads.pop()!({ lines: ["a"], head: null });
-    reads.pop()!({ lines: ["b"], head: sampleHead() });
-    expect(texts()).toEqual(["a", "b", ""]);
+    reads.pop()!({ lines: ["a"], isLast: false });
+    reads.pop()!({ lines: ["b"], isLast: true });
+    expect(texts()).toEqual(["a", "portion", "b", "portion"]);
   });
 
   it("is not sent further after the round has ended", () => {
     const { sender, reads, texts } = setUp();
-    reads.pop()!({ lines, head: null });
+    reads.pop()!({ lines, isLast: false });
     sender.end();
     sender.delivered();
     expect(texts()).toEqual(["a", "b", "c"]);

@@ -56,7 +56,7 @@ interface ParticipationParts {
   readonly runner: Pick<Runner, "restart">;
   readonly tasks: Pick<TaskQueue, "run" | "machineRestarted" | "isBacklogFull">;
   readonly replica: Pick<LocalReplica, "loseMachine" | "afterTasksAndWrites" | "journal">;
-  readonly files: Pick<LocalFiles, "hasCopy" | "restore" | "saveAtStop">;
+  readonly files: Pick<LocalFiles, "hasCopy" | "restore" | "saveAtStop" | "loadFailed">;
   readonly calls: Pick<Calls, "abandon" | "abandonOrdered" | "failQueries">;
   readonly culprits: Pick<Culprits, "note">;
   readonly status: Pick<ServiceStatus, "log" | "reportIncident">;
@@ -212,7 +212,7 @@ export class Participation {
 
   /** Called when the state machine is lost. Restarting it from the journal undoes everything that it had not finished. */
   machineFailed(cause: string, suspect: Suspect | undefined): void {
-    const { channel, runner, replica, calls, culprits, status } = this.parts;
+    const { channel, runner, replica, files, calls, culprits, status } = this.parts;
     if (this.state.name === "left") {
       replica.loseMachine();
       replica.journal.afterWrites(this.state.saved);
@@ -223,9 +223,11 @@ export class Participation {
     const reason = `${cause} This node is restarting the process from its files, which undoes the unfinished work.${sequel}`;
     status.reportIncident("restart", reason);
     channel.send({ type: "withdrawal" });
+    const wasLoading = this.state.name === "restarting";
     const state: StateNamed<"restarting"> = { name: "restarting", reason };
     this.#sitOut(state);
     replica.loseMachine();
+    if (wasLoading) files.loadFailed();
     calls.failQueries(reason, suspect !== undefined);
     calls.abandon(
       () => true,

@@ -130,6 +130,7 @@ export class Round {
     const { state } = this;
     if ("exchange" in state) {
       if (message.type === "piece") state.exchange.receivePiece(sender.nodeId, message);
+      else if (message.type === "portion") state.exchange.receivePortion(sender, message);
       else if (message.type === "failure") state.exchange.receiveFailure(message.reason);
       else if (state.name === "serving") state.serving.deliver(sender, message);
       else state.exchange.hold(sender, message);
@@ -209,7 +210,7 @@ export class Round {
       completed: (copy, held) => this.#serve(facts, exchange, copy, held),
     });
     this.#enter({ name: "exchanging", exchange });
-    exchange.start();
+    exchange.start(facts.members);
   }
 
   #serve(facts: RoundFacts, exchange: StateExchange, copy: Copy, held: readonly HeldMessage[]): void {

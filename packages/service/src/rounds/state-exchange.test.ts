@@ -2,14 +2,16 @@ import { describe, expect, it } from "vitest";
 import { epochOf, recordOf, releaseOf } from "../../test/announcements.ts";
 import { INCARNATION, idleRound, ignore, samplePlan } from "../../test/idle-round.ts";
 import { sampleCopy } from "../../test/sample-copy.ts";
+import type { JournalView } from "../journal/journal-view.ts";
 import { LocalFiles } from "../journal/local-files.ts";
 import type { Part, Plan } from "../plan/plan.ts";
 import { BACKLOG_BYTES } from "../process/task-queue.ts";
-import type { Copy, Piece } from "../protocol/messages.ts";
-import { LAST_PIECE } from "../protocol/transfer-lines.ts";
+import type { Copy, Piece, PortionEnd } from "../protocol/messages.ts";
 import { StateExchange } from "./state-exchange.ts";
 
 const PIECE: Piece = { type: "piece", text: "state\n" };
+const SENDER = { nodeId: 2, incarnation: INCARNATION };
+const LAST: PortionEnd = { type: "portion", to: [1, 3], begins: "state", isLast: true };
 const UNCHANGED = { prepare: { upgradeFailure: null, isChanged: false } };
 const UPGRADED = sampleCopy({ release: releaseOf(2) });
 const LOSS = { epoch: epochOf(8), text: "The state is lost.", atMs: 0 };
@@ -39,7 +41,8 @@ function receive(own: Copy | null, fields: Partial<Plan>, setting = idleRound())
   setting.replica.replaceJournal(["own"], sampleCopy());
   setting.replica.copy = own;
   const { exchange, answer } = begin({ parts: [partOf(2)], ...fields }, setting);
-  for (const piece of [PIECE, LAST_PIECE]) exchange.receivePiece(2, piece);
+  exchange.receivePiece(2, PIECE);
+  exchange.receivePortion(SENDER, { ...LAST, to: [1, 2, 3] });
   answer(UNCHANGED);
   return setting;
 }
@@ -53,7 +56,7 @@ describe("a node that has the state", () => {
     const { exchange, pending } = begin({ parts: [partOf(2, 1)], copy: UPGRADED });
     exchange.receivePiece(2, PIECE);
     expect(pending).toEqual([]);
-    exchange.receivePiece(2, LAST_PIECE);
+    exchange.receivePortion(SENDER, LAST);
     expect(pending).toMatchObject([{ type: "prepare" }]);
   });
 
@@ -84,22 +87,19 @@ it("the agreed time is at most as far from the round's start as the round has la
 it("the pieces of another part do not let a sender send more of its own", () => {
   const setting = idleRound();
   const lines = ["a", "b", "c", "d"];
-  setting.replica.journal.readForTransfer = () => (done) => done({ lines, head: null });
+  setting.replica.journal.views.open = (opened) => {
+    opened({ readAll: () => (done) => done({ lines, isLast: false }) } as JournalView);
+    return { close: ignore };
+  };
   const { exchange, sent } = begin({ parts: [partOf(1), partOf(2)] }, setting);
   exchange.receivePiece(2, PIECE);
   expect(sent).toHaveLength(3);
 });
 
-it("held messages count towards the backlog until the exchange ends", () => {
+it("held messages do not count towards the backlog, for which the other members would wait", () => {
   const { exchange, tasks } = begin({ parts: [partOf(2)] });
-  exchange.hold({ nodeId: 2, incarnation: INCARNATION }, { ...PIECE, text: "x".repeat(BACKLOG_BYTES) });
-  expect(tasks.isBacklogFull).toBe(true);
-  exchange.end();
-  const states = [BACKLOG_BYTES, 1].map((bytes) => {
-    tasks.addBacklog(bytes);
-    return tasks.isBacklogFull;
-  });
-  expect(states).toEqual([false, true]);
+  exchange.hold(SENDER, { ...PIECE, text: "x".repeat(BACKLOG_BYTES) });
+  expect(tasks.isBacklogFull).toBe(false);
 });
 
 it.each<[string, Partial<Plan>, string[]]>([

@@ -18,10 +18,6 @@ export class LocalCommit extends Commit {
     return nodeIds.includes(this.round.self.nodeId);
   }
 
-  canContinueWith(): boolean {
-    return true;
-  }
-
   protected committedOf(durable: number): number {
     return durable;
   }

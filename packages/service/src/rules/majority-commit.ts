@@ -1,4 +1,4 @@
-import { isMajority, type Voters } from "@corosync/engine/internal";
+import type { Voters } from "@corosync/engine/internal";
 import type { Plan } from "../plan/plan.ts";
 import { isCommitMajority } from "../plan/round-facts.ts";
 import { encodeDatagram } from "../protocol/datagrams.ts";
@@ -50,11 +50,6 @@ export class MajorityCommit extends Commit {
 
   isEnough(nodeIds: readonly number[]): boolean {
     return isCommitMajority(nodeIds, this.round.members.size, this.#voterLists);
-  }
-
-  /** Returns true if these members are a majority of each nodelist that counts in this round. */
-  canContinueWith(nodeIds: readonly number[]): boolean {
-    return this.#voterLists.every((list) => isMajority(list, nodeIds));
   }
 
   /** The remaining outputs are withheld until a later round is committed with the same state. */

@@ -53,7 +53,7 @@ describe("the report of a stored entry", () => {
 
 it("a majority needs a majority of the former nodelist too", () => {
   const { commit } = setUp({}, samplePlan({ formerVoters: [votersOf(2, 3, 4)] }));
-  expect([commit.canContinueWith([1, 2]), commit.canContinueWith([2, 3])]).toEqual([false, true]);
+  expect([commit.isEnough([1, 2]), commit.isEnough([2, 3])]).toEqual([false, true]);
 });
 
 describe("an output that follows the end of its round", () => {

@@ -51,8 +51,6 @@ export abstract class Commit {
   abstract received(position: number): void;
   /** Returns true if an entry is durable once these members have stored it. */
   abstract isEnough(nodeIds: readonly number[]): boolean;
-  /** Returns true if these other members can continue while this node pauses. */
-  abstract canContinueWith(nodeIds: readonly number[]): boolean;
   /** Returns the committed position, given the position up to which the entries are durable. */
   protected abstract committedOf(durable: number): number;
   /** Tells the other members that this node has stored a position after the round's start. */

@@ -22,7 +22,6 @@ import { type Commit, type CommitParts, START_POSITION } from "./commit.ts";
 import { type ConfirmationParts, Confirmations } from "./confirmations.ts";
 import { CopyUpdater } from "./copy-updater.ts";
 import { type SizeParts, SizeWatch } from "./size-watch.ts";
-import { type SnapshotParts, SnapshotTurns } from "./snapshot-turns.ts";
 import type { Audience, Subscribers } from "./subscribers.ts";
 import { Ticker, type TickerParts } from "./ticker.ts";
 
@@ -53,7 +52,6 @@ export type ServingParts = CommitParts &
   ClockParts &
   ConfirmationParts &
   SizeParts &
-  SnapshotParts &
   TickerParts &
   IntakeParts & {
     readonly rules: ServingRules;
@@ -61,7 +59,15 @@ export type ServingParts = CommitParts &
     readonly tasks: Pick<TaskQueue, "run">;
     readonly replica: Pick<
       LocalReplica,
-      "copy" | "checksums" | "nowMs" | "observeTime" | "store" | "saveRecord" | "releaseWithheld" | "journal"
+      | "copy"
+      | "checksums"
+      | "nowMs"
+      | "observeTime"
+      | "store"
+      | "saveRecord"
+      | "releaseWithheld"
+      | "journal"
+      | "snapshotIfDue"
     >;
     readonly calls: Calls;
     readonly subscribers: Pick<Subscribers, "audience" | "emit" | "lose">;
@@ -97,7 +103,6 @@ export class Serving {
   isEstablished = false;
   readonly commit: Commit;
   readonly #agreement: Agreement;
-  readonly #snapshots: SnapshotTurns;
   readonly #size: SizeWatch;
   readonly #ticker: Ticker;
   readonly clocks: ClockWatch;
@@ -124,7 +129,6 @@ export class Serving {
     this.#agreement = new Agreement(round, copy, parts.replica.checksums, (nodeId, position) =>
       this.#noteStored(nodeId, position),
     );
-    this.#snapshots = new SnapshotTurns(round, parts, this.commit);
     this.#size = new SizeWatch(parts);
     this.#ticker = new Ticker(round, parts);
     this.clocks = new ClockWatch(round, plan, parts);
@@ -151,7 +155,6 @@ export class Serving {
   end(): void {
     this.#hasEnded = true;
     this.commit.end();
-    this.#snapshots.end();
     this.#size.end();
     this.#cancelRecordTimer?.();
     this.#ticker.end();
@@ -185,9 +188,6 @@ export class Serving {
       case "confirm":
         if (sender.nodeId === this.round.self.nodeId) this.confirmations.delivered(message.number);
         break;
-      case "snapshot":
-        this.#snapshots.deliver(sender.nodeId, message.isDone);
-        break;
     }
   }
 
@@ -211,7 +211,7 @@ export class Serving {
     if (this.#hasEnded) return;
     this.#agreement.tidy(this.commit);
     this.#updater.trimHistory(this.commit.stored.size);
-    this.#snapshots.check();
+    if (!this.parts.heap.isNearlyFull) this.parts.replica.snapshotIfDue();
     if (position === START_POSITION) return;
     this.#cancelRecordTimer ??= this.parts.host.setTimer(RECORD_DELAY_MS, () => {
       this.#cancelRecordTimer = null;

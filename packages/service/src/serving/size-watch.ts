@@ -1,10 +1,13 @@
 import type { ServiceHost } from "@corosync/engine";
+import type { LocalReplica } from "../journal/local-replica.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
+import type { HeapWatch } from "../status/heap-watch.ts";
 import { NOT_MEASURED, type ServiceStatus } from "../status/service-status.ts";
 
 /** The supported size of a serialized state. A larger state is reported, but is still stored and transferred. */
 export const STATE_BYTES_MAX = 256 * 1024 * 1024;
 const TOO_LARGE = `The state is larger than its limit of ${STATE_BYTES_MAX / 2 ** 20} MiB. No data is lost, but snapshots and restarts are slow, and a command that exceeds max_heap_mb is undone. Remove data from the state.`;
+/** A step takes about 2 ms. */
 const STEP_PAUSE_MS = 40;
 /** The pause before a walk is `PAUSE_PER_STEP_MS` for each step of the previous walk, within these limits. */
 const WALK_PAUSE_MS = { min: 1000, max: 10_000 };
@@ -13,6 +16,8 @@ const PAUSE_PER_STEP_MS = 200;
 export interface SizeParts {
   readonly host: Pick<ServiceHost, "setTimer">;
   readonly tasks: Pick<TaskQueue, "run">;
+  readonly heap: Pick<HeapWatch, "isNearlyFull">;
+  readonly replica: Pick<LocalReplica, "journal">;
   readonly status: Pick<ServiceStatus, "summary" | "setProblem" | "setNumber">;
 }
 
@@ -34,7 +39,8 @@ export class SizeWatch {
     this.#state = "walking";
     this.#cancelTimer = this.parts.host.setTimer(this.#pauseMs, () => {
       this.#isChanged = false;
-      this.#step(1);
+      if (this.parts.heap.isNearlyFull) this.#state = "idle";
+      else this.#step(1);
     });
   }
 
@@ -44,7 +50,7 @@ export class SizeWatch {
   }
 
   #step(count: number): void {
-    const { tasks, status, host } = this.parts;
+    const { tasks, status, host, replica } = this.parts;
     tasks.run({ type: "measure" }, (step) => {
       if (this.#state === "ended") return;
       const isTooLarge = "bytes" in step && step.bytes > STATE_BYTES_MAX;
@@ -54,7 +60,10 @@ export class SizeWatch {
         this.#cancelTimer = host.setTimer(STEP_PAUSE_MS, () => this.#step(count + 1));
         return;
       }
-      if ("bytes" in step) status.setNumber("bytes", step.bytes);
+      if ("bytes" in step) {
+        status.setNumber("bytes", step.bytes);
+        replica.journal.stateBytes = step.bytes;
+      }
       this.#pauseMs = Math.min(Math.max(count * PAUSE_PER_STEP_MS, WALK_PAUSE_MS.min), WALK_PAUSE_MS.max);
       this.#state = "idle";
       if (this.#isChanged) this.stateChanged();

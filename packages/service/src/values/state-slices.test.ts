@@ -3,7 +3,8 @@ import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { plainCopyOf } from "../machine/transaction/copy.ts";
 import { isGuarded } from "./guards/marks.ts";
-import { deserialize, SliceReader, serialize } from "./state-slices.ts";
+import { SliceReader } from "./slice-reader.ts";
+import { deserialize, serialize } from "./state-slices.ts";
 
 function copy<Value>(value: Value): Value {
   return deserialize(`${Buffer.from(serialize(value))}`) as Value;

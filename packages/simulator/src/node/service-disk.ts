@@ -238,16 +238,29 @@ export class ServiceFiles implements JournalFile {
     const contents = [...chunks];
     const write = (): Error | null => {
       if (this.#isFull) return noSpace();
-      const old = this.#withoutCache();
-      this.#otherJournals.push(old);
-      this.#onlyCached = [];
-      this.#isOpen = false;
-      this.#journal.replace(contents, () => undefined);
-      this.#noteWritten("journal");
-      for (const watcher of this.disk.watchers) watcher.replaced?.(old, this.#journal.bytes!);
+      this.#replaceWith(() => this.#journal.replace(contents, () => undefined));
       return null;
     };
     this.#add({ finish: () => done(write()), interrupt: write });
+  }
+
+  stage(offset: number, bytes: Uint8Array, done: (error: Error | null) => void): void {
+    this.#add({ finish: () => (this.#isFull ? done(noSpace()) : this.#journal.stage(offset, bytes, done)) });
+  }
+
+  install(keepsPrevious: boolean, done: (result: boolean | Error) => void): void {
+    const rename = (): boolean =>
+      this.#journal.hasStaged &&
+      this.#replaceWith(() => this.#journal.install(keepsPrevious, () => undefined));
+    this.#add({ finish: () => done(this.#isFull ? noSpace() : rename()), interrupt: rename });
+  }
+
+  readPrevious(offset: number, length: number, done: (result: Uint8Array | Error) => void): void {
+    this.#add({ finish: () => this.#journal.readPrevious(offset, length, done) });
+  }
+
+  discard(file: "staged" | "previous", done: () => void): void {
+    this.#add({ finish: () => this.#journal.discard(file, done) });
   }
 
   setAside(done: (result: string | null | Error) => void): void {
@@ -281,6 +294,18 @@ export class ServiceFiles implements JournalFile {
       done(error);
     };
     this.#add({ finish, interrupt: write });
+  }
+
+  /** @param replace gives the journal its new contents, which a power cut may undo until the next sync */
+  #replaceWith(replace: () => void): true {
+    const old = this.#withoutCache();
+    this.#otherJournals.push(old);
+    this.#onlyCached = [];
+    this.#isOpen = false;
+    replace();
+    this.#noteWritten("journal");
+    for (const watcher of this.disk.watchers) watcher.replaced?.(old, this.#journal.bytes!);
+    return true;
   }
 
   #noteWritten(kind: FileKind): void {

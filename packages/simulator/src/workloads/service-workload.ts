@@ -15,6 +15,7 @@ import {
   type Machine,
   outlineOf,
   plainCopyOf,
+  type Sizes,
   type Task,
 } from "@corosync/service/internal";
 import { checkArgument, NOT_NEGATIVE } from "@corosync/support";
@@ -126,6 +127,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
   servedAtMs: number | null = null;
   #cluster!: Cluster;
   readonly #random: SeededRandom;
+  readonly #sizes: Sizes;
   readonly #checker: ServiceChecker;
   readonly #operations = new RandomOperations((random) => this.#operate(random));
   readonly #programs = new Set<Program<Client>>();
@@ -143,6 +145,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     readonly run: { readonly seed: number; readonly durationMs: number },
   ) {
     this.#random = new SeededRandom(run.seed ^ 0x5e42);
+    this.#sizes = sizesOf(run.seed);
     this.#installed = options.upgradeFrom ?? service;
     this.#history = { told: options.told?.() as Told };
     this.#checker = new ServiceChecker(
@@ -163,16 +166,16 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
   engines(nodeId: number): readonly ServiceEngine[] {
     const definition = this.codeOf(nodeId, this.#installed.definition);
     const settings = new Map(Object.entries(this.options.settings ?? {}));
-    const createMachine = () =>
+    const createMachine = (isTrial: boolean) =>
       this.#checker.machine(definition, settings, (task, activity) => {
-        if (!this.hangs(task, activity)) return false;
+        if (isTrial || !this.hangs(task, activity)) return false;
         runner.fail("A function of the service has exceeded command_timeout.", { activity, hasHung: true });
         return true;
       });
     // A real state machine is another process, which is sometimes far behind its node.
     const delayMs = () => this.#random.exponential(this.#random.chance(0.02) ? 50 : 0.2);
     const runner: InlineRunner = this.runner(createMachine, delayMs);
-    return [new DefinedEngine(outlineOf(definition), runner)];
+    return [new DefinedEngine(outlineOf(definition), runner, this.#sizes)];
   }
 
   /** The callers that have not been killed. */
@@ -191,7 +194,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
   }
 
   /** Creates the runner of a node that starts. */
-  protected runner(createMachine: () => Machine, delayMs: () => number): InlineRunner {
+  protected runner(createMachine: (isTrial: boolean) => Machine, delayMs: () => number): InlineRunner {
     return new InlineRunner(createMachine, delayMs);
   }
 
@@ -386,4 +389,15 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     this.#cluster.context.scheduler.settlePromises();
     program.connection.then((connection) => connection.close()).catch(() => undefined);
   }
+}
+
+/** Returns sizes with which even a small state has many snapshots, and is transferred in many portions. */
+function sizesOf(seed: number): Sizes {
+  const random = new SeededRandom(seed ^ 0x512e);
+  return {
+    batchesBytesMin: random.pick([8192, 32_768, 262_144]),
+    sliceCharacters: random.pick([64, 512, 4096]),
+    portionBytes: random.pick([2048, 8192, 65_536]),
+    joinBufferBytes: random.pick([16_384, 1_048_576]),
+  };
 }

@@ -7,32 +7,30 @@ import { moveToEnd } from "../../values/guards/guarded-object.ts";
 import { Identity, type Numbering } from "../../values/guards/identity.ts";
 import { bareOf } from "../../values/guards/marks.ts";
 import type { Verb } from "../../values/guards/write-log.ts";
+import type { ObjectTable } from "../../values/object-table.ts";
 import { VALUES } from "../../values/serializer.ts";
 import { createContainer, fillContainer, type Integrity, isContainerKind } from "../../values/value-kinds.ts";
 import type { Step } from "./change-writer.ts";
 
 /** Applies the steps of records to a state that is being loaded. None of the service's code runs. */
 export class ChangeReader {
-  readonly #objects = new Map<number, object>();
-
   /**
-   * @param objects the guarded objects of the snapshot. None of them may be frozen or sealed yet.
+   * @param objects the objects of the state. A step that redefines a frozen or sealed one throws.
    * @param restrictions receives the objects that must be frozen or sealed after the last step
    */
   constructor(
     private readonly numbering: Numbering,
-    objects: Iterable<object>,
+    private readonly objects: ObjectTable,
     private readonly restrictions: Map<object, Integrity>,
-  ) {
-    for (const object of objects) this.#objects.set(Identity.numberOf(bareOf(object)), object);
-  }
+  ) {}
 
   /** @throws Error if a step is malformed */
   read(steps: readonly Step[]): void {
     // A step may name an object that a later step defines.
-    for (const step of steps) if (isDefinition(step[1]) && !this.#objects.has(step[0])) this.#create(step);
+    for (const step of steps)
+      if (isDefinition(step[1]) && this.objects.get(step[0]) === undefined) this.#create(step);
     for (const [number, verb, ...items] of steps) {
-      const object = this.#objects.get(number);
+      const object = this.objects.get(number);
       // A command can change an object that left the state before the snapshot; see identity.ts.
       if (object === undefined) continue;
       this.#apply(
@@ -53,7 +51,7 @@ export class ChangeReader {
     const object = guard(target, numbering.stamp);
     Identity.setNumber(bareOf(object), number);
     numbering.last = Math.max(numbering.last, number);
-    this.#objects.set(number, object);
+    this.objects.add(number, object);
   }
 
   #apply(target: object, verb: Verb, values: unknown[]): void {
@@ -112,7 +110,7 @@ export class ChangeReader {
   #valueOf(item: unknown): unknown {
     if (typeof item !== "object" || item === null) return item;
     if (!Array.isArray(item)) return VALUES.parse((item as { value: string }).value);
-    const object = this.#objects.get(item[0]);
+    const object = this.objects.get(item[0]);
     if (object === undefined) throw new RangeError("a record refers to an object that the journal lacks");
     return object;
   }

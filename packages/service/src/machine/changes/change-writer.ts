@@ -138,7 +138,10 @@ export class ChangeWriter implements ChangeSink {
     if (number === NO_NUMBER) {
       number = ++numbering.last;
       Identity.setNumber(target, number);
-    } else if (Identity.stampOf(target)!.snapshot >= numbering.stamp.snapshot) return number;
+    } else if (Identity.stampOf(target)!.snapshot >= numbering.completeSnapshot) {
+      for (const observer of numbering.observers) observer.referenced(target);
+      return number;
+    }
     Identity.setStamp(target, numbering.stamp);
     this.#undefined.push(target);
     return number;

@@ -151,6 +151,7 @@ function noteRead(map: AnyMap, key: unknown, value: unknown): void {
   const log = WriteLog.current;
   if (wrapping.isEarly || log === null || log.isReadOnly || log.hasOldGuards) return;
   if (log.reads.length === 3 * COMPARED_READS_MAX || value === undefined) return;
+  if (numberingOf(map) === log.numbering) log.numbering?.beforeWrite(map);
   if (!(log.pending.get(map) as Draft | undefined)?.originals.has(key)) log.reads.push(map, key, value);
 }
 

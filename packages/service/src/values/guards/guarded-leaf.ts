@@ -34,8 +34,7 @@ export function watch<T>(value: T): T {
   if (!leaves.exist || typeof value !== "object" || value === null) return value;
   const log = WriteLog.current;
   if (log === null || !Mark.isOnLeaf(value) || log.leaves.has(value)) return value;
-  const contents = contentsOf(value);
-  log.leaves.set(value, typeof contents === "string" ? contents : Buffer.from(contents));
+  log.leaves.set(value, copyOfContents(value));
   return value;
 }
 
@@ -45,17 +44,34 @@ export function restoreLeaves(log: WriteLog): boolean {
   for (const [leaf, original] of log.leaves) {
     if (isUnchanged(leaf, original)) continue;
     hasChanged = true;
-    if (typeof original === "string") setLeafText(leaf, original);
-    else bytesOf(leaf).set(original);
+    setContents(leaf, original);
   }
   return hasChanged;
 }
 
 /** Adds a pending change for each leaf that the function has changed. */
 export function noteChangedLeaves(log: WriteLog): void {
-  for (const [leaf, original] of log.leaves)
-    if (!isUnchanged(leaf, original) && Identity.stampOf(leaf)?.numbering === log.numbering)
-      log.pending.set(leaf, new LeafChange(leaf, original));
+  for (const [leaf, original] of log.leaves) {
+    if (isUnchanged(leaf, original)) continue;
+    const { numbering } = Identity.stampOf(leaf)!;
+    if (numbering === log.numbering) log.pending.set(leaf, new LeafChange(leaf, original));
+    if (numbering.observers.length === 0) continue;
+    // No guard could announce the write, so the observers get the original contents for a moment.
+    const changed = copyOfContents(leaf);
+    setContents(leaf, original);
+    numbering.beforeWrite(leaf);
+    setContents(leaf, changed);
+  }
+}
+
+function copyOfContents(leaf: object): Uint8Array | string {
+  const contents = contentsOf(leaf);
+  return typeof contents === "string" ? contents : Buffer.from(contents);
+}
+
+function setContents(leaf: object, contents: Uint8Array | string): void {
+  if (typeof contents === "string") setLeafText(leaf, contents);
+  else bytesOf(leaf).set(contents);
 }
 
 /** Sets the contents of a URL or a regular expression, as a step with the verb `text` has them. */

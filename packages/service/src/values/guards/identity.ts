@@ -14,18 +14,33 @@ export interface Stamp {
   readonly snapshot: number;
 }
 
+/** Follows the changes of a state; see capture.ts. */
+export interface Observer {
+  /** Called before each write to an object. At the first call in a transaction, the object is still unchanged. */
+  beforeWrite(target: object): void;
+  /** Called when a record names an object as a value, without defining the object. */
+  referenced(target: object): void;
+}
+
 /** The numbers of one copy of a state in memory. */
 export class Numbering {
-  /** The stamp of the last complete snapshot, which new objects get too. */
+  /** The stamp of the last snapshot that has been begun, which new objects get too. */
   stamp: Stamp = { numbering: this, snapshot: 0 };
-  #snapshots = 0;
+  /** The last snapshot that has reached all objects. A stamp from before that snapshot is outdated. */
+  completeSnapshot = 0;
+  observers: Observer[] = [];
 
   /** @param last the highest number that has been given out. It is a part of the replicated state. */
   constructor(public last = 0) {}
 
-  /** Returns the stamp for the objects of a new snapshot. Assign it to `stamp` when the snapshot is complete. */
+  /** Returns the stamp for the objects of a new snapshot. */
   beginSnapshot(): Stamp {
-    return { numbering: this, snapshot: ++this.#snapshots };
+    this.stamp = { numbering: this, snapshot: this.stamp.snapshot + 1 };
+    return this.stamp;
+  }
+
+  beforeWrite(target: object): void {
+    for (const observer of this.observers) observer.beforeWrite(target);
   }
 }
 
@@ -76,6 +91,12 @@ const SIZED = Array.from({ length: 9 }, () => {
   PlainObject.prototype = Object.prototype;
   return PlainObject as unknown as new () => object;
 });
+
+/** Returns an empty plain object, which is about to get an `Identity` and this many properties. */
+export function createForIdentity(propertyCount: number): object {
+  const Sized = SIZED[propertyCount];
+  return Sized === undefined ? {} : new Sized();
+}
 
 /** Returns a shallow copy of a plain object, which is about to get an `Identity`. */
 export function copyForIdentity(object: object): object {

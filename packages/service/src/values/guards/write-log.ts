@@ -69,6 +69,7 @@ export class WriteLog {
     if (log.isReadOnly) throw new TypeError(QUERY_WRITES);
     if (Identity.stampOf(target)?.numbering !== log.numbering && !log.hasOldGuards)
       throw new TypeError(OTHER_COPY);
+    log.numbering?.beforeWrite(target);
     return log;
   }
 
