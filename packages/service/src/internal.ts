@@ -13,7 +13,7 @@ export { describeDuration, LOSS_NOTICE } from "./plan/round-facts.ts";
 export { InlineRunner, type Machine } from "./process/inline-runner.ts";
 export type { Forecast } from "./protocol/admin-requests.ts";
 export { KEY_CHARACTERS_MAX } from "./protocol/requests.ts";
-export type { Sizes } from "./protocol/sizes.ts";
+export { SIZES, type Sizes } from "./protocol/sizes.ts";
 export type { Activity, Task, TaskResult } from "./protocol/tasks.ts";
 export { piecesOf } from "./protocol/transfer-lines.ts";
 export { digestOf } from "./values/digest.ts";

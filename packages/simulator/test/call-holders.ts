@@ -2,8 +2,6 @@ import type { Cluster } from "../src/cluster.ts";
 import type { ServiceDisk } from "../src/node/service-disk.ts";
 
 const POLL_MS = 5;
-/** The size from which a journal is due for a snapshot. */
-const SNAPSHOT_DUE_BYTES = 8 * 1024 * 1024;
 const CALL = /call#(\d+)/g;
 
 /**
@@ -11,8 +9,10 @@ const CALL = /call#(\d+)/g;
  * disk that has received a call only in a state transfer is not counted, because a transfer is compressed.
  */
 export class CallHolders {
-  /** The number of times that a journal was replaced after it had become due for a snapshot. */
+  /** The number of snapshots that were taken while entries continued. */
   snapshots = 0;
+  /** The number of compressed lines of missed entries that were appended. */
+  missedLines = 0;
   #cluster!: Cluster;
   /** The calls that each disk has stored, without the unacknowledged calls of journals that have been replaced. */
   readonly #calls = new Map<ServiceDisk, Set<number>>();
@@ -58,11 +58,12 @@ export class CallHolders {
     this.#calls.set(disk, calls);
     disk.watchers.add({
       appended: (bytes) => {
+        if (!bytes.includes("{".charCodeAt(0))) this.missedLines++;
         for (const [, callId] of new TextDecoder().decode(bytes).matchAll(CALL)) calls.add(Number(callId));
       },
-      replaced: (old) => {
-        if (old !== null && old.length >= SNAPSHOT_DUE_BYTES) this.snapshots++;
-        for (const callId of calls) if (!this.#acknowledged.has(callId)) calls.delete(callId);
+      replaced: (isSnapshot) => {
+        if (isSnapshot) this.snapshots++;
+        else for (const callId of calls) if (!this.#acknowledged.has(callId)) calls.delete(callId);
       },
     });
   }

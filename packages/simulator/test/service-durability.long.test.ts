@@ -34,7 +34,7 @@ function simulate(options: { seeds?: number[]; faults?: Fault[] }, service = tic
 
 /** Makes each append report success at once, so that a node answers before its disk has the command. */
 function answerBeforeTheDisk(): void {
-  const { append } = ServiceFiles.prototype;
+  const { append, stage } = ServiceFiles.prototype;
   vi.spyOn(ServiceFiles.prototype, "append").mockImplementation(function (
     this: ServiceFiles,
     offset,
@@ -43,6 +43,17 @@ function answerBeforeTheDisk(): void {
   ) {
     append.call(this, offset, bytes, () => undefined);
     done(null);
+  });
+  // A snapshot would wait for the disk, and the later appends would wait behind it. So only the first journal is staged.
+  vi.spyOn(ServiceFiles.prototype, "discard").mockImplementation((_file, done) => done());
+  vi.spyOn(ServiceFiles.prototype, "stage").mockImplementation(function (
+    this: ServiceFiles,
+    offset,
+    bytes,
+    done,
+  ) {
+    if (this.lacksFiles) stage.call(this, offset, bytes, done);
+    else done(new Error("no snapshots"));
   });
 }
 

@@ -69,6 +69,8 @@ class ForcedWorkload extends IdWorkload {
 
   #noteLoss(line: Uint8Array): void {
     const text = new TextDecoder().decode(line);
+    // A compressed line of missed entries is followed by a batch.
+    if (!text.includes("{")) return;
     const { loss } = JSON.parse(text.slice(text.indexOf("{"))).copy;
     this.#lastLossMs = loss === null ? null : this.#lossesMs.getOrInsert(loss.epoch.id, this.admin.nowMs);
   }

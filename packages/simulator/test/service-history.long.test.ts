@@ -161,7 +161,7 @@ const LOADS = [
   { name: "a busy", callsOf: (random: SeededRandom) => random.below(12) },
 ];
 
-/** These commands make the journals grow until snapshots are due. Such a run is slow, so few runs have this load. */
+/** These commands make the journals grow until snapshots are due with the real sizes. Such a run is slow, so few runs have this load. */
 const LARGE_COMMANDS = { name: "a loaded", callsOf: () => 1, bytes: 300_000 };
 
 class SequenceWorkload extends QuorumWorkload<Sequence, Client, Told> {
@@ -243,6 +243,7 @@ const totals = {
   repeats: 0,
   events: 0,
   snapshots: 0,
+  missedLines: 0,
   purges: 0,
   loadingPurges: 0,
   kills: 0,
@@ -251,12 +252,11 @@ const totals = {
   cleanStops: 0,
 };
 afterAll(() => {
-  const { seeds, answers, queries, snapshots, purges, loadingPurges, ...others } = totals;
+  const { seeds, answers, queries, purges, loadingPurges, ...others } = totals;
   // The repetition of one seed is too small a sample.
   if (seeds === 1) return;
   expect(answers).toBeGreaterThan(50 * seeds);
   expect(queries).toBeGreaterThan(20 * seeds);
-  expect(snapshots).toBeGreaterThanOrEqual(Math.floor(seeds / 100));
   expect(purges).toBeGreaterThanOrEqual(Math.floor(seeds / 8));
   expect(loadingPurges).toBeGreaterThanOrEqual(Math.floor(seeds / 8));
   for (const [kind, count] of Object.entries(others)) expect(count, kind).toBeGreaterThan(seeds);
@@ -326,6 +326,7 @@ it.each(runs)(
     totals.loadingPurges += workload.purges?.counts.loading ?? 0;
     for (const kind of ["kills", "hangs", "diskFaults", "cleanStops"] as const)
       totals[kind] += faults.counts[kind];
+    totals.missedLines += workload.holders.missedLines;
     totals.snapshots += workload.holders.snapshots;
   },
 );

@@ -34,7 +34,9 @@ export type StoredSnapshot = Omit<Snapshot, "timers"> & {
  * stored errors if the nodes run different versions of Node.
  */
 export function comparedPartOf({ state, version, nowMs, callers, timers, knownMembers }: Snapshot): object {
-  return { state, version, nowMs, callers, timers: Object.fromEntries(timers.byKey), knownMembers };
+  // Only a snapshot that has not been serialized may have the same list twice.
+  const members = JSON.stringify(knownMembers);
+  return { state, version, nowMs, callers, timers: Object.fromEntries(timers.byKey), members };
 }
 
 /** Begins to serialize a snapshot as it is now. */

@@ -172,6 +172,8 @@ function describeEffects(one: FirstRun["effects"], other: FirstRun["effects"]): 
 
 /** @throws Violation for everything that a real node would only log, or stop the service for */
 function checkResult(task: Task, result: TaskResult): void {
+  // A capture ends with a failure when its node takes another state.
+  if (task.type === "write" && task.begins === undefined) return;
   const fault = result === null ? undefined : faultOf(result);
   if (fault !== undefined) throw new Violation("service", `in ${describeTask(task)}: ${fault}`);
 }

@@ -33,8 +33,8 @@ export interface DiskUser {
 /** Is told of the changes to the files on a disk, when those changes have been made. */
 export interface DiskWatcher {
   appended?(bytes: Uint8Array): void;
-  /** `old` is null if there was no journal. The arrays are valid only during the call. */
-  replaced?(old: Uint8Array | null, next: Uint8Array): void;
+  /** `isSnapshot` is true if the new journal holds the same entries as the old one. */
+  replaced?(isSnapshot: boolean): void;
   /** Called when a journal has been given a second name. */
   setAside?(bytes: Uint8Array): void;
   /** Called when the short text has been written. */
@@ -249,9 +249,11 @@ export class ServiceFiles implements JournalFile {
   }
 
   install(keepsPrevious: boolean, done: (result: boolean | Error) => void): void {
-    const rename = (): boolean =>
-      this.#journal.hasStaged &&
-      this.#replaceWith(() => this.#journal.install(keepsPrevious, () => undefined));
+    const rename = (): boolean => {
+      if (!this.#journal.hasStaged) return false;
+      this.#replaceWith(() => this.#journal.install(keepsPrevious, () => undefined), keepsPrevious);
+      return true;
+    };
     this.#add({ finish: () => done(this.#isFull ? noSpace() : rename()), interrupt: rename });
   }
 
@@ -297,15 +299,13 @@ export class ServiceFiles implements JournalFile {
   }
 
   /** @param replace gives the journal its new contents, which a power cut may undo until the next sync */
-  #replaceWith(replace: () => void): true {
-    const old = this.#withoutCache();
-    this.#otherJournals.push(old);
+  #replaceWith(replace: () => void, isSnapshot = false): void {
+    this.#otherJournals.push(this.#withoutCache());
     this.#onlyCached = [];
     this.#isOpen = false;
     replace();
     this.#noteWritten("journal");
-    for (const watcher of this.disk.watchers) watcher.replaced?.(old, this.#journal.bytes!);
-    return true;
+    for (const watcher of this.disk.watchers) watcher.replaced?.(isSnapshot);
   }
 
   #noteWritten(kind: FileKind): void {

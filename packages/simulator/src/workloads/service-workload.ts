@@ -15,6 +15,7 @@ import {
   type Machine,
   outlineOf,
   plainCopyOf,
+  SIZES,
   type Sizes,
   type Task,
 } from "@corosync/service/internal";
@@ -127,7 +128,6 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
   servedAtMs: number | null = null;
   #cluster!: Cluster;
   readonly #random: SeededRandom;
-  readonly #sizes: Sizes;
   readonly #checker: ServiceChecker;
   readonly #operations = new RandomOperations((random) => this.#operate(random));
   readonly #programs = new Set<Program<Client>>();
@@ -145,7 +145,6 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     readonly run: { readonly seed: number; readonly durationMs: number },
   ) {
     this.#random = new SeededRandom(run.seed ^ 0x5e42);
-    this.#sizes = sizesOf(run.seed);
     this.#installed = options.upgradeFrom ?? service;
     this.#history = { told: options.told?.() as Told };
     this.#checker = new ServiceChecker(
@@ -175,7 +174,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     // A real state machine is another process, which is sometimes far behind its node.
     const delayMs = () => this.#random.exponential(this.#random.chance(0.02) ? 50 : 0.2);
     const runner: InlineRunner = this.runner(createMachine, delayMs);
-    return [new DefinedEngine(outlineOf(definition), runner, this.#sizes)];
+    return [new DefinedEngine(outlineOf(definition), runner, sizesOf(this.run.seed, nodeId))];
   }
 
   /** The callers that have not been killed. */
@@ -391,11 +390,15 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
   }
 }
 
-/** Returns sizes with which even a small state has many snapshots, and is transferred in many portions. */
-function sizesOf(seed: number): Sizes {
+/**
+ * Returns sizes with which even a small state has many snapshots, and is transferred in many portions. A snapshot would
+ * hide a write that the journal has missed, so the nodes with even ids keep the real sizes.
+ */
+function sizesOf(seed: number, nodeId: number): Sizes {
+  if (nodeId % 2 === 0) return SIZES;
   const random = new SeededRandom(seed ^ 0x512e);
   return {
-    batchesBytesMin: random.pick([8192, 32_768, 262_144]),
+    batchesBytesMin: random.pick([8192, 32_768]),
     sliceCharacters: random.pick([64, 512, 4096]),
     portionBytes: random.pick([2048, 8192, 65_536]),
     joinBufferBytes: random.pick([16_384, 1_048_576]),
