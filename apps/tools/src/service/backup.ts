@@ -1,4 +1,4 @@
-import { createWriteStream, fstatSync, statSync, writeFileSync } from "node:fs";
+import { createWriteStream, fdatasyncSync, fstatSync, statSync, writeFileSync } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { OutputFile, replaceablePath } from "@corosync/support/system";
 import { jsonLine, ToolFailure } from "../tool-failure.ts";
@@ -7,6 +7,8 @@ import { type Context, EXIT, note, type Subcommand } from "./subcommand.ts";
 
 /** A backup has all of the service's data. */
 const PRIVATE_MODE = 0o600;
+/** The file is synced in portions, because one large sync would delay the journal if the two share a disk. */
+const SYNC_BYTES = 4 * 1024 * 1024;
 const FROM_JOURNAL =
   "The service's heap is nearly full, or its state is not loaded, so this backup is a copy of the journal. It also holds recent commands, and data that they have deleted.";
 
@@ -74,7 +76,14 @@ async function save(context: Context, path: string, transfer: Transfer): Promise
       return await transfer((chunks) => pipeline(chunks, createWriteStream(path)));
     using file = new OutputFile(path, PRIVATE_MODE);
     await transfer(async (chunks) => {
-      for await (const chunk of chunks) writeFileSync(file.descriptor, chunk);
+      let unsyncedBytes = 0;
+      for await (const chunk of chunks) {
+        writeFileSync(file.descriptor, chunk);
+        unsyncedBytes += chunk.length;
+        if (unsyncedBytes < SYNC_BYTES) continue;
+        fdatasyncSync(file.descriptor);
+        unsyncedBytes = 0;
+      }
     });
     // The connection is closed by now, so no failure of the node can follow the replacement.
     const warning = file.commit();

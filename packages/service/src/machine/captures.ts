@@ -1,4 +1,4 @@
-import { compress } from "../protocol/compression.ts";
+import { compressSlice } from "../protocol/compression.ts";
 import type { SizeStep, TaskResult, Write } from "../protocol/tasks.ts";
 import type { Capture } from "../values/capture.ts";
 
@@ -17,7 +17,7 @@ export class Captures {
     // A capture that throws is not resumed.
     this.#byId.delete(id);
     // The ring takes longer to carry a state than the nodes take to compress it.
-    const line = compress(capture.nextSlice());
+    const line = compressSlice(capture.nextSlice());
     if (!capture.isComplete) this.#byId.set(id, capture);
     return { line, isLast: capture.isComplete };
   }

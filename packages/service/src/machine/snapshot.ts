@@ -50,6 +50,7 @@ export function captureOf(snapshot: Snapshot, options?: CaptureOptions): Capture
     lastNumber: numbering.last,
   };
   const capture = new Capture(stored, numbering, options);
+  if (options?.isForSize) return capture;
   // The other objects of the bookkeeping are replaced instead of being changed.
   for (const container of [callers, timers.byKey, replies?.current ?? []]) capture.keep(container);
   return capture;

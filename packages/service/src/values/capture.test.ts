@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { guarded, run } from "../../test/guarded-state.ts";
 import { Capture, type CaptureOptions } from "./capture.ts";
 import { numberingOf } from "./guards/marks.ts";
@@ -74,6 +74,37 @@ it.each<[string, object, (state: never, item: number) => unknown]>([
   for (; !capture.isComplete; grow()) slices.push(capture.nextSlice());
   expect(serialize(read(slices))).toBe(before);
   expect(numberingOf(holder.state)!.observers).toEqual([]);
+});
+
+describe.each([
+  ["map", (keys: number[]) => new Map(keys.map((key) => [key, { key }]))],
+  ["set", (keys: number[]) => new Set(keys)],
+])("a large %s", (_, create) => {
+  const begin = (options?: CaptureOptions) => {
+    const holder = guarded(create(many((at) => at, 10_000)));
+    const [before, capture] = [
+      serialize(holder.state),
+      captureOf(holder.state, { sliceCharacters: 20_000, ...options }),
+    ];
+    return { holder, before, capture, slices: [capture.nextSlice()] };
+  };
+
+  it.each([0, 5])("is shown as it was, if it changes after %i further slices", (count) => {
+    const { holder, before, capture, slices } = begin();
+    for (let left = count; left > 0 && !capture.isComplete; left--) slices.push(capture.nextSlice());
+    run(holder, (state) => [state.delete(1), state.delete(9000)]);
+    run(holder, (state) => state.clear());
+    expect(serialize(read([...slices, ...finish(capture)])) === before).toBe(true);
+  });
+
+  it("is not listed at once unless it changes, and never for its size", () => {
+    const [exact, measured] = [begin(), begin({ isForSize: true })];
+    using from = vi.spyOn(Array, "from");
+    finish(exact.capture);
+    run(measured.holder, (state) => state.clear());
+    finish(measured.capture);
+    expect(from).not.toHaveBeenCalled();
+  });
 });
 
 it("no slice is much longer than planned, whatever the state's shape", () => {

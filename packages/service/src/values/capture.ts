@@ -8,9 +8,10 @@
  * capture cannot be reached from such copies, so the capture ends however fast the state grows.
  *
  * Example: a capture has written the first half of a map of orders. A command pays the last order, and adds another. The
- * capture copies that one order before its status changes. It has listed the map's entries already, so it never sees the
- * new order.
+ * capture copies that one order before its status changes. It also lists the map's entries before the map changes, so it
+ * never sees the new order.
  */
+import { CHUNK_ENTRIES, CollectionCursor, entriesOf } from "./collection-cursor.ts";
 import { Identity, NO_NUMBER, type Numbering, type Observer, type Stamp } from "./guards/identity.ts";
 import { bareOf } from "./guards/marks.ts";
 import type { Item, RecordItem, TextItem } from "./slice-items.ts";
@@ -27,7 +28,7 @@ const MASK_BITS = 30;
 export interface CaptureOptions {
   /** True if the slices begin a journal, to which the records of all later entries are appended. */
   readonly isForJournal?: boolean | undefined;
-  /** True if only `size` is needed, so that the slices can omit the characters of strings. */
+  /** True if only `size` is needed, so that the slices can omit strings, and need not show one exact moment. */
   readonly isForSize?: boolean;
   readonly sliceCharacters?: number | undefined;
 }
@@ -42,6 +43,8 @@ export class Capture extends SliceWriter implements Observer {
   /** One bit for the number of each object that has been reached. A set of the objects would be thirty times as large. */
   readonly #reached = new Map<number, number>();
   readonly #copies = new Map<object, Contents | TextItem>();
+  /** The large collections that have been reached, but not read to their end. */
+  readonly #cursors = new Map<object, CollectionCursor>();
   /** The objects that later records name, and that may have left the state before the capture began. */
   readonly #referenced = new Set<object>();
   /** The position of each list of keys in the current slice, and the list that was used last at each depth. */
@@ -69,6 +72,8 @@ export class Capture extends SliceWriter implements Observer {
   }
 
   beforeWrite(target: object): void {
+    if (this.#isForSize) return;
+    this.#cursors.get(target)?.copy();
     if (!this.#awaits(target) || this.#copies.has(target)) return;
     try {
       this.keep(target);
@@ -120,9 +125,17 @@ export class Capture extends SliceWriter implements Observer {
     }
     const kept = this.#copies.get(target);
     if (kept !== undefined) this.#copies.delete(target);
-    const copy = kept ?? copyOf(target);
+    const copy = kept ?? this.#read(target);
     if ("kind" in copy && this.#isRecord(copy)) return this.#recordOf(copy, id);
     return this.define(copy, id === NO_NUMBER ? undefined : id);
+  }
+
+  #read(target: object): Contents | TextItem {
+    if (!(target instanceof Map || target instanceof Set) || target.size <= CHUNK_ENTRIES)
+      return copyOf(target);
+    const cursor = new CollectionCursor(target, () => this.#cursors.delete(target));
+    this.#cursors.set(target, cursor);
+    return cursor.next();
   }
 
   #finish(): void {
@@ -187,9 +200,5 @@ function copyOf(target: object): Contents | TextItem {
     const integrity = integrityOf(target);
     return { kind: "object", integrity, items: Object.keys(target), values: Object.values(target) };
   }
-  if (target instanceof Set)
-    return { kind: "set", integrity: undefined, items: Array.from(Set.prototype.values.call(target)) };
-  if (!(target instanceof Map)) return shallowCopyOf(target);
-  const items = Array.from(Map.prototype.keys.call(target));
-  return { kind: "map", integrity: undefined, items, values: Array.from(Map.prototype.values.call(target)) };
+  return target instanceof Map || target instanceof Set ? entriesOf(target) : shallowCopyOf(target);
 }

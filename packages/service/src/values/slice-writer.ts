@@ -29,6 +29,8 @@ export interface Contents {
   /** The result of `contentsOf`, or only the keys if `values` is given. */
   readonly items: readonly unknown[];
   readonly values?: readonly unknown[];
+  /** Returns the further contents, if these are only the first ones. */
+  readonly next?: () => Contents;
 }
 
 interface Unwritten {
@@ -120,7 +122,7 @@ export class SliceWriter {
   }
 
   #runOf(container: Unwritten): Item[] {
-    const { kind, items, values } = container.contents;
+    const { kind, items, values, next } = container.contents;
     const run: Item[] = [container.index];
     let { at } = container;
     this.#waitingItems = 0;
@@ -131,6 +133,7 @@ export class SliceWriter {
     }
     container.at = at;
     if (at < items.length) this.#paused.push(container);
+    else if (next !== undefined) this.#paused.push({ index: container.index, contents: next(), at: 0 });
     return run;
   }
 }

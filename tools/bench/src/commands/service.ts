@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { createLab, integer, type Lab, list, oneOf } from "@corosync/lab";
 import { benchCommand, inTurns, secondsOption } from "../bench-command.ts";
 import { ratesIn } from "../client-command.ts";
-import { measureLargeState } from "../defined-service/large-state.ts";
+import { KINDS, measureLargeState } from "../defined-service/large-state.ts";
 import { measureWaitingCallers } from "../defined-service/waiting-callers.ts";
 import { isInstalled } from "../peer-servers.ts";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
@@ -27,6 +27,9 @@ export const serviceCommand = benchCommand(
     list(integer(1, 100_000)),
     [64, 1000, 8000],
   )
+  .option("--state-mb <sizes>", "sizes of the large state", list(integer(1, 1000)), [20, 200])
+  .option("--state-kinds <kinds>", "what the large state consists of", list(oneOf(...KINDS)), [...KINDS])
+  .option("--state-nodes <counts>", "numbers of nodes that hold the large state", list(integer(1, 3)), [1, 3])
   .addOption(secondsOption())
   .option("--parts <parts>", "what to measure", list(oneOf(...PARTS)), [...PARTS])
   .option("--beside <checkout>", "also measure all parts except the commands with this built checkout")
@@ -47,10 +50,17 @@ export const serviceCommand = benchCommand(
       console.log(formatTable(sampleCells("a state of 100,000 entries", costs, "first"), options.markdown));
     }
     if (!parts.includes("large-state")) return;
-    const samples: Sample[] = [];
-    for (const [column, checkout] of inTurns(options.rounds, [...checkouts]))
-      samples.push(...(await measureLargeState(checkout, column)));
-    console.log(formatTable(sampleCells("a state of 40 MB", samples, "first"), options.markdown));
+    for (const nodes of options.stateNodes) {
+      const samples: Sample[] = [];
+      for (const megabytes of options.stateMb)
+        for (const kind of options.stateKinds)
+          for (const [name, checkout] of inTurns(options.rounds, [...checkouts])) {
+            const column = `${megabytes} MB of ${kind}${checkout === ROOT ? "" : `, ${name}`}`;
+            const rows = await measureLargeState(checkout, { megabytes, kind, nodes });
+            for (const [row, value] of rows) samples.push({ row, column, value });
+          }
+      console.log(formatTable(sampleCells(`nodes: ${nodes}`, samples), options.markdown));
+    }
   });
 
 function measureState([column, checkout]: [string, string]): Sample[] {

@@ -1,5 +1,7 @@
+import { randomBytes } from "node:crypto";
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import { PerformanceObserver } from "node:perf_hooks";
 import { pathToFileURL } from "node:url";
 
 // The query of this module's URL names the checkout whose packages are measured.
@@ -14,22 +16,43 @@ interface Job {
   note: string;
 }
 
-/** A state of small records, which are the slowest to serialize. Each takes about 130 bytes. */
+/** The beginning and the end of a pause, in ms since 1970. */
+export type Span = readonly [startMs: number, endMs: number];
+
+const collections: Span[] = [];
+new PerformanceObserver((list) => {
+  for (const { startTime, duration } of list.getEntries()) {
+    const startMs = performance.timeOrigin + startTime;
+    if (duration > 5) collections.push([startMs, startMs + duration]);
+  }
+}).observe({ type: "gc" });
+
+/** A state of records. With a short note, each takes about 130 bytes, and such records are the slowest to serialize. */
 export const service = defineService({
   name: "jobs",
   id: 20,
   requireQuorum: true,
   initial: () => new Map<string, Job>(),
   commands: {
-    add(jobs, count: number) {
+    add(jobs, { count, noteLength }: { count: number; noteLength: number }) {
       for (let i = 0; i < count; i++)
         jobs.set(`job-${jobs.size}`, {
           owner: `worker-${i % 50}`,
           tries: i % 3,
           due: 1.7e12 + i,
-          note: "x".repeat(40),
+          note: randomBytes(0.75 * noteLength).toString("base64"),
         });
     },
-    retry: (jobs, index: number) => ++jobs.get(`job-${index}`)!.tries,
+    /** Changes both a record and the map, so that a snapshot has to copy both. */
+    retry(jobs, index: number) {
+      jobs.set("last", jobs.get(`job-${index}`)!);
+      return ++jobs.get("last")!.tries;
+    },
+    /** The journal stores the argument, so this command brings the next snapshot nearer. */
+    ignore: (_jobs, _text: string) => undefined,
+  },
+  queries: {
+    collections: () => collections.splice(0),
+    usage: () => process.resourceUsage(),
   },
 });
