@@ -231,6 +231,16 @@ describe("a node receives the whole state", () => {
     await expectLines(ring, ["odd right", "after"]);
   });
 
+  it("if its process has died while it applied the missed entries, as when they exhaust the heap", async () => {
+    const ring = withAbsentNode(["a"], ["b"]);
+    ring.stall(3, "read");
+    ring.form(1, 2, 3);
+    ring.killProcess(3);
+    ring.pass(250);
+    expect(transfers(ring)).toEqual(["entries", "state"]);
+    await expectLines(ring, ["a", "b"]);
+  });
+
   it("if a backup has been restored in its absence", async () => {
     const ring = withAbsentNode(["a"], ["b"]);
     await ring.admin(1).restore(await backUp(ring, 1), { replacesData: true });

@@ -40,8 +40,9 @@ describe.each(KINDS)("a backup $kind", ({ service }) => {
   it("needs nothing of a heap that is nearly full", async () => {
     const ring = JournalRing.formed(service);
     await ring.on(2).add("a");
+    ring.reportHeap(1, 0.85);
     expect(await expectBackup(ring, 1, ["a"])).toBeUndefined();
-    ring.reportHeap(1, 0.8);
+    ring.reportHeap(1, 0.95);
     ring.stall(1, "write");
     expect(await expectBackup(ring, 1, ["a"])).toBe(true);
   });
@@ -87,6 +88,16 @@ describe("a backup that is being read", () => {
     const target = JournalRing.formed();
     await target.admin(1).restore(await readBackup(bytes));
     await expectLines(target, LINES);
+  });
+
+  it("fails, and can be repeated, if the node takes another state", async () => {
+    const { ring, bytes } = await begin();
+    ring.form(2, 3);
+    command(ring, 2, "add", "missed");
+    ring.form(1, 2, 3);
+    for (let count = 0; count < 4; count++) ring.resume(1, "write");
+    ring.resume(1);
+    await expect(readBackup(bytes)).rejects.toMatchObject({ code: "CS_ERR_TRY_AGAIN" });
   });
 
   it("fails if the process ends", async () => {

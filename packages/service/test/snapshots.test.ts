@@ -152,6 +152,34 @@ describe("a snapshot", () => {
     expect([snapshots()[0], query(ring, 3, "count")()]).toEqual([1, LINES.length + 1]);
   });
 
+  it("is due earlier when the heap has little room for loading the batches", () => {
+    const ring = JournalRing.formed(journal(), [1]);
+    const snapshots = countSnapshots(ring);
+    for (const [share, count] of [
+      [0.5, 0],
+      [0.88, 1],
+    ]) {
+      ring.reportHeap(1, share!);
+      command(ring, 1, "cancel", MEGABYTE);
+      expect(snapshots()).toEqual([count]);
+    }
+  });
+
+  it("keeps a journal that could not be read once, and replaces it all the same", () => {
+    const ring = JournalRing.formed();
+    command(ring, 1, "add", "before");
+    vi.spyOn(ring.disk(3).journal, "read").mockImplementationOnce((_offset, _length, done) =>
+      done(new Error("EIO")),
+    );
+    ring.start(3);
+    ring.killProcess(3);
+    ring.pass(250);
+    ring.form(1, 2, 3);
+    const snapshots = countSnapshots(ring);
+    addLargeEntry(ring);
+    expect([snapshots(), ring.disk(3).journal.setAsideCount]).toEqual([[1, 1, 1], 1]);
+  });
+
   it("is not begun while the heap is nearly full", () => {
     const ring = JournalRing.formed(journal(), [1]);
     const snapshots = countSnapshots(ring);
@@ -190,6 +218,16 @@ describe("a snapshot that fails loses nothing", () => {
     expect(linesAfterCrash(ring, 1)).toEqual(["large", "after"]);
   });
 
+  it("and makes room for the next attempt", () => {
+    const ring = JournalRing.formed(journal(), [1]);
+    const file = ring.disk(1).journal;
+    addLargeEntry(ring);
+    expect(file.previous).not.toBeNull();
+    vi.spyOn(file, "stage").mockImplementationOnce((_offset, _bytes, done) => done(new Error("ENOSPC")));
+    addLargeEntry(ring);
+    expect(file.previous).toBeNull();
+  });
+
   it("if the state cannot be serialized", () => {
     const ring = JournalRing.formed();
     const snapshots = countSnapshots(ring);
@@ -224,6 +262,15 @@ describe("a snapshot that fails loses nothing", () => {
     ring.disk(1).stall();
     ring.resume(1);
     expect(linesAfterCrash(ring, 1)).toEqual(["large"]);
+  });
+
+  it("and leaves no file after a crash", () => {
+    const ring = withManySlices([1]);
+    pauseInSnapshot(ring);
+    for (let count = 0; count < 5; count++) takeSlice(ring, 1);
+    expect(ring.disk(1).journal.hasStaged).toBe(true);
+    ring.start(1);
+    expect(ring.disk(1).journal.hasStaged).toBe(false);
   });
 });
 

@@ -10,7 +10,7 @@ const PRIVATE_MODE = 0o600;
 /** The file is synced in portions, because one large sync would delay the journal if the two share a disk. */
 const SYNC_BYTES = 4 * 1024 * 1024;
 const FROM_JOURNAL =
-  "The service's heap is nearly full, or its state is not loaded, so this backup is a copy of the journal. It also holds recent commands, and data that they have deleted.";
+  "The service's heap is nearly full, or its state is not loaded, so this backup is a copy of the journal. It also holds recent commands, and data that they have deleted. Restoring it may need a larger max_heap_mb.";
 
 type Chunks = AsyncIterable<Uint8Array>;
 /** Connects to the node, and passes the bytes of a backup to `write`. */

@@ -60,7 +60,7 @@ type AdminParts = ExportParts &
     readonly survey: Pick<CopySurvey, "ask">;
     readonly replica: Pick<LocalReplica, "isLoaded">;
     readonly files: Pick<LocalFiles, "unloadableCopy">;
-    readonly heap: Pick<HeapWatch, "isHigh">;
+    readonly heap: Pick<HeapWatch, "isNearlyFull">;
     availability(): Availability;
   };
 
@@ -198,7 +198,7 @@ export class Administration {
     const { replica, heap } = this.parts;
     const isInMemory = replica.copy !== null && replica.isLoaded;
     // The journal is read between its writes, so it cannot be read while a write keeps failing.
-    if (path === null && (heap.isHigh || !isInMemory) && !replica.journal.isBlocked) return "journal";
+    if (path === null && (heap.isNearlyFull || !isInMemory) && !replica.journal.isBlocked) return "journal";
     if (!isInMemory) return null;
     return path === null ? "snapshot" : { path };
   }

@@ -106,7 +106,13 @@ export class StateExport {
         this.#add(lines, isLast);
         if (!isLast) capture.next();
       },
-      failed: (text) => this.fail({ kind: "refused", text }),
+      // Only the first step can find that the path does not exist. Later, the node may have taken another state.
+      failed: (text) =>
+        this.fail(
+          head === null
+            ? { kind: "notYet", text: `The export has ended, because ${text}. Run the command again.` }
+            : { kind: "refused", text },
+        ),
     });
     this.#release = () => capture.release();
   }

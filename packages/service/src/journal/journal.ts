@@ -26,6 +26,11 @@ import type { StagedJournal } from "./staged-journal.ts";
  * state's size. A node that loads the journal keeps every object of every batch in its heap until the end.
  */
 const GROWTH = 4;
+/**
+ * For the same reason, a snapshot is due when the batches exceed this share of the free heap. Objects take several times
+ * as much heap as text. The batches must still exceed the same share of the snapshot, which bounds the cost.
+ */
+const HEAP_SHARE = 1 / 8;
 /** The size at which a batch takes no further entries. */
 const BATCH_BYTES = 1024 * 1024;
 /**
@@ -54,6 +59,8 @@ export class Journal {
   appendedBytes = 0;
   /** The serialized size of the state, when it was last measured. */
   stateBytes: number = Number.POSITIVE_INFINITY;
+  /** The room in the heap of the service's process. */
+  freeHeapBytes: number = Number.POSITIVE_INFINITY;
   /** True while the staged journal holds a state that this node is receiving, and so is not deleted to make room. */
   needsStaged = false;
   readonly #queue: DiskQueue;
@@ -87,7 +94,7 @@ export class Journal {
     private readonly displaced: (names: readonly string[]) => void = () => undefined,
     readonly sizes: Sizes = SIZES,
   ) {
-    this.#queue = new DiskQueue(host, blocked, (done) => this.#makeRoom(done));
+    this.#queue = new DiskQueue(host, blocked, (done) => this.makeRoom(done));
     this.views = new JournalViews(this);
     this.#checkLater();
   }
@@ -124,7 +131,8 @@ export class Journal {
     const { batchBytes, snapshotBytes } = this.#end;
     const grown = Math.max(batchBytes - this.#attemptedAtBytes, this.recordCharacters);
     const dueBytes = Math.min(GROWTH * snapshotBytes, Math.max(snapshotBytes, this.stateBytes));
-    return grown / Math.max(this.sizes.batchesBytesMin, dueBytes);
+    const loadableBytes = HEAP_SHARE * Math.max(this.freeHeapBytes, snapshotBytes);
+    return grown / Math.min(Math.max(this.sizes.batchesBytesMin, dueBytes), loadableBytes);
   }
 
   /** Makes `growth` start from 0, so that a snapshot that fails is not attempted again at once. */
@@ -205,6 +213,12 @@ export class Journal {
         done(result instanceof Error ? result : null);
       }),
     );
+  }
+
+  /** Deletes the files that the node can do without. Call it within a disk operation. */
+  makeRoom(done: () => void): void {
+    this.views.forgetPrevious();
+    this.file.discard("previous", () => (this.needsStaged ? done() : this.file.discard("staged", done)));
   }
 
   discardStaged(): void {
@@ -362,12 +376,6 @@ export class Journal {
     this.#end = end;
     this.#attemptedAtBytes = 0;
     this.#unsureLine = null;
-  }
-
-  /** Deletes the files that the node can do without. */
-  #makeRoom(done: () => void): void {
-    this.views.forgetPrevious();
-    this.file.discard("previous", () => (this.needsStaged ? done() : this.file.discard("staged", done)));
   }
 
   #noteStored(stored: () => void): void {

@@ -62,6 +62,8 @@ export class LocalFiles {
     this.#reportOtherFiles(otherFiles);
     if (isCopied && replica.record !== null) replica.record.isCopied = true;
     replica.journal.exists = hasJournal;
+    // A crash may have left an unfinished snapshot.
+    replica.journal.discardStaged();
     const { record } = replica;
     if (!hasJournal && record !== null && !hasFormat3(record))
       parts.status.reportIncident("damage", [

@@ -52,6 +52,8 @@ export class LocalReplica {
   isLoaded = true;
   /** The state that this node is receiving, or was receiving when its round ended. */
   incoming: IncomingState | null = null;
+  /** True if the process has died while it applied missed entries, which can take more heap than the whole state. */
+  hasFailedToCatchUp = false;
   #snapshot: BackgroundSnapshot | null = null;
   /**
    * Functions that send the answers and events that are being withheld, because their entries were not committed when
@@ -101,6 +103,7 @@ export class LocalReplica {
     this.#withheld = [];
     this.journal.forgetUnstored();
     this.tasks.loseMachine();
+    this.hasFailedToCatchUp ||= this.incoming?.isCatchUp === true;
     this.#snapshot?.cancel();
     this.discardIncoming();
     this.isLoaded = true;
@@ -129,6 +132,7 @@ export class LocalReplica {
     const { incoming } = this;
     if (incoming === null) invariantViolated("a state is stored that has not been received");
     this.incoming = null;
+    this.hasFailedToCatchUp = false;
     if (!incoming.isCatchUp) this.#keepJournalIfNeeded();
     incoming.commit(this.#firstBatchOf(copy));
   }
@@ -181,16 +185,26 @@ export class LocalReplica {
     this.journal.replace(lines, this.#firstBatchOf(copy));
   }
 
-  /** Begins a snapshot if the journal has grown enough. Entries are applied and stored meanwhile. */
-  snapshotIfDue(): void {
+  /**
+   * Begins a snapshot if the journal has grown enough. Entries are applied and stored meanwhile.
+   *
+   * @param freeHeapBytes the room in the heap of the service's process
+   */
+  snapshotIfDue(freeHeapBytes: number): void {
     const { tasks, journal, status, copy } = this;
+    journal.freeHeapBytes = freeHeapBytes;
     if (this.#snapshot !== null || journal.growth < 1 || copy === null) return;
     this.#snapshot = new BackgroundSnapshot(tasks, journal, {
-      describe: () => (copy === this.copy && !this.#lacksJournal ? this.#firstBatchOf(copy) : null),
+      describe: () => {
+        if (copy !== this.copy || journal.isDisplaced) return null;
+        this.#keepJournalIfNeeded();
+        return this.#firstBatchOf(copy);
+      },
       ended: (failure) => {
         this.#snapshot = null;
-        if (failure !== null)
-          status.log("warning", `A snapshot cannot be written, so the journal keeps growing: ${failure}.`);
+        if (failure === null) return;
+        status.log("warning", `A snapshot cannot be written, so the journal keeps growing: ${failure}.`);
+        journal.enqueue((done) => journal.makeRoom(() => done(null)));
       },
     });
   }
@@ -261,11 +275,6 @@ export class LocalReplica {
         if (failure !== null) tasks.failMachine(`The state cannot be serialized: ${failure}.`);
       });
     if (record !== null) this.afterTasksAndWrites(() => this.saveRecord(this.#lastRecord ?? record));
-  }
-
-  /** True if the journal is about to be replaced, because it does not hold the current state. */
-  get #lacksJournal(): boolean {
-    return this.mustKeepJournal || this.journal.isDisplaced;
   }
 
   #leaveMemory(): void {

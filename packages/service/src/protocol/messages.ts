@@ -145,8 +145,8 @@ const announcement = v.object({
   copy: v.nullable(copy),
   /** The checksums of the copy's last entries; see checksum-log.ts. The text is empty if there is no copy. */
   checksums: v.string(),
-  /** Set if the copy is only on disk, because the sender has made room for a state that it was receiving. */
-  isUnloaded: v.optional(v.literal(true)),
+  /** Set if the sender cannot apply missed entries, for example because it has discarded its state for a transfer. */
+  cannotCatchUp: v.optional(v.literal(true)),
   /** The member from which the sender has been receiving a state, and where that transfer can continue. */
   transfer: v.optional(v.object({ nodeId: u32, incarnation: u32, cursor })),
   /** The hashes of the timers in the copy's uncommitted entries, by command; see held-timers.ts. */

@@ -16,7 +16,7 @@ export interface AnnouncementParts {
   readonly host: Pick<ServiceHost, "random" | "timeOfDayMs">;
   readonly replica: Pick<
     LocalReplica,
-    "copy" | "checksums" | "record" | "nowMs" | "isFromDisk" | "isLoaded" | "incoming"
+    "copy" | "checksums" | "record" | "nowMs" | "isFromDisk" | "isLoaded" | "incoming" | "hasFailedToCatchUp"
   >;
   readonly files: Pick<LocalFiles, "hasBegunAnew" | "unusedNodeIds">;
   readonly calls: Pick<Calls, "clients">;
@@ -39,7 +39,10 @@ export function announcementOf(
     release: { version: outline.version, operations: [...outline.operations] },
     copy: replica.copy,
     checksums: replica.copy === null ? "" : replica.checksums.encode(),
-    ...(!replica.isLoaded && { isUnloaded: true, transfer: replica.incoming?.position }),
+    ...((!replica.isLoaded || replica.hasFailedToCatchUp) && {
+      cannotCatchUp: true,
+      transfer: replica.incoming?.position,
+    }),
     timerRuns: replica.checksums.timerRunsAfter(replica.copy?.committed ?? 0),
     heldCommands: [...replica.checksums.heldCommands],
     record: replica.record,

@@ -33,7 +33,7 @@ export interface SenderParts {
 }
 
 export type Receiver = Pick<Announced, "nodeId"> &
-  Partial<Pick<Announced, "copy" | "isUnloaded" | "transfer">>;
+  Partial<Pick<Announced, "copy" | "cannotCatchUp" | "transfer">>;
 
 interface Stream {
   readonly to: number[];
@@ -85,12 +85,12 @@ export class PartSender {
   }
 
   /** Returns a key that is equal for receivers that need the same lines, or null if only the whole state will do. */
-  #needOf({ nodeId, copy, isUnloaded, transfer }: Receiver, part: Part): string | null {
+  #needOf({ nodeId, copy, cannotCatchUp, transfer }: Receiver, part: Part): string | null {
     const { self } = this.round;
     if (this.plan.parts.length > 1) return null;
     if (transfer?.nodeId === self.nodeId && transfer.incarnation === self.incarnation)
       return JSON.stringify(transfer.cursor);
-    if (!copy || isUnloaded || copy.divergedOn !== undefined || copy.clusterId !== part.copy?.clusterId)
+    if (!copy || cannotCatchUp || copy.divergedOn !== undefined || copy.clusterId !== part.copy?.clusterId)
       return null;
     // Such a node keeps its journal under another name, and so cannot append to it.
     return this.plan.passedOver.includes(nodeId) ? null : `${copy.epoch.id} ${stateIdOf(copy)}`;

@@ -211,7 +211,8 @@ export class Serving {
     if (this.#hasEnded) return;
     this.#agreement.tidy(this.commit);
     this.#updater.trimHistory(this.commit.stored.size);
-    if (!this.parts.heap.isNearlyFull) this.parts.replica.snapshotIfDue();
+    const { heap, replica } = this.parts;
+    if (!heap.isNearlyFull) replica.snapshotIfDue(heap.freeBytes);
     if (position === START_POSITION) return;
     this.#cancelRecordTimer ??= this.parts.host.setTimer(RECORD_DELAY_MS, () => {
       this.#cancelRecordTimer = null;

@@ -16,7 +16,7 @@ const PAUSE_PER_STEP_MS = 200;
 export interface SizeParts {
   readonly host: Pick<ServiceHost, "setTimer">;
   readonly tasks: Pick<TaskQueue, "run">;
-  readonly heap: Pick<HeapWatch, "isNearlyFull">;
+  readonly heap: Pick<HeapWatch, "isNearlyFull" | "freeBytes">;
   readonly replica: Pick<LocalReplica, "journal">;
   readonly status: Pick<ServiceStatus, "summary" | "setProblem" | "setNumber">;
 }

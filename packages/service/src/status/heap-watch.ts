@@ -14,21 +14,26 @@ export class HeapWatch {
   /** All values are 0 if the service has no process of its own. */
   use: HeapUse = { usedBytes: 0, liveBytes: 0, limitBytes: 0 };
   /** True while the problem is reported. */
-  isHigh = false;
+  #isHigh = false;
 
   constructor(private readonly status: Pick<ServiceStatus, "setProblem">) {}
 
-  /** True if a snapshot or a measurement of the state might exhaust the heap. */
+  /** True if a capture of the state might exhaust the heap. */
   get isNearlyFull(): boolean {
     return this.use.liveBytes > NO_CAPTURES_FROM * this.use.limitBytes;
+  }
+
+  get freeBytes(): number {
+    const { liveBytes, limitBytes } = this.use;
+    return limitBytes === 0 ? Number.POSITIVE_INFINITY : limitBytes - liveBytes;
   }
 
   measured(use: HeapUse): void {
     const { liveBytes, limitBytes } = use;
     this.use = use;
-    const isHigh = liveBytes > (this.isHigh ? REPORTED.until : REPORTED.from) * limitBytes;
-    if (isHigh === this.isHigh) return;
-    this.isHigh = isHigh;
+    const isHigh = liveBytes > (this.#isHigh ? REPORTED.until : REPORTED.from) * limitBytes;
+    if (isHigh === this.#isHigh) return;
+    this.#isHigh = isHigh;
     const text = `The service's process uses more than ${100 * REPORTED.until} % of its heap of ${limitBytes / 2 ** 20} MB. When the heap is full, commands fail and the state may not load. Raise max_heap_mb and restart the nodes one by one, or remove data from the state.`;
     this.status.setProblem("heap", isHigh ? text : null);
   }
