@@ -7,6 +7,7 @@ import { backUp } from "./backup-steps.ts";
 import { command, query } from "./direct-calls.ts";
 import { type Journal, JournalRing, journal, marking } from "./journal-ring.ts";
 import { crash, expectLines, KINDS, keptFiles, lossReports } from "./recovery-steps.ts";
+import { TestDisk } from "./test-disk.ts";
 
 const SMALL: Partial<Sizes> = { sliceCharacters: 1000, portionBytes: 2000 };
 /** A line that cannot be compressed. */
@@ -317,6 +318,21 @@ describe.each([
     await expectLines(ring, LINES);
     expectOnDisk(ring, 3, LINES);
   });
+});
+
+it("a node whose journal has disappeared while it was being loaded stores entries again after a transfer", async () => {
+  const ring = JournalRing.formed();
+  ring.start(3, { disk: new TestDisk(true) });
+  ring.form(1, 2, 3);
+  add(ring, ["a"]);
+  ring.killProcess(3);
+  ring.stall(3, "read");
+  ring.pass(250);
+  ring.disk(3).purge();
+  ring.resume(3);
+  add(ring, ["b"]);
+  await expectLines(ring, ["a", "b"]);
+  expectOnDisk(ring, 3, ["a", "b"]);
 });
 
 it("a transfer keeps its sender when a node with a lower id joins", async () => {

@@ -61,7 +61,7 @@ export class CallHolders {
         if (!bytes.includes("{".charCodeAt(0))) this.missedLines++;
         for (const [, callId] of new TextDecoder().decode(bytes).matchAll(CALL)) calls.add(Number(callId));
       },
-      replaced: (isSnapshot) => {
+      replaced: (_old, _next, isSnapshot) => {
         if (isSnapshot) this.snapshots++;
         else for (const callId of calls) if (!this.#acknowledged.has(callId)) calls.delete(callId);
       },

@@ -185,9 +185,9 @@ export class Journal {
     this.enqueue((done) => {
       const end = new JournalEnd();
       this.host.storage.journal.replace(chunks(end), (error) => {
-        if (error === null) this.#switchTo(end, false);
-        if (error !== null || this.#unstored === null || queue.isClosed) done(error);
-        else this.#storeUnstored(texts.at(-1)!, done);
+        if (error !== null) return done(error);
+        this.#switchTo(end, false);
+        this.#replaced(done);
       });
     });
   }
@@ -207,12 +207,15 @@ export class Journal {
 
   /** Installs a state that this node has received. If its file has disappeared, the journal counts as displaced. */
   installReceived(staged: StagedJournal): void {
+    let isInstalled = false;
     this.enqueue((done) =>
       this.install(staged.end, false, (result) => {
+        isInstalled = result === true;
         if (result === false) this.#noteDisplaced([this.file.name]);
         done(result instanceof Error ? result : null);
       }),
     );
+    this.enqueue((done) => (isInstalled ? this.#replaced(done) : done(null)));
   }
 
   /** Deletes the files that the node can do without. Call it within a disk operation. */
@@ -384,11 +387,16 @@ export class Journal {
   }
 
   /**
-   * Called when a displaced file has been replaced. A power cut may undo a replacement until the next append, and the
-   * displaced file is of no use. So this method appends an empty batch before any entry counts as stored.
+   * Called when the file has been replaced with one that ends with an empty batch. A power cut may undo a replacement until
+   * the next append. If the old file was displaced, it is of no use, so that batch is appended again before any entry
+   * counts as stored.
    */
-  #storeUnstored(emptyBatch: string, done: (error: Error | null) => void): void {
-    this.#write(this.#end, emptyBatch, (result) => {
+  #replaced(done: (error: Error | null) => void): void {
+    if (this.#unstored === null || this.isClosed) {
+      done(null);
+      return;
+    }
+    this.#write(this.#end, this.#end.lastBatch!, (result) => {
       if (result instanceof Error) return done(result);
       this.#end = result;
       for (const stored of this.#takeUnstored()) stored();

@@ -4,15 +4,16 @@ import { sampleCopy } from "../../test/sample-copy.ts";
 import type { JournalView, Portion } from "../journal/journal-view.ts";
 import { LocalFiles } from "../journal/local-files.ts";
 import type { Part } from "../plan/plan.ts";
+import type { Head } from "../protocol/messages.ts";
 import { PartSender } from "./part-sender.ts";
 
-function setUp(fields: Partial<Part> = {}) {
+function setUp(fields: Partial<Part> = {}, head: Head | null = null) {
   const setting = idleRound();
   const { round, parts, replica, sent } = setting;
   /** The callbacks of the reads of the journal that have not finished. */
   const reads: ((portion: Portion | Error) => void)[] = [];
   replica.journal.views.open = (opened) => {
-    opened({ readAll: () => (done) => void reads.push(done) } as JournalView);
+    opened({ head, readAll: () => (done) => void reads.push(done) } as JournalView);
     return { close: () => undefined };
   };
   replica.copy = sampleCopy();
@@ -60,6 +61,11 @@ describe("a journal", () => {
     sender.end();
     sender.delivered();
     expect(texts()).toEqual(["a", "b", "c"]);
+  });
+
+  it("is replaced with a snapshot instead of being sent, if it lacks entries of the part", () => {
+    const { reads, pending } = setUp({}, { copy: sampleCopy({ applied: 99, checksum: 1 }), nowMs: 0 });
+    expect([reads, pending]).toMatchObject([[], [{ type: "write" }]]);
   });
 
   it("is not repaired because of a read that fails after the round has ended", () => {

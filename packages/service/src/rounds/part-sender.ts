@@ -16,7 +16,7 @@ import type { Part, Plan } from "../plan/plan.ts";
 import { type Announced, idsOf } from "../plan/round-facts.ts";
 import { readAtOnce } from "../process/capture-reader.ts";
 import type { TaskQueue } from "../process/task-queue.ts";
-import { type Piece, type PortionEnd, stateIdOf } from "../protocol/messages.ts";
+import { type Copy, type Piece, type PortionEnd, stateIdOf } from "../protocol/messages.ts";
 import type { RoundContext } from "../protocol/round-context.ts";
 import { linesOf, piecesOf } from "../protocol/transfer-lines.ts";
 
@@ -59,16 +59,20 @@ export class PartSender {
     receivers: readonly Receiver[],
   ) {
     const { tasks, replica } = parts;
+    const { copy } = part;
     const sendLines = (lines: string[]) =>
       this.#start([{ to: idsOf(receivers), begins: "state", read: readerOf(lines) }]);
     if (part.backup !== undefined) sendLines(linesOf(part.backup.splice(0).map(({ text }) => text)));
-    else if (part.copy === null)
+    else if (copy === null)
       readAtOnce(tasks, { initialAtMs: plan.nowMs }, (result) =>
         "failure" in result ? this.#fail(result.failure) : sendLines(result),
       );
     else {
       const groups = Map.groupBy(receivers, (receiver) => this.#needOf(receiver, part));
-      this.#view = replica.journal.views.open((view) => this.#findStreams(view, [...groups], [], []));
+      this.#view = replica.journal.views.open((view) => {
+        if (holds(view, copy)) this.#findStreams(view, [...groups], [], []);
+        else if (!this.#hasEnded) this.#recover(new Error("it lacks the last entries"));
+      });
     }
   }
 
@@ -176,6 +180,11 @@ export class PartSender {
     const { send, self } = this.round;
     send({ type: "failure", reason: `Node ${self.nodeId} cannot send its state. ${cause}.` });
   }
+}
+
+/** No entry is written while another file is in the journal's place. A journal of format 3 has no checksum to compare. */
+function holds({ head }: JournalView, copy: Copy): boolean {
+  return head?.copy.checksum === undefined || stateIdOf(head.copy) === stateIdOf(copy);
 }
 
 /** Returns a reader that passes one line at a time. */

@@ -33,8 +33,11 @@ export interface DiskUser {
 /** Is told of the changes to the files on a disk, when those changes have been made. */
 export interface DiskWatcher {
   appended?(bytes: Uint8Array): void;
-  /** `isSnapshot` is true if the new journal holds the same entries as the old one. */
-  replaced?(isSnapshot: boolean): void;
+  /**
+   * `old` is null if there was no journal. The arrays are valid only during the call. `isSnapshot` is true if the new
+   * journal holds the same entries as the old one.
+   */
+  replaced?(old: Uint8Array | null, next: Uint8Array, isSnapshot: boolean): void;
   /** Called when a journal has been given a second name. */
   setAside?(bytes: Uint8Array): void;
   /** Called when the short text has been written. */
@@ -300,12 +303,13 @@ export class ServiceFiles implements JournalFile {
 
   /** @param replace gives the journal its new contents, which a power cut may undo until the next sync */
   #replaceWith(replace: () => void, isSnapshot = false): void {
-    this.#otherJournals.push(this.#withoutCache());
+    const old = this.#withoutCache();
+    this.#otherJournals.push(old);
     this.#onlyCached = [];
     this.#isOpen = false;
     replace();
     this.#noteWritten("journal");
-    for (const watcher of this.disk.watchers) watcher.replaced?.(isSnapshot);
+    for (const watcher of this.disk.watchers) watcher.replaced?.(old, this.#journal.bytes!, isSnapshot);
   }
 
   #noteWritten(kind: FileKind): void {
