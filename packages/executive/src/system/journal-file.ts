@@ -10,6 +10,7 @@ import {
   syncDirectory,
   writeNewFile,
 } from "@corosync/support/system";
+import { removeLargeFile } from "./remove-large-file.ts";
 import { PREVIOUS_SUFFIX } from "./service-file-names.ts";
 import type { StateDirectory } from "./state-directory.ts";
 
@@ -108,7 +109,7 @@ export class DiskJournalFile implements JournalFile {
   }
 
   discard(file: "staged" | "previous", done: () => void): void {
-    this.#report(removeSoon(this.#paths[file]), () => done());
+    this.#report(removeLargeFile(this.#paths[file]), () => done());
   }
 
   setAside(done: (result: string | null | Error) => void): void {
@@ -251,7 +252,7 @@ export class DiskJournalFile implements JournalFile {
 
   async #renameOver(path: string, written: FileStats, keepsPrevious: boolean): Promise<void> {
     const { previous } = this.#paths;
-    await removeSoon(previous);
+    await removeLargeFile(previous);
     // Without hard links there is no previous journal, because a copy would delay the next write.
     if (keepsPrevious) await files.link(this.path, previous).catch(() => undefined);
     await files.rename(path, this.path);
@@ -286,13 +287,6 @@ export class DiskJournalFile implements JournalFile {
       throw error;
     }
   }
-}
-
-/** Removes a file's name, without waiting until its blocks are free, which takes long for a large file. Never rejects. */
-async function removeSoon(path: string): Promise<void> {
-  const file = await files.open(path, constants.O_RDONLY | constants.O_NONBLOCK).catch(() => null);
-  await files.remove(path).catch(() => undefined);
-  file?.close().catch(() => undefined);
 }
 
 /**
