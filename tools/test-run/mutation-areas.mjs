@@ -122,7 +122,7 @@ export const AREAS = {
   },
   "service-machine": {
     files: [
-      "packages/service/src/machine/{state-machine,entry-runner,state-builder,outcomes,walk,snapshot}.ts",
+      "packages/service/src/machine/{state-machine,entry-runner,state-builder,outcomes,captures,snapshot}.ts",
       "packages/service/src/machine/{piece-reader,old-entries}.ts",
       "packages/service/src/definition/definition.ts",
       "packages/service/src/protocol/{caller,invalid-argument,transfer-lines}.ts",
@@ -158,10 +158,12 @@ export const AREAS = {
   "service-formats": {
     files: [
       "packages/service/src/values/{state-slices,value-kinds,digest,hash}.ts",
+      "packages/service/src/values/{capture,collection-cursor,object-table}.ts",
+      "packages/service/src/values/{slice-items,slice-reader,slice-writer}.ts",
       "packages/service/src/protocol/{messages,requests}.ts",
     ],
     tests: [
-      "packages/service/src/values/{state-slices,digest}.test.ts",
+      "packages/service/src/values/{capture,state-slices,digest}.test.ts",
       "packages/service/src/protocol/{messages,requests}.test.ts",
     ],
   },
