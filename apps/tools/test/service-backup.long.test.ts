@@ -145,7 +145,7 @@ it("shows a state that is larger than any message, with progress on a terminal",
   const notes = Array.from({ length: 4 }, () => crypto.getRandomValues(Buffer.alloc(60_000)).toString("hex"));
   for (const note of [...notes, ...notes, ...notes]) await run(first, "call", "notes", "add", `"${note}"`);
   expect((await notesOn(second)).slice(-4)).toEqual(notes);
-  expect((await run(second, "backup", "notes", file)).stderr).toMatch(/Writing the backup: \d+ % of/);
+  expect((await run(second, "backup", "notes", file)).stderr).toMatch(/Writing the backup: \d+ MB/);
 });
 
 it("a waiting service keeps the earlier backup, and continues when it is forced", async () => {
