@@ -10,7 +10,6 @@ import {
   syncDirectory,
   writeNewFile,
 } from "@corosync/support/system";
-import { removeLargeFile } from "./remove-large-file.ts";
 import { PREVIOUS_SUFFIX } from "./service-file-names.ts";
 import type { StateDirectory } from "./state-directory.ts";
 
@@ -109,7 +108,7 @@ export class DiskJournalFile implements JournalFile {
   }
 
   discard(file: "staged" | "previous", done: () => void): void {
-    this.#report(removeLargeFile(this.#paths[file]), () => done());
+    this.#report(removeSoon(this.#paths[file]), () => done());
   }
 
   setAside(done: (result: string | null | Error) => void): void {
@@ -252,7 +251,7 @@ export class DiskJournalFile implements JournalFile {
 
   async #renameOver(path: string, written: FileStats, keepsPrevious: boolean): Promise<void> {
     const { previous } = this.#paths;
-    await removeLargeFile(previous);
+    await removeSoon(previous);
     // Without hard links there is no previous journal, because a copy would delay the next write.
     if (keepsPrevious) await files.link(this.path, previous).catch(() => undefined);
     await files.rename(path, this.path);
@@ -287,6 +286,13 @@ export class DiskJournalFile implements JournalFile {
       throw error;
     }
   }
+}
+
+/** Removes a file's name, without waiting until its blocks are free, which takes long for a large file. Never rejects. */
+async function removeSoon(path: string): Promise<void> {
+  const file = await files.open(path, constants.O_RDONLY | constants.O_NONBLOCK).catch(() => null);
+  await files.remove(path).catch(() => undefined);
+  file?.close().catch(() => undefined);
 }
 
 /**

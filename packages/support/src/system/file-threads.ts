@@ -49,8 +49,8 @@ parentPort.on("message", ([name, args]) => {
     let result = fs[name + "Sync"](...args);
     if (name === "read") result = args[1].subarray(0, result);
     else if (name.endsWith("stat")) {
-      const { ino, nlink, size, mode, uid, gid, birthtimeNs, ctimeNs } = result;
-      result = { ino, nlink, size, mode, uid, gid, birthtimeNs, ctimeNs };
+      const { ino, size, mode, uid, gid, birthtimeNs, ctimeNs } = result;
+      result = { ino, size, mode, uid, gid, birthtimeNs, ctimeNs };
     }
     parentPort.postMessage([result]);
   } catch ({ message, code, errno, syscall, path }) {

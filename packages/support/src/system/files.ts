@@ -8,7 +8,7 @@ import { fileCall } from "./file-threads.ts";
 /** What `stat` reports of a file. */
 export type FileStats = Pick<
   BigIntStats,
-  "ino" | "nlink" | "size" | "mode" | "uid" | "gid" | "birthtimeNs" | "ctimeNs"
+  "ino" | "size" | "mode" | "uid" | "gid" | "birthtimeNs" | "ctimeNs"
 >;
 
 /** An open file. Unlike a `FileHandle`, it is never closed automatically. Await each call before `close`. */
