@@ -72,7 +72,7 @@ const COMMANDS = {
   async stopProbe() {
     probe!.isRunning = false;
     await Promise.all(probe!.loops);
-    return probe!.calls.toSorted((a, b) => b[1] - b[0] - (a[1] - a[0])).slice(0, 100);
+    return probe!.calls.toSorted((a, b) => b[1] - b[0] - (a[1] - a[0])).slice(0, 500);
   },
   collections: () => jobs.collections(undefined, LOCAL),
   async usage() {

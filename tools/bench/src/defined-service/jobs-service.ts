@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { PerformanceObserver } from "node:perf_hooks";
+import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
 import { pathToFileURL } from "node:url";
 
 // The query of this module's URL names the checkout whose packages are measured.
@@ -19,11 +19,22 @@ interface Job {
 /** The beginning and the end of a pause, in ms since 1970. */
 export type Span = readonly [startMs: number, endMs: number];
 
+type Collection = PerformanceEntry & { readonly detail?: { readonly kind: number } };
+
 const collections: Span[] = [];
+/**
+ * When the current full collection began to mark objects. Node reports only the collection's last pause, but the marking
+ * steps before that pause can delay a call as much.
+ */
+let markingSinceMs: number | null = null;
 new PerformanceObserver((list) => {
-  for (const { startTime, duration } of list.getEntries()) {
+  for (const { startTime, duration, detail } of list.getEntries() as Collection[]) {
     const startMs = performance.timeOrigin + startTime;
-    if (duration > 5) collections.push([startMs, startMs + duration]);
+    if (detail?.kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL) markingSinceMs ??= startMs;
+    else if (detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR) {
+      collections.push([markingSinceMs ?? startMs, startMs + duration]);
+      markingSinceMs = null;
+    } else if (markingSinceMs === null && duration > 5) collections.push([startMs, startMs + duration]);
   }
 }).observe({ type: "gc" });
 
@@ -52,7 +63,10 @@ export const service = defineService({
     ignore: (_jobs, _text: string) => undefined,
   },
   queries: {
-    collections: () => collections.splice(0),
+    collections: (): Span[] =>
+      markingSinceMs === null
+        ? collections.splice(0)
+        : [...collections.splice(0), [markingSinceMs, Number.MAX_SAFE_INTEGER]],
     usage: () => process.resourceUsage(),
   },
 });
