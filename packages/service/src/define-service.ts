@@ -23,12 +23,14 @@ export interface DefinedService<State, Client> extends ServicePackage, ServiceCl
 const FIRST_ID = 18;
 const LAST_ID = 62;
 const LAST_VERSION = 0xffff_ffff;
+const KEY_LIFETIME_MS_MIN = 1000;
 const OPTIONS = [
   "name",
   "id",
   "version",
   "requireQuorum",
   "onLoss",
+  "keyLifetimeMs",
   "timeZone",
   "events",
   "initial",
@@ -131,6 +133,11 @@ function checkDefinition(definition: ServiceDefinition): void {
   if (onLoss === "wait" && !requireQuorum)
     throw new TypeError(
       'onLoss: "wait" needs requireQuorum, because without requireQuorum the service runs in every partition',
+    );
+  const { keyLifetimeMs = KEY_LIFETIME_MS_MIN } = definition;
+  if (!Number.isSafeInteger(keyLifetimeMs) || keyLifetimeMs < KEY_LIFETIME_MS_MIN)
+    throw new RangeError(
+      `keyLifetimeMs must be an integer of at least ${KEY_LIFETIME_MS_MIN}, but is ${JSON.stringify(keyLifetimeMs)}`,
     );
   if (definition.timeZone !== undefined && !isTimeZone(definition.timeZone))
     throw new RangeError(

@@ -63,6 +63,8 @@ const SNAPSHOT: Required<Snapshot> = {
     previous: new Map([["add old", "thrown 2"]]),
     bytes: 8,
     ageMs: 9,
+    lifetimeMs: 10,
+    previousLifetimeMs: 11,
   },
 };
 const ENTRIES: { [Type in Entry["type"]]: Required<Extract<Entry, { type: Type }>> } = {
@@ -244,6 +246,7 @@ it("keeps the layout of the requests, responses and events", async () => {
   const { client } = ring.connect(1);
   await client.add("é");
   await client.add("once", { idempotencyKey: "key" });
+  await client.add("again", { idempotencyKey: "series", keySequence: 2 });
   await client.all();
   await client.all(undefined, { local: true });
   await (await client.subscribe()).close();

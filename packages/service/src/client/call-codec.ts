@@ -1,5 +1,6 @@
 /** Encodes the requests of a defined service's client, and decodes the responses. */
 
+import type { Formats } from "@corosync/codec/internal";
 import { requestHeader, responseHeader, stampRequest } from "@corosync/engine";
 import { responseError, writeRequestHeader } from "@corosync/engine/internal";
 import { CsError } from "@corosync/ipc";
@@ -20,15 +21,23 @@ interface Issue {
   readonly path?: readonly (string | number)[];
 }
 
+/** The formats of a request that a node of release 0.3.0 would misread. Such a node refuses the request instead. */
+export const NEWEST_FORMAT: Formats = { oldest: REQUEST_FORMATS.newest, newest: REQUEST_FORMATS.newest };
+
 /** The result is valid until the next text is encoded. @throws TooLargeError */
-export function encodeCall(id: number, text: string, operation: string): Uint8Array {
+export function encodeCall(
+  id: number,
+  text: string,
+  operation: string,
+  formats: Formats = REQUEST_FORMATS,
+): Uint8Array {
   const request = encodeText(requestHeader.size, text)?.subarray();
   if (request === undefined) {
     const advice = `The serialized call has ${Buffer.byteLength(text)} bytes, but the limit is ${MAX_BYTES - requestHeader.size}. Binary data grows by a third when it is serialized, so about 786,000 bytes of it fit.`;
     throw new TooLargeError(operation, advice);
   }
   writeRequestHeader(request, id);
-  return stampRequest(request, REQUEST_FORMATS);
+  return stampRequest(request, formats);
 }
 
 export function textOf(response: Uint8Array): string {

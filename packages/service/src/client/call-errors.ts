@@ -51,13 +51,14 @@ brandError(TooLargeError, "TooLargeError");
  */
 export class ServiceError extends Error {
   override readonly name = "ServiceError";
-  readonly code: string | undefined;
+  /** The `code` property of the original error, if it was a string or a number. */
+  readonly code: string | number | undefined;
   /** The `data` property of the original error, such as the amount that is missing. Undefined if it had none. */
   readonly data: unknown;
 
   constructor(thrown: {
     message: string;
-    code: string | undefined;
+    code: string | number | undefined;
     stack: string | undefined;
     data?: unknown;
   }) {

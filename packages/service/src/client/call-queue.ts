@@ -3,9 +3,9 @@ import { responseError } from "@corosync/engine/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { csErrorCode } from "@corosync/ipc/internal";
 import { whenAborted } from "@corosync/support";
-import { formatRequest, REPLY_CODES, REQUEST, RETRY_WINDOW_MS, type Request } from "../protocol/requests.ts";
+import { formatRequest, REPLY_CODES, REQUEST, type Request } from "../protocol/requests.ts";
 import { deserialize } from "../values/state-slices.ts";
-import { encodeCall, responseText, textOf } from "./call-codec.ts";
+import { encodeCall, NEWEST_FORMAT, responseText, textOf } from "./call-codec.ts";
 import { NotAppliedError, OutcomeUnknownError } from "./call-errors.ts";
 
 export interface ClientClock {
@@ -28,6 +28,8 @@ interface CallRequest extends Request {
   readonly signal: AbortSignal | undefined;
   /** True if the queue repeats the command when its outcome is unknown. */
   readonly isRepeatable: boolean;
+  /** For how long after the first attempt the queue repeats the command. */
+  readonly retryWindowMs: number;
   resolve(result: unknown): void;
   reject(error: unknown): void;
 }
@@ -140,7 +142,9 @@ export class CallQueue {
 
   #send(connection: ClientConnection, call: Call): void {
     if (!this.#calls.has(call)) return;
-    const request = encodeCall(call.request.id, this.#textOfAttempt(call), call.request.operation);
+    const { id, operation, options } = call.request;
+    const formats = options.sequence === undefined ? undefined : NEWEST_FORMAT;
+    const request = encodeCall(id, this.#textOfAttempt(call), operation, formats);
     const bytes = Math.max(CALL_BYTES, request.length);
     const responding = connection.request(request);
     const freeWindow = () => {
@@ -173,7 +177,7 @@ export class CallQueue {
     }
     // The time of day may be set back, and the monotonic clock stands still while the host is suspended.
     const ageMs = Math.max(now.timeOfDayMs - firstSent.timeOfDayMs, now.monotonicMs - firstSent.monotonicMs);
-    if (ageMs <= RETRY_WINDOW_MS)
+    if (ageMs <= call.request.retryWindowMs)
       return formatRequest({ options: { ...options, firstSentMs: firstSent.timeOfDayMs }, text });
     const advice =
       "The command may have been applied. It was not repeated, because its idempotency key may expire.";

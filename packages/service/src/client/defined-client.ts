@@ -18,6 +18,7 @@ import {
   LOSS_REPORT_PREFIX,
   REQUEST,
   type RequestOptions,
+  retryWindowOf,
 } from "../protocol/requests.ts";
 import { deserialize, serialize } from "../values/state-slices.ts";
 import { encodeCall, responseText } from "./call-codec.ts";
@@ -33,10 +34,16 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
   /**
    * For a command: a text of 1 to 256 characters that identifies this call, such as an order's id. If the same command
-   * has run with this key within the last 10 minutes, on any node, the call returns the first result instead of running
+   * has run with this key within the service's `keyLifetimeMs`, on any node, the call returns the first result instead of running
    * again. With `requireQuorum`, the client also repeats the call by itself when the outcome is unknown.
    */
   readonly idempotencyKey?: string;
+  /**
+   * With `idempotencyKey`: a positive integer that lets one caller use the same key for a series of commands, so that the
+   * service stores only the latest result. Raise the number for each new command, and wait until the previous call has
+   * ended. A call with a lower number than the key's latest one does not run, and rejects with `OutcomeUnknownError`.
+   */
+  readonly keySequence?: number;
   /**
    * For a query of a service with `requireQuorum`: if true, the node answers without asking the other nodes. The answer
    * may then be outdated if the node has just been cut off or paused. Defaults to false.
@@ -98,22 +105,52 @@ export type DefinedClient<Operations, Schemas, Event extends TypedEvent> = {
   ): Promise<Subscription<SubscriptionEvent<Event | Synchronized | Unavailable | StateLost>>>;
 };
 
+/** What a client knows about its service. */
+export interface ClientOutline {
+  readonly name: string;
+  readonly commands: readonly string[];
+  readonly queries: readonly string[];
+  readonly requireQuorum: boolean;
+  /** For how long after its first attempt a command with an idempotency key may be repeated. */
+  readonly retryWindowMs: number;
+}
+
+/** The symbol is registered, because a bundled service has its own copy of this module. */
+const OUTLINE = Symbol.for("corosync.service.outline");
+
+/** Returns undefined if the value is not the client of a defined service. */
+export function outlineOfClient(client: unknown): ClientOutline | undefined {
+  return (client as { readonly [OUTLINE]?: ClientOutline } | null | undefined)?.[OUTLINE];
+}
+
 const queues = new WeakMap<ServiceConnector, CallQueue>();
 
 /** `clock` defaults to the real clock. */
 export function createDefinedClient(
-  definition: Pick<ServiceDefinition, "name" | "commands" | "queries" | "requireQuorum">,
+  definition: Pick<ServiceDefinition, "name" | "commands" | "queries" | "requireQuorum" | "keyLifetimeMs">,
   connector: ServiceConnector,
   clock?: ClientClock,
 ): object {
-  const { commands, queries = {}, requireQuorum = false } = definition;
+  const outline: ClientOutline = {
+    name: definition.name,
+    commands: Object.keys(definition.commands),
+    queries: Object.keys(definition.queries ?? {}),
+    requireQuorum: definition.requireQuorum ?? false,
+    retryWindowMs: retryWindowOf(definition.keyLifetimeMs),
+  };
+  const { commands, queries, requireQuorum, retryWindowMs } = outline;
   const queue = queues.get(connector) ?? new CallQueue(connector, clock);
   queues.set(connector, queue);
   const method = (id: number, name: string) => {
     const operation = `${definition.name} ${name}`;
     return (argument: unknown, callOptions?: CallOptions) =>
       new Promise((resolve, reject) => {
-        checkOptions(callOptions, { signal: SIGNAL, idempotencyKey: CHECKED_LATER, local: BOOLEAN });
+        checkOptions(callOptions, {
+          signal: SIGNAL,
+          idempotencyKey: CHECKED_LATER,
+          keySequence: CHECKED_LATER,
+          local: BOOLEAN,
+        });
         const text = callText(name, argument, operation);
         const options = optionsOf(id, callOptions ?? {}, operation);
         const isRepeatable = requireQuorum && options.key !== undefined;
@@ -123,6 +160,7 @@ export function createDefinedClient(
           options,
           text,
           isRepeatable,
+          retryWindowMs,
           signal: callOptions?.signal,
           resolve,
           reject,
@@ -131,12 +169,13 @@ export function createDefinedClient(
   };
   const methodsOf = (id: number, names: readonly string[]) =>
     Object.fromEntries(names.map((name) => [name, method(id, name)]));
-  return {
-    ...methodsOf(REQUEST.command, Object.keys(commands)),
-    ...methodsOf(REQUEST.query, Object.keys(queries)),
+  const client = {
+    ...methodsOf(REQUEST.command, commands),
+    ...methodsOf(REQUEST.query, queries),
     subscribe: (options?: CallOptions) =>
       subscribeToEvents(connector, `${definition.name} subscribe`, options),
   };
+  return Object.defineProperty(client, OUTLINE, { value: outline });
 }
 
 function callText(name: string, argument: unknown, operation: string): string {
@@ -149,14 +188,17 @@ function callText(name: string, argument: unknown, operation: string): string {
 
 function optionsOf(
   id: number,
-  { idempotencyKey: key, local }: CallOptions,
+  { idempotencyKey: key, keySequence: sequence, local }: CallOptions,
   operation: string,
 ): RequestOptions {
   if (id === REQUEST.query) return local === true ? { local } : {};
-  if (key === undefined) return {};
-  if (typeof key === "string" && key.length > 0 && key.length <= KEY_CHARACTERS_MAX) return { key };
-  const advice = `idempotencyKey must be a string of 1 to ${KEY_CHARACTERS_MAX} characters.`;
-  throw new CsError("CS_ERR_INVALID_PARAM", operation, { advice });
+  if (key === undefined && sequence === undefined) return {};
+  const invalid = (advice: string) => new CsError("CS_ERR_INVALID_PARAM", operation, { advice });
+  if (typeof key !== "string" || key.length === 0 || key.length > KEY_CHARACTERS_MAX)
+    throw invalid(`idempotencyKey must be a string of 1 to ${KEY_CHARACTERS_MAX} characters.`);
+  if (sequence === undefined) return { key };
+  if (Number.isSafeInteger(sequence) && sequence > 0) return { key, sequence };
+  throw invalid("keySequence must be a positive integer.");
 }
 
 async function subscribeToEvents(connector: ServiceConnector, operation: string, options?: CallOptions) {

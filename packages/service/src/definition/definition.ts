@@ -225,6 +225,11 @@ export interface ServiceDefinition<
    */
   readonly onLoss?: "continue" | "wait";
   /**
+   * For how long the service keeps the result of a command that has an idempotency key, at least, in milliseconds. The
+   * minimum is 1000. Defaults to 10 minutes.
+   */
+  readonly keyLifetimeMs?: number;
+  /**
    * The time zone of the service's process, such as `"Europe/Berlin"`. Defaults to `"UTC"`, whatever the hosts use. A
    * service that is given as an object has no process of its own, and runs in the time zone of its program.
    */
@@ -353,6 +358,7 @@ export interface ServiceOutline {
   readonly waitsAfterLoss: boolean;
   readonly hasCallerLeft: boolean;
   readonly timeZone?: string;
+  readonly keyLifetimeMs?: number;
   /**
    * The names of the service's commands, timer commands and queries, and `MEMBERS_CHANGED` if the service defines
    * `membersChanged`.
@@ -378,6 +384,7 @@ export function outlineOf(definition: ServiceDefinition): ServiceOutline {
     waitsAfterLoss,
     hasCallerLeft: definition.callerLeft !== undefined,
     ...(definition.timeZone !== undefined && { timeZone: definition.timeZone }),
+    ...(definition.keyLifetimeMs !== undefined && { keyLifetimeMs: definition.keyLifetimeMs }),
     operations,
     commands: Object.keys(commands),
     queries: Object.keys(queries ?? {}),

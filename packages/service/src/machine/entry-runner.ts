@@ -9,12 +9,20 @@ import { crc32 } from "../node-library.ts";
 import { isCallerOn, NO_CALLER, nodeOfCaller } from "../protocol/caller.ts";
 import type { CommandEntry, Entry, RoundView } from "../protocol/entry.ts";
 import type { Culprit } from "../protocol/messages.ts";
-import { argumentOf, operationOf, RETRY_WINDOW_MS, type Reply } from "../protocol/requests.ts";
+import { argumentOf, operationOf, type Reply, retryWindowOf } from "../protocol/requests.ts";
 import type { Activity, Effects } from "../protocol/tasks.ts";
 import { mix } from "../values/hash.ts";
 import { deserialize } from "../values/state-slices.ts";
 import { beginEntry, EntryRecord } from "./changes/entry-record.ts";
-import { argumentDigestOf, isFull, recall, storedReplyOf, TABLE_FULL, tableKeyOf } from "./idempotency.ts";
+import {
+  argumentDigestOf,
+  isFull,
+  type KeyUse,
+  recall,
+  storedReplyOf,
+  TABLE_FULL,
+  tableKeyOf,
+} from "./idempotency.ts";
 import { changeOf } from "./known-members.ts";
 import {
   emit,
@@ -153,8 +161,10 @@ export class EntryRunner {
     return emit(effects, event);
   }
 
-  protected remember(record: EntryRecord, key: string, reply: Reply, argumentDigest: number): void {
-    record.keep("reply", key, storedReplyOf(reply, argumentDigest));
+  protected remember(record: EntryRecord, key: string, reply: Reply, use: KeyUse, lifetimeMs?: number): void {
+    const stored = storedReplyOf(reply, use);
+    if (lifetimeMs === undefined) record.keep("reply", key, stored);
+    else record.keep("reply", key, stored, lifetimeMs);
   }
 
   /** Called if the round has an operation with this name, but this code has no such command or callback. */
@@ -178,10 +188,11 @@ export class EntryRunner {
     const { snapshot, definition, running } = this;
     const name = operationOf(entry.text);
     const key = entry.key === undefined ? null : tableKeyOf(entry.text, entry.key);
-    const digest = key === null ? 0 : (entry.argumentDigest ?? argumentDigestOf(entry.text));
+    const argumentDigest = key === null ? 0 : (entry.argumentDigest ?? argumentDigestOf(entry.text));
+    const use = { argumentDigest, sequence: entry.sequence };
     snapshot.callers.add(entry.caller);
     running({ type: "command", name });
-    let outcome: Outcome | null = key === null ? null : this.#replyWithoutRunning(key, digest, entry);
+    let outcome: Outcome | null = key === null ? null : this.#replyWithoutRunning(key, use, entry);
     if (outcome === null && Object.hasOwn(definition.timerCommands ?? {}, name))
       outcome = { kind: "unsupported", text: "Only a timer can run this command." };
     else if (outcome === null && !this.#canRun(name)) outcome = unsupported(snapshot.version);
@@ -190,7 +201,7 @@ export class EntryRunner {
       if ("error" in outcome && outcome.isBug)
         noteMistake(step.effects, `The command ${name}`, outcome.error);
       // The stack differs between nodes, so it is not stored.
-      if (key !== null) this.remember(step.record, key, replyOf(outcome, false), digest);
+      if (key !== null) this.remember(step.record, key, replyOf(outcome, false), use, entry.keyLifetimeMs);
     }
     const { hash, text } = summaryOf(outcome);
     step.record.count(hash);
@@ -199,12 +210,13 @@ export class EntryRunner {
   }
 
   /** Returns the reply to a command with an idempotency key, or null if the command must run. */
-  #replyWithoutRunning(key: string, digest: number, { firstSentMs }: CommandEntry): Reply | null {
+  #replyWithoutRunning(key: string, use: KeyUse, { firstSentMs, keyLifetimeMs }: CommandEntry): Reply | null {
     const { replies, nowMs } = this.snapshot;
-    const known = recall(replies, key, digest);
+    const known = recall(replies, key, use);
     if (known !== null) return known;
     // The client checks this too, but its clock may have stood still while its machine was paused.
-    if (firstSentMs !== undefined && nowMs - firstSentMs > RETRY_WINDOW_MS) return RETRY_TOO_LATE;
+    if (firstSentMs !== undefined && nowMs - firstSentMs > retryWindowOf(keyLifetimeMs))
+      return RETRY_TOO_LATE;
     return isFull(replies) ? TABLE_FULL : null;
   }
 

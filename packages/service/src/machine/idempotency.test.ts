@@ -20,8 +20,8 @@ import { initialSnapshot } from "./state-builder.ts";
 
 const result = (text: string): Reply => ({ kind: "result", text });
 const remember = (table: ReplyTable | undefined, key: string, reply: Reply) =>
-  rememberStored(table, key, storedReplyOf(reply, 7));
-const recall = (table: ReplyTable | undefined, key: string) => recallFor(table, key, 7);
+  rememberStored(table, key, storedReplyOf(reply, { argumentDigest: 7 }));
+const recall = (table: ReplyTable | undefined, key: string) => recallFor(table, key, { argumentDigest: 7 });
 const MEBIBYTE = result("x".repeat(2 ** 20));
 
 function tableOf(keys: readonly string[], reply: Reply): ReplyTable {
@@ -38,8 +38,8 @@ it("recalls the kind and the text of a reply", () => {
 
 it("refuses a key with another argument, unless the key was stored without its argument", () => {
   const table = rememberStored(tableOf(["new"], result("1")), "old", "result 1");
-  expect(recallFor(table, "old", 8)).toEqual(result("1"));
-  expect(recallFor(table, "new", 8)).toEqual({
+  expect(recallFor(table, "old", { argumentDigest: 8 })).toEqual(result("1"));
+  expect(recallFor(table, "new", { argumentDigest: 8 })).toEqual({
     kind: "invalid",
     text: expect.stringContaining("first command has run"),
   });

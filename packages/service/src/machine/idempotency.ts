@@ -1,10 +1,13 @@
 /**
  * The replies of the commands that had an idempotency key. The table is a part of the replicated state.
  *
- * The table has two generations. New replies go into the current one. Every `KEY_LIFETIME_MS` the previous generation
+ * The table has two generations. New replies go into the current one. After each lifetime the previous generation
  * is dropped and the current one takes its place, so a reply is kept for at least one lifetime. It is kept for about two
  * at most, or up to three if entries are rare, because only an entry can start a generation. Only the time during which
  * a round is serving counts, so neither an outage nor a jump of the clocks expires a key.
+ *
+ * A key with a sequence number works like a slot of an NFSv4.1 session: a command with a higher number replaces the key's
+ * reply, and a command with a lower number is refused. So a caller needs only one key for each concurrent call.
  */
 import { invalid } from "../protocol/invalid-argument.ts";
 import {
@@ -32,18 +35,33 @@ const OTHER_ARGUMENT: Reply = invalid([
   },
 ]).reply;
 
+const SUPERSEDED: Reply = {
+  kind: "outcomeUnknown",
+  text: "The command may have been applied. It was not repeated, because its idempotency key has since been used with a higher sequence number.",
+};
+
 export const TABLE_FULL: Reply = {
   kind: "full",
-  text: `The service has stored ${GENERATION_BYTES_MAX / 2 ** 20} MiB of idempotency keys and their results within ${KEY_LIFETIME_MS / 60_000} minutes, which is the limit. Try again later, return smaller results, or use keys only for commands that must not be repeated.`,
+  text: `The service has stored ${GENERATION_BYTES_MAX / 2 ** 20} MiB of idempotency keys and their results within ${KEY_LIFETIME_MS / 60_000} minutes, or within its keyLifetimeMs, which is the limit. Try again later, return smaller results, or use keys only for commands that must not be repeated.`,
 };
 
 export interface ReplyTable {
-  /** For each key, the kind of its reply, a colon, the digest of the argument, a space, and the reply's text. */
+  /** For each key, the kind of its reply, a colon, the digest of the argument, a space, and the reply's text. A colon and a sequence number may follow the digest. */
   readonly current: Map<string, string>;
   readonly previous: Map<string, string>;
   /** The size and the age of the current generation. */
   bytes: number;
   ageMs: number;
+  /** The longest lifetime among the keys of each generation, unless that is `KEY_LIFETIME_MS`. */
+  lifetimeMs?: number;
+  readonly previousLifetimeMs?: number;
+}
+
+/** What tells a repetition of a command from another use of the same key. */
+export interface KeyUse {
+  /** Null for a key of format 5, which matches any argument. */
+  readonly argumentDigest: number | null;
+  readonly sequence?: number | undefined;
 }
 
 /** Returns the key under which the table stores the reply to a call. Each command has its own keys. */
@@ -61,31 +79,50 @@ export function argumentDigestOf(text: string): number {
   }
 }
 
-/** @param argumentDigest null for a key of format 5, which matches any argument */
-export function storedReplyOf({ kind, text }: Reply, argumentDigest: number | null): string {
-  return `${kind}${argumentDigest === null ? "" : `:${argumentDigest}`} ${text}`;
+export function storedReplyOf({ kind, text }: Reply, { argumentDigest, sequence }: KeyUse): string {
+  const digest = argumentDigest === null ? "" : `:${argumentDigest}`;
+  return `${kind}${digest}${sequence === undefined ? "" : `:${sequence}`} ${text}`;
 }
 
-function parseStored(stored: string): Reply & { readonly digest: string | undefined } {
+interface StoredReply extends Reply {
+  readonly digest: string | undefined;
+  readonly sequence: number;
+}
+
+function parseStored(stored: string): StoredReply {
   const space = stored.indexOf(" ");
-  const [kind, digest] = stored.slice(0, space).split(":");
-  return { kind: kind as Reply["kind"], digest, text: stored.slice(space + 1) };
+  const [kind, digest, sequence = 0] = stored.slice(0, space).split(":");
+  return { kind: kind as Reply["kind"], digest, sequence: Number(sequence), text: stored.slice(space + 1) };
 }
 
-export function hasKey(table: ReplyTable | undefined, key: string): boolean {
-  return table !== undefined && (table.current.has(key) || table.previous.has(key));
-}
-
-/** Returns the reply to a command that repeats a key, or null if the key is new. */
-export function recall(table: ReplyTable | undefined, key: string, argumentDigest: number): Reply | null {
+/** Returns null if the key is new, or has been used only with lower sequence numbers. */
+function find(table: ReplyTable | undefined, key: string, sequence = 0): StoredReply | null {
   const stored = table?.current.get(key) ?? table?.previous.get(key);
-  if (stored === undefined) return null;
-  const { digest, ...reply } = parseStored(stored);
-  return digest === undefined || Number(digest) === argumentDigest ? reply : OTHER_ARGUMENT;
+  const parsed = stored === undefined ? null : parseStored(stored);
+  return parsed !== null && parsed.sequence >= sequence ? parsed : null;
+}
+
+/** Returns true if a command with this key would not run. */
+export function hasKey(table: ReplyTable | undefined, key: string, sequence?: number): boolean {
+  return find(table, key, sequence) !== null;
+}
+
+/** Returns the reply to a command that repeats a key, or null if the command must run. */
+export function recall(table: ReplyTable | undefined, key: string, use: KeyUse): Reply | null {
+  const found = find(table, key, use.sequence);
+  if (found === null) return null;
+  const { digest, sequence, ...reply } = found;
+  if (sequence > (use.sequence ?? 0)) return SUPERSEDED;
+  return digest === undefined || Number(digest) === use.argumentDigest ? reply : OTHER_ARGUMENT;
 }
 
 export function isFull(table: ReplyTable | undefined): boolean {
   return table !== undefined && table.bytes >= GENERATION_BYTES_MAX;
+}
+
+interface ReplyCosts {
+  readonly replyBytes?: number;
+  readonly lifetimeMs?: number | undefined;
 }
 
 /** Adds the result of `storedReplyOf` to the table, and returns the table. */
@@ -93,12 +130,27 @@ export function remember(
   table: ReplyTable | undefined,
   key: string,
   stored: string,
-  replyBytes = replyBytesOf(stored),
+  { replyBytes = replyBytesOf(stored), lifetimeMs = KEY_LIFETIME_MS }: ReplyCosts = {},
 ): ReplyTable {
-  const result = table ?? { current: new Map(), previous: new Map(), bytes: 0, ageMs: 0 };
+  const result: ReplyTable = table ?? { current: new Map(), previous: new Map(), bytes: 0, ageMs: 0 };
+  const longestMs = result.current.size === 0 ? lifetimeMs : Math.max(lifetimeMs, lifetimeOf(result));
+  if (longestMs !== lifetimeOf(result)) result.lifetimeMs = longestMs;
+  const replaced = result.current.get(key);
   result.current.set(key, stored);
-  result.bytes += KEY_BYTES + key.length + replyBytes;
+  result.bytes += replyBytes + (replaced === undefined ? KEY_BYTES + key.length : -replyBytesOf(replaced));
   return result;
+}
+
+function lifetimeOf({ lifetimeMs = KEY_LIFETIME_MS }: ReplyTable): number {
+  return lifetimeMs;
+}
+
+/** Returns how long the current generation lasts. */
+function periodOf(table: ReplyTable): number {
+  return Math.max(
+    lifetimeOf(table),
+    table.previous.size > 0 ? (table.previousLifetimeMs ?? KEY_LIFETIME_MS) : 0,
+  );
 }
 
 /** Computes the size of the current generation anew. */
@@ -117,20 +169,29 @@ function replyBytesOf(stored: string): number {
 /** Returns the table after `elapsedMs`, which is the time since the previous entry, or undefined if it is empty. */
 export function aged(table: ReplyTable, elapsedMs: number): ReplyTable | undefined {
   table.ageMs += elapsedMs;
-  if (table.ageMs < KEY_LIFETIME_MS) return table;
-  if (elapsedMs >= KEY_LIFETIME_MS || table.current.size === 0) return undefined;
-  return { current: new Map(), previous: table.current, bytes: 0, ageMs: 0 };
+  const periodMs = periodOf(table);
+  if (table.ageMs < periodMs) return table;
+  if (elapsedMs >= periodMs || table.current.size === 0) return undefined;
+  const { current: previous, lifetimeMs } = table;
+  const lifetimes = lifetimeMs !== undefined && { lifetimeMs, previousLifetimeMs: lifetimeMs };
+  return { current: new Map(), previous, bytes: 0, ageMs: 0, ...lifetimes };
 }
 
-/** Returns a table with the keys of both tables. If both have a key, the reply of `first` is kept. */
+/** Returns a table with the keys of both tables. If both have a key, the reply of `first` is kept, unless the other has a higher sequence number. */
 export function mergeTables(
   first: ReplyTable | undefined,
   other: ReplyTable | undefined,
 ): ReplyTable | undefined {
   if (first === undefined || other === undefined) return first ?? other;
-  const generation = (name: "current" | "previous") =>
-    new Map([...first[name], ...[...other[name]].filter(([key]) => !hasKey(first, key))]);
+  const isNewer = ([key, stored]: [string, string]) => !hasKey(first, key, parseStored(stored).sequence);
+  const current = new Map([...first.current, ...other.current.entries().filter(isNewer)]);
+  const previous = new Map(first.previous);
+  // A lookup tries the current generation first.
+  for (const [key, stored] of other.previous.entries().filter(isNewer))
+    if (!other.current.has(key)) (current.has(key) ? current : previous).set(key, stored);
   const ageMs = Math.min(first.ageMs, other.ageMs);
+  const lifetimeMs = Math.max(periodOf(first), periodOf(other));
+  const lifetimes = lifetimeMs !== KEY_LIFETIME_MS && { lifetimeMs, previousLifetimeMs: lifetimeMs };
   // Both tables have the keys from before the partition, which must count only once.
-  return recount({ current: generation("current"), previous: generation("previous"), bytes: 0, ageMs });
+  return recount({ current, previous, bytes: 0, ageMs, ...lifetimes });
 }

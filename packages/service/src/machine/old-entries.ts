@@ -74,8 +74,8 @@ class OldEntryRunner extends EntryRunner {
 
   /** The entry has the argument only as its schema has left it, and an error counted with the length of its text. */
   protected override remember(_record: unknown, key: string, reply: Reply): void {
-    const stored = storedReplyOf(reply, null);
-    this.snapshot.replies = remember(this.snapshot.replies, key, stored, stored.length);
+    const stored = storedReplyOf(reply, { argumentDigest: null });
+    this.snapshot.replies = remember(this.snapshot.replies, key, stored, { replyBytes: stored.length });
   }
 
   /** Skipping the entry would lose its effect. */

@@ -134,8 +134,8 @@ export class StateMachine {
     return new Capture(valueAt(snapshot.state, path), numberingOf(snapshot.state)!, options);
   }
 
-  #validate({ id, text, key }: Extract<Task, { type: "validate" }>): Verdict {
-    if (key !== undefined && hasKey(this.snapshot.replies, tableKeyOf(text, key)))
+  #validate({ id, text, key, sequence }: Extract<Task, { type: "validate" }>): Verdict {
+    if (key !== undefined && hasKey(this.snapshot.replies, tableKeyOf(text, key), sequence))
       return { isKeyKnown: true };
     this.running({ type: "query", name: operationOf(text) });
     const verdict = this.#validators.validate(id, text);

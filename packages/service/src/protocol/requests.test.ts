@@ -65,7 +65,7 @@ it.each<[string, unknown, object]>([
     Object.assign(new Error("closed"), { code: "CLOSED" }),
     { message: "closed", code: "CLOSED", stack: expect.stringContaining("at ") },
   ],
-  ["an error without texts", Object.assign(new Error(), { message: 1, code: 2, stack: 3 }), { message: "" }],
+  ["an error without texts", Object.assign(new Error(), { message: 1, code: {}, stack: 3 }), { message: "" }],
 ])("a caller is told about %s that was thrown", (_, thrown, description) => {
   expect(describeThrown(thrown)).toEqual(description);
 });

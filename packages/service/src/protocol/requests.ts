@@ -8,13 +8,19 @@ export const SERVICE_FORMATS = { oldest: 6, newest: 6 } as const;
 export const JOURNAL_FORMATS = { oldest: 4, newest: SERVICE_FORMATS.newest } as const;
 /** The formats of the record that a node can read. format-3.ts converts the older files. */
 export const RECORD_FORMATS = { oldest: 3, newest: SERVICE_FORMATS.newest } as const;
-/** The format of the clients' requests. */
-export const REQUEST_FORMATS = { oldest: 4, newest: 4 } as const;
+/** The formats of the clients' requests. A client uses format 5 only for the option `sequence`, and for consumers. */
+export const REQUEST_FORMATS = { oldest: 4, newest: 5 } as const;
 
-/** For how long a service remembers the result of a command with an idempotency key, at least. */
+/** For how long a service remembers the result of a command with an idempotency key, unless it sets `keyLifetimeMs`. */
 export const KEY_LIFETIME_MS = 10 * 60_000;
-/** For how long after its first attempt such a command is repeated. The rest of the lifetime allows for wrong clocks. */
+/** The longest time after its first attempt for which such a command is repeated. */
 export const RETRY_WINDOW_MS = KEY_LIFETIME_MS / 2;
+
+/** Returns for how long a command is repeated. The rest of its key's lifetime allows for wrong clocks. */
+export function retryWindowOf(keyLifetimeMs = KEY_LIFETIME_MS): number {
+  return Math.min(RETRY_WINDOW_MS, keyLifetimeMs / 2);
+}
+
 export const KEY_CHARACTERS_MAX = 256;
 
 export const REQUEST = { command: 0, query: 1, subscribe: 2, wait: 3 } as const;
@@ -96,6 +102,8 @@ export function argumentOf(text: string): string {
 export const callOptionsSchema = v.object({
   /** The idempotency key of a command. */
   key: v.exactOptional(v.pipe(v.string(), v.minLength(1), v.maxLength(KEY_CHARACTERS_MAX))),
+  /** The number of this use of the key; see `CallOptions.keySequence`. */
+  sequence: v.exactOptional(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
   /** Set when the client repeats a command by itself: the client's time of day at the first attempt. */
   firstSentMs: v.exactOptional(v.pipe(v.number(), v.safeInteger())),
   /** True if a query may be answered without a confirmation. */
@@ -106,6 +114,8 @@ export const commandOptionsSchema = v.object({
   ...callOptionsSchema.entries,
   /** If the command has a key and a schema, the digest of the argument as the client has sent it. */
   argumentDigest: v.exactOptional(v.pipe(v.number(), v.safeInteger())),
+  /** If the command has a key, the option `keyLifetimeMs` of the service on the sending node. */
+  keyLifetimeMs: v.exactOptional(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
 });
 export type RequestOptions = v.InferOutput<typeof commandOptionsSchema>;
 
@@ -142,7 +152,7 @@ const ERROR_CHARACTERS_MAX = 10_000;
 /** The serializable description of an error that a command or query threw. */
 export interface ThrownError {
   readonly message: string;
-  readonly code: string | undefined;
+  readonly code: string | number | undefined;
   readonly stack: string | undefined;
   /** The error's `data`, serialized. */
   readonly data?: string;
@@ -156,10 +166,14 @@ export function describeThrown(error: unknown): ThrownError {
       code: undefined,
       stack: undefined,
     };
-  const { message, code, stack } = error as NodeJS.ErrnoException;
+  const { message, code, stack } = error as Error & { readonly code?: unknown };
   const text = (value: unknown) =>
     typeof value === "string" ? value.slice(0, ERROR_CHARACTERS_MAX) : undefined;
-  return { message: text(message) ?? "", code: text(code), stack: text(stack) };
+  return {
+    message: text(message) ?? "",
+    code: typeof code === "number" ? code : text(code),
+    stack: text(stack),
+  };
 }
 
 /**

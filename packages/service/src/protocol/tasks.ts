@@ -138,6 +138,7 @@ export type Task =
       readonly id: number;
       readonly text: string;
       readonly key?: string | undefined;
+      readonly sequence?: number | undefined;
     }
   /** Returns the result of an asynchronous schema. If `isLast` is true, the node will not ask again. */
   | { readonly type: "verdict"; readonly id: number; readonly isLast: boolean }

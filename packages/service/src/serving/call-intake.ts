@@ -1,4 +1,5 @@
 import type { ServiceHost } from "@corosync/engine";
+import type { ServiceOutline } from "../definition/definition.ts";
 import type { LocalReplica } from "../journal/local-replica.ts";
 import { TOO_LARGE_ARGUMENT } from "../protocol/invalid-argument.ts";
 import { type Copy, encodeCommandHeader, MESSAGE } from "../protocol/messages.ts";
@@ -23,6 +24,7 @@ export interface IntakeRules {
 }
 
 export type IntakeParts = ValidationParts & {
+  readonly outline: Pick<ServiceOutline, "keyLifetimeMs">;
   readonly rules: IntakeRules;
   readonly host: Pick<ServiceHost, "multicast" | "random">;
   readonly replica: Pick<LocalReplica, "nowMs">;
@@ -89,7 +91,7 @@ export class CallIntake {
       return true;
     }
     if (this.listener.isCongested() || this.listener.uncommitted() > UNCOMMITTED_MAX) return false;
-    const payload = encodeText(0, formatRequest(request));
+    const payload = encodeText(0, formatRequest(this.#withLifetime(request)));
     if (payload === null) {
       calls.answer(register(), TOO_LARGE_ARGUMENT);
       return true;
@@ -103,6 +105,13 @@ export class CallIntake {
     const isSent = host.multicast(MESSAGE.command, header, payload);
     if (isSent) calls.addCommand(register(), request);
     return isSent;
+  }
+
+  /** The lifetime travels with the command, so that all nodes use the same one during an upgrade that changes it. */
+  #withLifetime(request: Request): Request {
+    const { keyLifetimeMs } = this.parts.outline;
+    if (keyLifetimeMs === undefined || request.options.key === undefined) return request;
+    return { ...request, options: { ...request.options, keyLifetimeMs } };
   }
 
   /**

@@ -303,9 +303,9 @@ export class Calls {
   }
 }
 
-/** Returns a command's name, a space and its idempotency key. */
+/** Returns a command's name, a space, its sequence number and its idempotency key. */
 function repeatIdOf({ options, text }: Request): string {
-  return `${operationOf(text)} ${options.key}`;
+  return `${operationOf(text)} ${options.sequence} ${options.key}`;
 }
 
 /**

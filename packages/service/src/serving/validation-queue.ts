@@ -75,7 +75,8 @@ export class ValidationQueue {
     else list.last = list.last.next = waiting;
     if (state === "ready") return;
     call.isValidating = true;
-    tasks.run({ type: "validate", id: waiting.id, text: request.text, key: request.options.key }, (verdict) =>
+    const { key, sequence } = request.options;
+    tasks.run({ type: "validate", id: waiting.id, text: request.text, key, sequence }, (verdict) =>
       this.#receive(waiting, verdict),
     );
   }

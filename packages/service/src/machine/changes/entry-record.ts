@@ -26,7 +26,7 @@ type Bookkeeping =
   | [verb: "cancel", key: string]
   | [verb: "left", caller: Caller]
   | [verb: "members", members: readonly Member[]]
-  | [verb: "reply", key: string, stored: string];
+  | [verb: "reply", key: string, stored: string, lifetimeMs?: number];
 
 export class EntryRecord {
   readonly steps: Step[] = [];
@@ -101,7 +101,7 @@ function applyBookkeeping(snapshot: Snapshot, change: Bookkeeping): void {
       snapshot.knownMembers = { toSomePart: change[1], toAllParts: change[1] };
       break;
     case "reply":
-      snapshot.replies = remember(snapshot.replies, change[1], change[2]);
+      snapshot.replies = remember(snapshot.replies, change[1], change[2], { lifetimeMs: change[3] });
       break;
     default:
       throw new RangeError(`a record has the unknown verb "${change[0]}"`);
