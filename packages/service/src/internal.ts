@@ -12,6 +12,7 @@ export { DefinedEngine } from "./member/defined-engine.ts";
 export { describeDuration, LOSS_NOTICE } from "./plan/round-facts.ts";
 export { InlineRunner, type Machine } from "./process/inline-runner.ts";
 export type { Forecast } from "./protocol/admin-requests.ts";
+export { nodeOfCaller } from "./protocol/caller.ts";
 export { KEY_CHARACTERS_MAX } from "./protocol/requests.ts";
 export { SIZES, type Sizes } from "./protocol/sizes.ts";
 export type { Activity, Task, TaskResult } from "./protocol/tasks.ts";

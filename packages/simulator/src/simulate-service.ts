@@ -62,7 +62,8 @@ const OPTIONS: OptionSchemas<ServiceSimulation<unknown, unknown>> = {
  *
  * @throws Error that names the option or fault, if an option or fault is invalid. A fault is also invalid if it begins
  *   before the service has started on all nodes, or while its node is down.
- * @throws Error that names the seed, if a run fails. A run fails in any of these cases:
+ * @throws Error that names the seed, if a run fails. If `check` or a function of the service has failed, the error also
+ *   names the node, the virtual time, and the command, timer or callback. A run fails in any of these cases:
  * - `operate` or a check fails.
  * - The nodes' states, results or events differ, for example because a command depends on a variable of its module.
  * - A state that a node loads from a journal lacks a write, for example a write to binary data that a variable of the
@@ -139,9 +140,12 @@ export async function runService<State, Client, Told>(
       `faults[${skipped}]: the fault's node is already down at that time, because of another fault or the upgrade. Change atMs.`,
     );
   if (violation === null) return;
-  throw new Error(`${describeFailure(violation)}\nTo repeat this run, pass seeds: [${workload.run.seed}].`, {
-    cause: violation,
-  });
+  const lines = [
+    describeFailure(violation),
+    workload.circumstances.get(violation),
+    `To repeat this run, pass seeds: [${workload.run.seed}].`,
+  ];
+  throw new Error(lines.filter((line) => line !== undefined).join("\n"), { cause: violation });
 }
 
 /** An author can do nothing about a failed check of the ring, and does not know its name. */

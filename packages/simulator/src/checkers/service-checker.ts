@@ -10,6 +10,7 @@ import {
   type Task,
   type TaskResult,
 } from "@corosync/service/internal";
+import { describeFunctions, type TaskRun } from "./service-functions.ts";
 import { Violation } from "./violation.ts";
 
 type Effects = TaskResult<Extract<Task, { type: "command" }>>;
@@ -42,12 +43,12 @@ export class ServiceChecker {
   /**
    * @param checkState throws if a state is invalid
    * @param differed is called when a node differs for the first time in a round, and may throw
-   * @param fail ends the run
+   * @param fail ends the run. `functions` names what the node has just run, and may be empty.
    */
   constructor(
     readonly checkState: (state: object, members: readonly number[]) => void,
     readonly differed: (difference: Violation) => void,
-    readonly fail: (error: unknown) => void,
+    readonly fail: (error: unknown, nodeId: number, functions: string) => void,
   ) {}
 
   /**
@@ -55,23 +56,28 @@ export class ServiceChecker {
    * @param hangs is asked before each function of the service runs. After it has returned true, the state is not checked.
    */
   machine(
+    nodeId: number,
     definition: ServiceDefinition,
     settings: ServiceSettings,
     hangs: (task: Task, activity: Activity) => boolean,
   ): Pick<StateMachine, "run"> {
-    let current: Task;
+    let current: TaskRun;
     let hasHung = false;
     const machine = new StateMachine(definition, settings, (activity) => {
-      if (activity !== null) hasHung ||= hangs(current, activity);
+      if (activity === null) return;
+      current.activities.push(activity);
+      hasHung ||= hangs(current.task, activity);
     });
     let epochId = "";
     let members: readonly number[] = [];
     let applied = 0;
     let hasDiffered = false;
     let isLoaded = false;
+    let isRebuilt = false;
     const check = (task: Task, result: TaskResult) => {
       checkResult(task, result);
       if (task.type === "prepare") isLoaded = loadsJournal(task, result as TaskResult<Prepare>);
+      if (task.type === "prepare") isRebuilt = result !== null && "isChanged" in result && result.isChanged;
       if (task.type === "accept" && isLoaded) this.#requireProduced(machine);
       else if (task.type === "accept") this.#noteProduced(machine);
       if (task.type === "start") {
@@ -87,12 +93,13 @@ export class ServiceChecker {
     };
     return {
       run: (task) => {
-        current = task;
+        const timers = "nowMs" in task ? [...machine.snapshot.timers.byKey.values()] : [];
+        current = { task, timers, activities: [], followsRebuild: isRebuilt && task.type === "start" };
         const result = machine.run(task);
         try {
           if (!hasHung) check(task, result);
         } catch (error) {
-          this.fail(error);
+          this.fail(error, nodeId, describeFunctions(current));
         }
         return result;
       },

@@ -126,6 +126,8 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
   lastRejection: unknown;
   /** The virtual time at which the service first served on all nodes together; null until then. */
   servedAtMs: number | null = null;
+  /** Says where and when each error has occurred that the service or an assertion has caused. */
+  readonly circumstances = new WeakMap<Error, string>();
   #cluster!: Cluster;
   readonly #random: SeededRandom;
   readonly #checker: ServiceChecker;
@@ -154,10 +156,10 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
         options.check?.(plainCopyOf(state) as State, members);
       },
       (difference) => this.nodesDiffered(difference),
-      (error) => {
+      (error, nodeId, functions) => {
         // The first nodes make their initial states before the run has begun.
         if (this.#cluster === undefined) throw error;
-        this.#cluster.context.scheduler.fail(error);
+        this.#fail(error, nodeId, functions && `after ${functions}`);
       },
     );
   }
@@ -166,7 +168,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     const definition = this.codeOf(nodeId, this.#installed.definition);
     const settings = new Map(Object.entries(this.options.settings ?? {}));
     const createMachine = (isTrial: boolean) =>
-      this.#checker.machine(definition, settings, (task, activity) => {
+      this.#checker.machine(nodeId, definition, settings, (task, activity) => {
         if (isTrial || !this.hangs(task, activity)) return false;
         runner.fail("A function of the service has exceeded command_timeout.", { activity, hasHung: true });
         return true;
@@ -340,10 +342,19 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
         (error) => {
           this.lastRejection = error;
           // An operation that began before a loss of the state compares its answers with those of the lost one.
-          if (!this.isExpected(error) && history === this.#history) scheduler.fail(error);
+          if (!this.isExpected(error) && history === this.#history)
+            this.#fail(error, node.nodeId, "in operate");
         },
       )
       .finally(() => this.#unanswered.delete(call));
+  }
+
+  #fail(thrown: unknown, nodeId: number, step: string): void {
+    const { scheduler } = this.#cluster.context;
+    const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+    const place = `on node ${nodeId} at ${Math.round(scheduler.nowMs)} ms of virtual time`;
+    this.circumstances.getOrInsert(error, `This happened ${place}${step && `, ${step}`}.`);
+    scheduler.fail(error);
   }
 
   protected isExpected(error: unknown): boolean {
