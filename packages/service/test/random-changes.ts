@@ -136,6 +136,7 @@ const RESTRICTIONS: Record<string, Change> = {
 
 function changesFor(target: object, isExotic: boolean): Record<string, Change> {
   if (target instanceof Date) return DATE;
+  if (target instanceof Temporal.Duration) return { read: (duration) => duration.milliseconds };
   if (target instanceof URL) return { setHash: (url, { key }) => (url.hash = key) };
   if (ArrayBuffer.isView(target)) return BYTES;
   if (target instanceof Map) return MAP;
@@ -163,6 +164,7 @@ const NEW_VALUES: ((inner: () => unknown) => unknown)[] = [
 const EXOTIC_VALUES: typeof NEW_VALUES = [
   () => Buffer.from("abc"),
   () => new URL("https://example.org/"),
+  (inner) => Temporal.Duration.from({ milliseconds: 1000 + rank(inner()) }),
   (inner) => Object.assign(Object.create(null), { a: inner() }),
   (inner) => Object.freeze({ a: inner() }),
 ];

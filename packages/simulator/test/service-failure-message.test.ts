@@ -43,6 +43,12 @@ describe("the error of a failed simulation", () => {
     );
   });
 
+  it("shows the Temporal values in an argument", async () => {
+    const argument = new Map([["a", { due: Temporal.PlainDate.from("2027-01-08") }]]);
+    const run = simulateService(serviceWith(), { ...options, operate: (client) => client.damage(argument) });
+    await expect(run).rejects.toThrow('{ due: Temporal.PlainDate "2027-01-08" }');
+  });
+
   it("shortens a long argument", async () => {
     const run = simulateService(serviceWith(), {
       ...options,

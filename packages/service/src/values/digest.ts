@@ -1,7 +1,7 @@
 import { BuiltInDate } from "./guards/built-ins.ts";
 import { sourceOf } from "./guards/guard.ts";
 import { hashOfPrimitive, hashOfReference, hashOfText, mix } from "./hash.ts";
-import { VALUES } from "./serializer.ts";
+import { stringifyLeaf } from "./leaf-text.ts";
 import { containerKindOf, contentsOf, hasProperties, integrityOf } from "./value-kinds.ts";
 
 export interface Digest {
@@ -57,5 +57,5 @@ export function digestOf(root: unknown, itemsMax = Number.POSITIVE_INFINITY): Di
 
 function hashOfLeaf(leaf: object): number {
   const isDate = Object.getPrototypeOf(leaf) === BuiltInDate.prototype;
-  return isDate ? hashOfPrimitive(Number(leaf)) : hashOfText(VALUES.stringify(leaf));
+  return isDate ? hashOfPrimitive(Number(leaf)) : hashOfText(stringifyLeaf(leaf));
 }

@@ -2,8 +2,8 @@ import { guard } from "./guards/guard.ts";
 import { guardObject, put } from "./guards/guarded-object.ts";
 import { createForIdentity, Identity, NO_NUMBER, Numbering, type Stamp } from "./guards/identity.ts";
 import { isGuarded, targetOf } from "./guards/marks.ts";
+import { parseLeaf } from "./leaf-text.ts";
 import { ObjectTable } from "./object-table.ts";
-import { VALUES } from "./serializer.ts";
 import type { Item, RecordItem } from "./slice-items.ts";
 import {
   type ContainerKind,
@@ -83,7 +83,7 @@ export class SliceReader {
   /** @param guards true if the object is guarded even without an id, as in a snapshot of format 5 */
   #value(item: Item & object, guards: boolean): unknown {
     if (!Array.isArray(item)) {
-      const value = VALUES.parse(item.value);
+      const value = parseLeaf(item.value);
       if (typeof value !== "object") return value;
       if (value instanceof RegExp) value.lastIndex = item.lastIndex ?? 0;
       return this.#add(value as object, undefined, item.integrity, item.id ?? NO_NUMBER, guards);

@@ -1,4 +1,5 @@
 import { Fifo } from "@corosync/support";
+import { stringifyLeaf } from "./leaf-text.ts";
 import { VALUES } from "./serializer.ts";
 import { type Item, ROOT_INDEX, type TextItem } from "./slice-items.ts";
 import {
@@ -44,7 +45,7 @@ export function shallowCopyOf(object: object): Contents | TextItem {
   const kind = containerKindOf(object);
   const integrity = integrityOf(object);
   if (kind !== undefined) return { kind, integrity, items: contentsOf(object, kind) };
-  const value = VALUES.stringify(object);
+  const value = stringifyLeaf(object);
   assertOnlyValue(object);
   return { value, integrity, lastIndex: (object as Partial<RegExp>).lastIndex || undefined };
 }

@@ -45,10 +45,24 @@ function describeActivity(activity: Activity, { task, timers }: TaskRun): string
 function describeCall(text: string): string {
   const space = text.indexOf(" ");
   const argument = deserialize(text.slice(space + 1));
+  labelTemporalValues(argument);
   const shown =
     argument === undefined
       ? ""
       : inspect(argument, { depth: 8, compact: true, breakLength: Number.POSITIVE_INFINITY });
   const rest = shown.length > ARGUMENT_CHARACTERS_MAX ? "…" : "";
   return `${text.slice(0, space)}(${shown.slice(0, ARGUMENT_CHARACTERS_MAX)}${rest})`;
+}
+
+/** `inspect` would show each value of `Temporal` as an empty object. */
+function labelTemporalValues(root: unknown): void {
+  const values = new Set([root]);
+  // The loop also reaches the values that it adds.
+  for (const value of values) {
+    if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) continue;
+    const tag = `${Reflect.get(value, Symbol.toStringTag)}`;
+    if (tag.startsWith("Temporal.")) Reflect.set(value, inspect.custom, () => `${tag} "${value}"`);
+    const isCollection = value instanceof Map || value instanceof Set;
+    for (const child of isCollection ? value : Object.values(value)) values.add(child);
+  }
 }

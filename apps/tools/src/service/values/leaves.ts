@@ -16,6 +16,16 @@ const TYPED_ARRAYS = [
   BigInt64Array,
   BigUint64Array,
 ];
+const TEMPORAL_CLASSES = [
+  "Instant",
+  "ZonedDateTime",
+  "PlainDate",
+  "PlainTime",
+  "PlainDateTime",
+  "PlainYearMonth",
+  "PlainMonthDay",
+  "Duration",
+] as const;
 const SPECIAL_NUMBERS = ["NaN", "Infinity", "-Infinity", "-0"];
 const BASE64 = { lastChunkHandling: "loose" } as const;
 
@@ -42,6 +52,14 @@ function typedArray(type: (typeof TYPED_ARRAYS)[number]): Leaf<InstanceType<type
     write: (view) => bufferOf(view).toString("base64"),
     read: (text) => Reflect.construct(type, [bytesOf(text).buffer]),
     show: (view) => `${type.name} [${Array.from(view as Iterable<number>, numberText).join(", ")}]`,
+  };
+}
+
+function temporal(name: (typeof TEMPORAL_CLASSES)[number]): Leaf<unknown> {
+  return {
+    write: String,
+    read: (text) => Temporal[name].from(text),
+    show: (value) => `Temporal.${name} "${value}"`,
   };
 }
 
@@ -92,6 +110,7 @@ const LEAVES: Readonly<Record<string, Leaf<unknown>>> = {
     show: (bytes: ArrayBuffer) => `ArrayBuffer <${Buffer.from(bytes).toString("hex")}>`,
   },
   ...Object.fromEntries(TYPED_ARRAYS.map((type) => [type.name, typedArray(type)])),
+  ...Object.fromEntries(TEMPORAL_CLASSES.map((name) => [`Temporal.${name}`, temporal(name)])),
 };
 
 /** The leaves by the name of their class. */
@@ -103,7 +122,8 @@ export function leafText(value: unknown, isJson: boolean): string {
   if (value === null || typeof value === "boolean" || (Number.isFinite(value) && !Object.is(value, -0)))
     return String(value);
   if (value === undefined) return isJson ? `{"${TAG}":"undefined"}` : "undefined";
-  const type = value.constructor.name;
+  const tag: string | undefined = Object(value)[Symbol.toStringTag];
+  const type = tag?.startsWith("Temporal.") ? tag : value.constructor.name;
   const leaf = LEAF_TYPES.get(type);
   if (leaf === undefined) throw new TypeError(`a service's value cannot be a ${type}`);
   return isJson ? JSON.stringify({ [TAG]: type, value: leaf.write(value) }) : leaf.show(value);

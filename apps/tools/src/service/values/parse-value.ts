@@ -109,9 +109,10 @@ function readLeaf(type: string, text: string): unknown {
   try {
     return LEAF_TYPES.get(type)!.read(text);
   } catch (cause) {
+    const reason = (cause as Error).message.replace(/\.$/, "");
     const example =
       type === "Date" ? " A date needs a time and a time zone, as in 2027-01-08T12:00:00Z." : "";
-    throw new TypeError(`The "value" of a ${type} is invalid: ${(cause as Error).message}.${example}`, {
+    throw new TypeError(`The "value" of a ${type} is invalid: ${reason}.${example}`, {
       cause,
     });
   }

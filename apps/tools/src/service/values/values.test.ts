@@ -44,10 +44,25 @@ describe("the JSON form of a value", () => {
       "Buffer <68656c6c6f>",
       "/^a+$/i",
       'URL "https://example.com/"',
+      'Temporal.ZonedDateTime "2027-01-08T13:00:00+01:00[Europe/Berlin]"',
       'Array { length: 3, "2": "c" }',
       '{ $type: "mine" }',
       "<*1> { self: <ref *1> }",
     ]);
+  });
+
+  it.each([
+    ["Instant", "2027-01-08T12:00:00.000000001Z"],
+    ["PlainDate", "2027-01-08[u-ca=hebrew]"],
+    ["PlainTime", "12:00:00"],
+    ["PlainDateTime", "2027-01-08T12:00:00"],
+    ["PlainYearMonth", "2027-01"],
+    ["PlainMonthDay", "01-08"],
+    ["Duration", "-P1DT90M"],
+  ])("has the string of a Temporal.%s", (name, value) => {
+    const form = `${JSON.stringify({ $type: `Temporal.${name}`, value })}\n`;
+    expect(json(parseValue(form))).toBe(form);
+    expect(valueLine([parseValue(form)])).toBe(`[ Temporal.${name} "${value}" ]`);
   });
 
   it("repeats a shared object, unless the output would grow exponentially", () => {
@@ -74,6 +89,7 @@ describe("the JSON form of a value", () => {
     ['{"$type":"Set","value":[],"more":1}', 'no field "more"'],
     ['{"$type":"Date","value":"2027-01-08 12:00"}', "needs a time and a time zone"],
     ['{"$type":"Date","value":"2027-02-30T00:00Z"}', "of a Date is invalid"],
+    ['{"$type":"Temporal.PlainDate","value":"2027-02-30"}', "of a Temporal.PlainDate is invalid"],
     ['{"$type":"BigInt","value":""}', "decimal integer"],
     ['{"$type":"BigInt","value":7}', "needs a string"],
     ['{"$type":"Buffer","value":"no base64!"}', "of a Buffer is invalid"],

@@ -7,6 +7,7 @@ import { moveToEnd } from "../../values/guards/guarded-object.ts";
 import { Identity, type Numbering } from "../../values/guards/identity.ts";
 import { bareOf } from "../../values/guards/marks.ts";
 import type { Verb } from "../../values/guards/write-log.ts";
+import { parseLeaf } from "../../values/leaf-text.ts";
 import type { ObjectTable } from "../../values/object-table.ts";
 import { VALUES } from "../../values/serializer.ts";
 import { createContainer, fillContainer, type Integrity, isContainerKind } from "../../values/value-kinds.ts";
@@ -46,7 +47,7 @@ export class ChangeReader {
     let target: object;
     if (isContainerKind(verb)) target = createContainer(verb);
     else if (verb === "date") target = new BuiltInDate(this.#valueOf(item) as number);
-    else target = VALUES.parse(item as string) as object;
+    else target = parseLeaf(item as string) as object;
     if (target instanceof RegExp) target.lastIndex = lastIndex as number;
     const object = guard(target, numbering.stamp);
     Identity.setNumber(bareOf(object), number);

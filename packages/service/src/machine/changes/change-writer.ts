@@ -17,6 +17,7 @@ import { Identity, NO_NUMBER, type Numbering } from "../../values/guards/identit
 import { bareOf } from "../../values/guards/marks.ts";
 import type { ChangeSink, Verb } from "../../values/guards/write-log.ts";
 import { hashOfPrimitive, hashOfReference, hashOfText, mix, mixInAnyOrder } from "../../values/hash.ts";
+import { stringifyLeaf } from "../../values/leaf-text.ts";
 import { VALUES } from "../../values/serializer.ts";
 import {
   containerKindOf,
@@ -106,10 +107,7 @@ export class ChangeWriter implements ChangeSink {
   #defineLeaf(leaf: object): void {
     if (leaf instanceof BuiltInDate) this.inOrder(leaf, "date", [leaf.getTime()]);
     else
-      this.inOrder(leaf, "leaf", [
-        VALUES.stringify(leaf),
-        ...(leaf instanceof RegExp ? [leaf.lastIndex] : []),
-      ]);
+      this.inOrder(leaf, "leaf", [stringifyLeaf(leaf), ...(leaf instanceof RegExp ? [leaf.lastIndex] : [])]);
   }
 
   #add(step: Step, hash: number): void {

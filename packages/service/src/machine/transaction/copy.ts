@@ -5,7 +5,7 @@ import { guardObject } from "../../values/guards/guarded-object.ts";
 import { copyForIdentity, Numbering, type Stamp } from "../../values/guards/identity.ts";
 import { numberingOf } from "../../values/guards/marks.ts";
 import { isOrdinaryObject, refusal } from "../../values/guards/replicable.ts";
-import { VALUES } from "../../values/serializer.ts";
+import { parseLeaf, stringifyLeaf } from "../../values/leaf-text.ts";
 import {
   assertOnlyValue,
   type ContainerKind,
@@ -120,7 +120,7 @@ function copyLeaf(leaf: object): object {
       ? new BuiltInDate(leaf as Date)
       : prototype === Buffer.prototype
         ? Buffer.from(leaf as Buffer)
-        : VALUES.parse(VALUES.stringify(leaf));
+        : parseLeaf(stringifyLeaf(leaf));
   assertOnlyValue(leaf);
   return copy as object;
 }

@@ -107,6 +107,27 @@ it("Date has the agreed time, and makes ordinary dates", () => {
   ]);
 });
 
+it("Temporal.Now has the agreed time in any time zone, and the real time in a query", () => {
+  const { Now } = Temporal;
+  const zone = "Asia/Tokyo";
+  const read = () => [
+    Now.instant(),
+    Now.zonedDateTimeISO(zone),
+    Now.plainDateTimeISO(zone),
+    Now.plainDateISO("-01:00"),
+    Now.plainTimeISO(zone),
+  ];
+  expect(agreed(read).map(String)).toEqual([
+    "1970-01-01T00:16:40Z",
+    "1970-01-01T09:16:40+09:00[Asia/Tokyo]",
+    "1970-01-01T09:16:40",
+    "1969-12-31",
+    "09:16:40",
+  ]);
+  expect(agreed(() => Now.zonedDateTimeISO()).timeZoneId).toBe(Now.timeZoneId());
+  expect(runIn(null, () => Now.instant()).epochMilliseconds).toBeGreaterThan(1e12);
+});
+
 it("Intl formats the agreed time by default, and the real time outside the function", () => {
   const years = new Intl.DateTimeFormat("en", { year: "numeric", timeZone: "UTC" });
   const format = (date?: number) => [years.format(date), years.formatToParts(date)[0]!.value];
@@ -126,7 +147,6 @@ it.each<[string, () => unknown]>([
   ["process.hrtime", () => process.hrtime()],
   ["process.hrtime.bigint", () => process.hrtime.bigint()],
   ["process.uptime", () => process.uptime()],
-  ["Temporal.Now.instant", () => Temporal.Now.instant()],
   ["crypto.generateKeyPairSync", () => generateKeyPairSync("ed25519")],
 ])("%s throws, except in a query", (name, call) => {
   expect(() => agreed(call)).toThrow(`${name}() cannot be called here`);

@@ -9,6 +9,7 @@
 import nodeCrypto from "node:crypto";
 import { syncBuiltinESMExports } from "node:module";
 import nodeTimers from "node:timers";
+import { WriteLog } from "../../values/guards/write-log.ts";
 import { plainCopyOf } from "./copy.ts";
 import type { SeededRandom } from "./seeded-random.ts";
 
@@ -86,11 +87,29 @@ function wrapDate(original: BuiltIn): BuiltIn {
   return wrapper;
 }
 
+function temporalReplacements(): Replacement[] {
+  // Some runtimes have no `Temporal`.
+  if (globalThis.Temporal === undefined) return [];
+  const instantOf = ({ nowMs }: Agreed) => {
+    // A command of an old journal that failed for this call must fail again.
+    if (WriteLog.current?.hasOldGuards) throw new TypeError("Temporal.Now cannot be used in this function.");
+    return Temporal.Instant.fromEpochMilliseconds(Math.trunc(nowMs));
+  };
+  const inZone = (key: string, convert: (now: Temporal.ZonedDateTime) => unknown) =>
+    deterministic(Temporal.Now, key, (world, zone: Temporal.TimeZoneLike = Temporal.Now.timeZoneId()) =>
+      convert(instantOf(world).toZonedDateTimeISO(zone)),
+    );
+  return [
+    deterministic(Temporal.Now, "instant", instantOf),
+    inZone("zonedDateTimeISO", (now) => now),
+    inZone("plainDateTimeISO", (now) => now.toPlainDateTime()),
+    inZone("plainDateISO", (now) => now.toPlainDate()),
+    inZone("plainTimeISO", (now) => now.toPlainTime()),
+  ];
+}
+
 function globalReplacements(): Replacement[] {
   const useDate = "Use Date.now(), which returns the agreed time.";
-  // Some builds of Node have no `Temporal`.
-  const temporalNow: object = globalThis.Temporal?.Now ?? {};
-  const temporalKeys = ["instant", "plainDateISO", "plainDateTimeISO", "plainTimeISO", "zonedDateTimeISO"];
   return [
     replacing(globalThis, "Date", wrapDate),
     replacing(Date.prototype, "constructor", wrapDate),
@@ -108,7 +127,7 @@ function globalReplacements(): Replacement[] {
     ...refused(performance, "performance.", ["now"], useDate),
     ...refused(process.hrtime, "process.hrtime.", ["bigint"], useDate),
     ...refused(process, "process.", ["hrtime", "uptime"], useDate),
-    ...refused(temporalNow, "Temporal.Now.", temporalKeys, useDate),
+    ...temporalReplacements(),
   ];
 }
 

@@ -180,8 +180,8 @@ it.each<[string, (state: State) => unknown, string]>([
   ],
   ["an instance of a class", ({ map }) => map.set("a", new (class Seat {})()), "an instance of Seat"],
   [
-    "a Temporal value",
-    ({ list }) => list.push(Temporal.PlainDate.from("2027-01-01")),
+    "a Temporal value with a property",
+    ({ list }) => list.push(Object.assign(Temporal.PlainDate.from("2027-01-01"), { a: 1 })),
     "cannot be replicated",
   ],
   ["a promise", ({ object }) => (object["p"] = Promise.resolve()), "an instance of Promise"],

@@ -1,3 +1,4 @@
+import { isTemporal } from "../temporal.ts";
 import { BuiltInDate, wrapDates } from "./built-ins.ts";
 import { guardArray } from "./guarded-array.ts";
 import { guardCollection } from "./guarded-collection.ts";
@@ -19,6 +20,8 @@ export function guard(target: object, stamp: Stamp): object {
     wrapDates();
     return new Mark(target, stamp, NO_OVERRIDES);
   }
+  // Such a value cannot change, so its reads need not be watched.
+  if (isTemporal(target)) return new Mark(target, stamp, NO_OVERRIDES);
   watchObjects();
   return guardLeaf(target, stamp);
 }

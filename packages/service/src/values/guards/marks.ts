@@ -32,8 +32,9 @@ export type Overrides = ReadonlyMap<PropertyKey, PropertyDescriptor>;
 export const NO_OVERRIDES: Overrides = new Map();
 
 /**
- * An invisible mark on a guarded object that has no proxy: a collection, a date, or a leaf such as a buffer. Such an
- * object is not extensible, because nothing could undo or replicate a mistake such as `map[key] = value`.
+ * An invisible mark on a guarded object that has no proxy: a collection, a date, a Temporal value, or a leaf such as a
+ * buffer. Such an object is not extensible, because nothing could undo or replicate a mistake such as
+ * `map[key] = value`.
  */
 export class Mark extends Identity {
   readonly #overrides: Overrides | null;
