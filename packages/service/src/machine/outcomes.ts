@@ -29,8 +29,8 @@ export type Outcome = { readonly result: unknown } | Thrown | Reply;
  * Serializes a result or event, and throws a RangeError if the text is clearly too long, so that a huge text never
  * reaches the ring's thread. That thread checks the exact limit, which is in bytes.
  */
-function serializeBounded(value: unknown): string {
-  const text = serialize(value);
+function serializeBounded(value: unknown, name: "result" | "event"): string {
+  const text = serialize(value, name);
   if (text.length > MAX_BYTES) throw new RangeError("The value is larger than 1 MiB when serialized.");
   return text;
 }
@@ -42,7 +42,7 @@ export function failureOf(thrown: unknown): Thrown {
   const isBug = BUGS.includes(thrown.constructor);
   try {
     if (!("data" in thrown) || thrown.data === undefined) return { error, isBug };
-    const data = serialize(thrown.data);
+    const data = serialize(thrown.data, "data");
     if (data.length > DATA_CHARACTERS_MAX) throw new RangeError("It is larger than 64 KiB when serialized.");
     return { error: { ...error, data }, isBug };
   } catch (cause) {
@@ -64,7 +64,7 @@ export function replyOf(outcome: Outcome, hasStack = true): Reply {
       text: serialize(hasStack ? outcome.error : { ...outcome.error, stack: undefined }),
     };
   try {
-    return { kind: "result", text: serializeBounded(outcome.result) };
+    return { kind: "result", text: serializeBounded(outcome.result, "result") };
   } catch (error) {
     return {
       kind: "unsendable",
@@ -110,7 +110,7 @@ export function emit(effects: Effects, event: TypedEvent): number {
     if (typeof event?.type !== "string")
       throw new TypeError("An event must be an object whose type is a string.");
     effects.events ??= [];
-    effects.events.push(serializeBounded(event));
+    effects.events.push(serializeBounded(event, "event"));
     return digestOf(event).hash;
   } catch (error) {
     effects.lostEvent = describeThrown(error).message;

@@ -52,6 +52,8 @@ export function shallowCopyOf(object: object): Contents | TextItem {
 
 /** Serializes a value in slices; see slice-items.ts. The value must not change until the last slice has been taken. */
 export class SliceWriter {
+  /** The last value that was no JSON primitive. If `nextSlice` has thrown, this value was refused. */
+  current: unknown;
   /** The estimated length of the current slice. */
   protected characters = 0;
   readonly #waiting = new Fifo<Unwritten>();
@@ -93,6 +95,7 @@ export class SliceWriter {
   protected itemOf(value: unknown): Item {
     this.characters += ITEM_CHARACTERS + (typeof value === "string" ? value.length : 0);
     if (isJsonPrimitive(value)) return value;
+    this.current = value;
     if (typeof value === "object") return this.objectItemOf(value);
     const text = VALUES.stringify(value);
     this.characters += text.length;

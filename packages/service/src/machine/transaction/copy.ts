@@ -6,6 +6,7 @@ import { copyForIdentity, Numbering, type Stamp } from "../../values/guards/iden
 import { numberingOf } from "../../values/guards/marks.ts";
 import { isOrdinaryObject, refusal } from "../../values/guards/replicable.ts";
 import { parseLeaf, stringifyLeaf } from "../../values/leaf-text.ts";
+import { pathTo, withPath } from "../../values/refusal-path.ts";
 import {
   assertOnlyValue,
   type ContainerKind,
@@ -39,6 +40,8 @@ interface Unfilled {
 export class Copier {
   /** The copy of each object that has been copied. */
   readonly copies = new Map<object, object>();
+  /** The value for which a strict copy has thrown. */
+  refused: unknown;
   readonly #unfilled: Unfilled[] = [];
   /** The shallow copies of ordinary objects and arrays, which still hold the original's values. */
   readonly #shallow: object[] = [];
@@ -48,8 +51,10 @@ export class Copier {
   /** Returns the copy of a value. A copied container is incomplete until `finish` is called. */
   readonly copyOf = (value: unknown): unknown => {
     const { numbering, isStrict, resolve } = this.options;
-    if (isStrict && (typeof value === "function" || typeof value === "symbol"))
+    if (isStrict && (typeof value === "function" || typeof value === "symbol")) {
+      this.refused = value;
       throw refusal(`the state cannot hold a ${typeof value}`);
+    }
     if (typeof value !== "object" || value === null || numberingOf(value) === numbering) return value;
     const source = resolve?.(value) ?? value;
     let copy = this.copies.get(source);
@@ -57,6 +62,7 @@ export class Copier {
     try {
       copy = this.#begin(source);
     } catch (error) {
+      this.refused = value;
       if (isStrict) throw error;
       copy = value;
     }
@@ -127,9 +133,13 @@ function copyLeaf(leaf: object): object {
 
 function copy<T>(value: T, options: CopyOptions): T {
   const copier = new Copier(options);
-  const result = copier.copyOf(value);
-  copier.finish();
-  return result as T;
+  try {
+    const result = copier.copyOf(value);
+    copier.finish();
+    return result as T;
+  } catch (error) {
+    throw withPath(error, "state", pathTo(copier.refused, [value]));
+  }
 }
 
 /** Returns a deep copy of a value, without guards. Anything that cannot be replicated is shared instead of copied. */

@@ -23,6 +23,7 @@ import { noteChangedLeaves, restoreLeaves, watch } from "../../values/guards/gua
 import { Identity, Numbering } from "../../values/guards/identity.ts";
 import { bareOf, isGuarded, numberingOf } from "../../values/guards/marks.ts";
 import { QUERY_WRITES, WriteLog } from "../../values/guards/write-log.ts";
+import { pathTo, type Search, withPath } from "../../values/refusal-path.ts";
 import { ChangeWriter, type Step } from "../changes/change-writer.ts";
 import { Copier } from "./copy.ts";
 
@@ -67,8 +68,12 @@ export class Transaction {
     noteChangedLeaves(log);
     if (log.pending.size === 0) return;
     const copier = new Copier({ numbering: this.#numbering, isStrict });
-    for (const change of log.pending.values()) change.adopt(copier.copyOf);
-    copier.finish();
+    try {
+      for (const change of log.pending.values()) change.adopt(copier.copyOf);
+      copier.finish();
+    } catch (error) {
+      throw withPath(error, "state", this.#pathToRefused(copier));
+    }
     if (log.hasFrozenNewValue) this.#copies = copier.copies;
   }
 
@@ -95,6 +100,21 @@ export class Transaction {
     restoreLeaves(log);
     this.#end(false);
     if (log.preserved.size > 0) this.#copyState((value) => log.preserved.get(bareOf(value)) ?? value);
+  }
+
+  /** In a large state, the path may begin at the container that has changed. */
+  #pathToRefused({ refused, copies }: Copier): string | null {
+    if (refused === undefined) return null;
+    const { pending } = this.#log;
+    const originals = new Map<unknown, object>(copies.entries().map(([original, copy]) => [copy, original]));
+    const search: Search = {
+      originalOf: (value) => originals.get(value) ?? value,
+      isUnchanged: (value) => numberingOf(value) === this.#numbering && !pending.has(bareOf(value)),
+    };
+    const path = pathTo(refused, [this.holder.state], search);
+    if (path !== null) return path;
+    const end = pathTo(refused, [...pending.keys()], search);
+    return end === null ? null : `…${end}`;
   }
 
   #end(isCommitted: boolean): void {

@@ -38,6 +38,17 @@ export function watch<T>(value: T): T {
   return value;
 }
 
+/** Runs a function of the library that reads the state, but changes no leaf. */
+export function withoutWatching<T>(read: () => T): T {
+  const { exist } = leaves;
+  leaves.exist = false;
+  try {
+    return read();
+  } finally {
+    leaves.exist = exist;
+  }
+}
+
 /** Gives each leaf that the function has read its original contents again. Returns true if any leaf had changed. */
 export function restoreLeaves(log: WriteLog): boolean {
   let hasChanged = false;
