@@ -31,6 +31,7 @@ export default {
   name: "Corosync API reference",
   entryPoints: [
     ...MAIN_PACKAGES.map((name) => `../../packages/${name}/src/index.ts`),
+    "../../packages/service/src/{http,remote}/index.ts",
     "../../packages/adapters/src/{express-session,keyv,rate-limiter-flexible,socket-io/adapter}.ts",
     `../../packages/!(${[...MAIN_PACKAGES, "support"].join("|")})/src/index.ts`,
     "../../packages/*/src/testing/index.ts",

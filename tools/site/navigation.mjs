@@ -45,6 +45,7 @@ const SECTIONS = [
       "docs/programmers/local-cluster.md",
       "docs/programmers/writing-a-service.md",
       "docs/programmers/service-reference.md",
+      "docs/programmers/service-http.md",
       "docs/programmers/service-operations.md",
       /^docs\/programmers\//,
       { text: "Examples", entries: [/^examples\//] },

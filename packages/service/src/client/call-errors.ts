@@ -1,5 +1,6 @@
 /** The errors that calls of services and of the store share: one class for each thing that a caller does differently. */
-import { CsError } from "@corosync/ipc";
+// The remote client uses these classes, and must not import the parts of the package that need Node.
+import { CsError } from "@corosync/ipc/internal/errors";
 import { brandError } from "@corosync/support";
 
 /**
