@@ -113,3 +113,10 @@ groups:
         annotations:
           summary: "The state of service {{ $labels.service_name }} in cluster {{ $labels.job }} has reached {{ $value | humanizePercentage }} of its size limit. Remove data from the state."
           runbook: docs/programmers/service-reference.md#values-and-size-limits
+      - alert: CorosyncServiceConsumerBehind
+        expr: max by (job, service_name, consumer) (corosync_service_consumer_backlog_ratio) > 0.5
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backlog of consumer {{ $labels.consumer }} of service {{ $labels.service_name }} in cluster {{ $labels.job }} has reached {{ $value | humanizePercentage }} of the size at which events are dropped. Start its subscriber, or remove the consumer."
+          runbook: docs/programmers/service-operations.md#consumers

@@ -70,6 +70,7 @@ export function serviceStatus(more: Partial<DetailedServiceStatus> = {}): Detail
       heapLimitBytes: 0,
       journalBytes: 0,
       pendingTimers: 0,
+      consumers: [],
     },
     ...{ operations: [], unknownCalls: 0, errors: 0, problem: null, problems: [] },
     journalSyncs: { count: 0, sumMs: 0, buckets: [] },

@@ -33,6 +33,7 @@ export type {
 } from "@corosync/cpg";
 export type { GroupEntry } from "@corosync/cpg/internal";
 export {
+  type ConsumerStatus,
   CsError,
   type CsErrorName,
   type DetailedServiceStatus,

@@ -39,6 +39,7 @@ export { multicastAll, Outbox, type OutgoingMessage } from "./outbox.ts";
 export { QuorumState } from "./quorum-state.ts";
 export type { ServiceClient, ServicePackage, ServiceSettings } from "./service-package.ts";
 export type {
+  ConsumerStatus,
   DetailedServiceStatus,
   DurationHistogram,
   OperationStatus,

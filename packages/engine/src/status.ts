@@ -77,12 +77,30 @@ export interface DetailedServiceStatus extends ServiceStatus {
   readonly journalSyncs: DurationHistogram;
   /** The number of timers that are set in this node's copy of the state. */
   readonly pendingTimers: number;
+  /** The named consumers of the service's events, as of about a second ago. */
+  readonly consumers: readonly ConsumerStatus[];
   /** The commands and queries that the service's code on this node offers to clients. */
   readonly operations: readonly OperationStatus[];
   /** The number of calls on this node that named an operation which is not in `operations`. */
   readonly unknownCalls: number;
   /** The current problems, the newest first. `problem` joins their texts. */
   readonly problems: readonly ServiceProblem[];
+}
+
+/** A named consumer, with the events that the service is keeping for it. */
+export interface ConsumerStatus {
+  readonly name: string;
+  /** The node of the subscriber that has the consumer's events, or null if the consumer has no subscriber. */
+  readonly nodeId: number | null;
+  /** The number and the size of the events that the consumer has not acknowledged. */
+  readonly events: number;
+  readonly bytes: number;
+  /** The size above which the service drops the consumer's oldest events. */
+  readonly limitBytes: number;
+  /** When the oldest of those events was emitted, in ms since 1970, or null if there is none. */
+  readonly oldestMs: number | null;
+  /** The number of events that the service has dropped since the consumer's last acknowledgement. */
+  readonly missed: number;
 }
 
 /** A member of a service's current round. */
@@ -134,6 +152,7 @@ export interface ServiceProblem {
    *
    * - `clock`: the service's time is far ahead of the nodes' clocks.
    * - `conflict`: another node has an incompatible service with the same id.
+   * - `consumer`: a consumer is far behind, or has missed events.
    * - `heap`: the heap of the service's process is nearly full.
    * - `size`: the state is larger than its limit.
    * - `timers`: pending timers need commands that not all nodes have.
@@ -152,6 +171,7 @@ export interface ServiceProblem {
     | "lag"
     | "callback"
     | "conflict"
+    | "consumer"
     | "difference"
     | "heap"
     | "size"

@@ -2,7 +2,9 @@ import type { ServiceClient, ServicePackage } from "@corosync/engine";
 import type { TypedEvent } from "@corosync/engine/internal";
 import { checkArgument, checkWellFormed, OBJECT } from "@corosync/support";
 import { createDefinedClient, type DefinedClient } from "./client/defined-client.ts";
-import { outlineOf, type Schemas, type ServiceDefinition, type Unreserved } from "./definition/definition.ts";
+import type { Schemas, ServiceDefinition, Unreserved } from "./definition/definition.ts";
+import { outlineOf } from "./definition/outline.ts";
+import { FIRST_VERSION } from "./definition/releases.ts";
 import type { NewShapes, StateOf } from "./definition/upgrade-types.ts";
 import { StateMachine } from "./machine/state-machine.ts";
 import { DefinedEngine } from "./member/defined-engine.ts";
@@ -28,6 +30,7 @@ const OPTIONS = [
   "name",
   "id",
   "version",
+  "previous",
   "requireQuorum",
   "onLoss",
   "keyLifetimeMs",
@@ -158,6 +161,7 @@ function checkDefinition(definition: ServiceDefinition): void {
   for (const key of Object.keys(upgrades))
     if (!/^\d+$/.test(key) || Number(key) < 2 || Number(key) > version)
       throw new RangeError(`upgrades.${key} must be above 1 and at most the version, which is ${version}`);
+  checkPrevious(definition);
   const operations = [...Object.entries(commands), ...Object.entries(queries)];
   checkSynchronous("initial", initial);
   if (merge !== undefined) checkSynchronous("merge", merge);
@@ -182,6 +186,27 @@ function checkDefinition(definition: ServiceDefinition): void {
     if (typeof schema?.["~standard"]?.validate !== "function")
       throw new TypeError(`schemas.${key} is not a Standard Schema validator`);
   }
+}
+
+function checkPrevious(definition: ServiceDefinition): void {
+  const { previous, version = FIRST_VERSION, upgrades = {} } = definition;
+  if (previous === undefined || previous === null) return;
+  if (typeof previous.definition?.initial !== "function")
+    throw new TypeError("previous must be null, or a service that defineService has returned");
+  const [own, earlier] = [outlineOf(definition), outlineOf(previous.definition)];
+  for (const key of ["name", "id", "requireQuorum", "timeZone"] as const)
+    if (own[key] !== earlier[key])
+      throw new TypeError(
+        `previous must have the same ${key}, which is ${own[key]}, but has ${earlier[key]}`,
+      );
+  if (earlier.version !== version - 1)
+    throw new RangeError(
+      `previous has version ${earlier.version}, so version must be ${earlier.version + 1}, but is ${version}`,
+    );
+  if (upgrades[version] === undefined)
+    throw new TypeError(
+      `upgrades.${version} is missing; it must convert the state of previous, or return it unchanged`,
+    );
 }
 
 /** An offset such as "+01:00" is refused, because a process cannot have it as its time zone. */

@@ -1,9 +1,11 @@
 export * from "@corosync/engine";
 export { NotAppliedError, OutcomeUnknownError, ServiceError, TooLargeError } from "./client/call-errors.ts";
+export type { ConsumerSubscription, DeliveredEvent, Delivery, MissedEvents } from "./client/consumer.ts";
 export type {
   CallOptions,
   CallParameters,
   ClientMethod,
+  ConsumerOptions,
   DefinedClient,
 } from "./client/defined-client.ts";
 export { type DefinedService, defineService } from "./define-service.ts";
@@ -21,6 +23,7 @@ export type {
   StateLost,
   StatePart,
   Synchronized,
+  TimerOptions,
   Timers,
   Unavailable,
 } from "./definition/definition.ts";

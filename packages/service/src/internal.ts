@@ -2,8 +2,9 @@
 
 export { AdminClient } from "./client/admin-client.ts";
 export { type Backup, readBackup } from "./client/backup-file.ts";
+export { ConsumerCalls } from "./client/consumer-calls.ts";
 export { createDefinedClient } from "./client/defined-client.ts";
-export { outlineOf } from "./definition/definition.ts";
+export { outlineOf } from "./definition/outline.ts";
 export { JournalParser } from "./journal/journal-format.ts";
 export { comparedPartOf } from "./machine/snapshot.ts";
 export { StateMachine } from "./machine/state-machine.ts";

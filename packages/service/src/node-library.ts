@@ -14,6 +14,10 @@ export function encodeUtf8(text: string): Uint8Array {
   return Buffer.from(text);
 }
 
+export function utf8LengthOf(text: string): number {
+  return Buffer.byteLength(text);
+}
+
 export function encodeBase64(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("base64");
 }

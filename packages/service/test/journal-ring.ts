@@ -14,6 +14,7 @@ import type { ServiceDefinition } from "../src/index.ts";
 import {
   type Activity,
   AdminClient,
+  ConsumerCalls,
   createDefinedClient,
   DefinedEngine,
   InlineRunner,
@@ -285,6 +286,10 @@ export class JournalRing extends TestRing<TestNode> {
   /** The administrative client of a node. It has a connection of its own. */
   admin(nodeId: number): AdminClient {
     return new AdminClient("journal", this.#connect(nodeId));
+  }
+
+  consumerCalls(nodeId: number): ConsumerCalls {
+    return new ConsumerCalls("journal", this.#connect(nodeId));
   }
 
   /** Ends the connections of a node's client. Its next call makes a new one. */

@@ -11,6 +11,7 @@ import { captureOf, type Snapshot } from "../src/machine/snapshot.ts";
 import * as admin from "../src/protocol/admin-requests.ts";
 import { encodeChecksums, nextChecksum } from "../src/protocol/checksums.ts";
 import { decompress } from "../src/protocol/compression.ts";
+import { consumerCommandSchema, consumerQuerySchema } from "../src/protocol/consumer-requests.ts";
 import { encodeDatagram } from "../src/protocol/datagrams.ts";
 import { type Entry, formatEntry } from "../src/protocol/entry.ts";
 import { invalid } from "../src/protocol/invalid-argument.ts";
@@ -48,7 +49,7 @@ import { guarded, run } from "./guarded-state.ts";
 const TAG = { ring: 0x0102_0304, round: 5 };
 const SEED = "0123456789abcdef0123456789abcdef";
 const MEMBERS = [{ nodeId: 1, incarnation: 2 }];
-const TIMER = { key: "key", atMs: 7, text: "add [1]", caller: "1.2.3" };
+const TIMER = { key: "key", atMs: 7, text: "add [1]", caller: "1.2.3", pauses: true as const };
 
 /** These two values have every field, so the type check fails when an optional field or a type of entry is added. */
 const SNAPSHOT: Required<Snapshot> = {
@@ -56,7 +57,14 @@ const SNAPSHOT: Required<Snapshot> = {
   version: 1,
   nowMs: 4,
   callers: new Set([TIMER.caller]),
-  timers: { byKey: new Map([[TIMER.key, TIMER]]), heap: [TIMER], parked: [TIMER] },
+  timers: { byKey: new Map([[TIMER.key, TIMER]]), heap: [], pausingHeap: [TIMER], parked: [], servingMs: 3 },
+  eventLog: {
+    events: new Map([[2, "id.2 5 [1]"]]),
+    last: 2,
+    consumers: new Map([
+      ["name", { position: 1, bytes: 6, holder: "1.2.3", gap: { count: 1, fromMs: 4, toMs: 4 } }],
+    ]),
+  },
   knownMembers: { toSomePart: MEMBERS, toAllParts: [] },
   replies: {
     current: new Map([["add new", "result:3 1"]]),
@@ -264,7 +272,7 @@ it("keeps the layout of the requests, responses and events", async () => {
       .replace(/"[^"]* [^"]*"/, "TEXT");
   expectPinned("requests", REQUEST_FORMATS, [
     `handlers: ${JSON.stringify(REQUEST)}`,
-    ...describeSchemas({ options: callOptionsSchema }),
+    ...describeSchemas({ options: callOptionsSchema, consumerCommandSchema, consumerQuerySchema }),
     ...sortedOnce(requests.map((request) => `request: ${printable(request)}`)),
     ...raw.responses.map((response) => `response: ${printable(response.subarray())}`),
     ...kinds.map(

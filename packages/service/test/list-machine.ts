@@ -1,5 +1,6 @@
 import { expect } from "vitest";
-import { type CommandContext, outlineOf, type ServiceDefinition } from "../src/definition/definition.ts";
+import type { CommandContext, ServiceDefinition } from "../src/definition/definition.ts";
+import { outlineOf } from "../src/definition/outline.ts";
 import { StateMachine } from "../src/machine/state-machine.ts";
 import { nextChecksum } from "../src/protocol/checksums.ts";
 import { type Entry, formatEntry, type RoundView } from "../src/protocol/entry.ts";

@@ -13,7 +13,7 @@ describe("the status of a service", () => {
   it("exists before the first ring", () => {
     expect(statusOn(new JournalRing(), 1)).toMatchObject({
       ...{ name: "journal", id: 20, requireQuorum: true, state: "joining", version: 0 },
-      ...{ members: [], applied: null, journalBytes: 0, pendingTimers: 0, problems: [] },
+      ...{ members: [], applied: null, journalBytes: 0, pendingTimers: 0, consumers: [], problems: [] },
     });
   });
 

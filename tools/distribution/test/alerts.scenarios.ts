@@ -33,6 +33,7 @@ const WAITING = series("corosync_service_state", `${JOBS},state="waiting"`);
 const STOPPED = series("corosync_service_state", `${JOBS},state="stopped"`);
 const STATE_LOST = series("corosync_service_loss_reported", JOBS);
 const STATE_SIZE = series("corosync_service_size_bytes", JOBS);
+const BACKLOG = series("corosync_service_consumer_backlog_ratio", `${JOBS},consumer="receipts"`);
 
 /** A quarter of an hour of a healthy cluster, as alpha sees it. */
 const HEALTHY: Samples = {
@@ -55,6 +56,7 @@ const HEALTHY: Samples = {
   [STOPPED]: "0x60",
   [STATE_LOST]: "0x60",
   [STATE_SIZE]: "100x60",
+  [BACKLOG]: "0.1x60",
   [series("corosync_service_size_limit_bytes", JOBS)]: "1000x60",
 };
 
@@ -105,6 +107,7 @@ const FAULTS: readonly [alert: string, fault: string, time: string, samples: Sam
   ],
   ["CorosyncServiceLostState", "a forced start", "0s", { [STATE_LOST]: "1x60" }],
   ["CorosyncServiceNearSizeLimit", "a state at 81 % of its limit", "5m", { [STATE_SIZE]: "810x60" }],
+  ["CorosyncServiceConsumerBehind", "a backlog at 51 % of its limit", "1m", { [BACKLOG]: "0.51x60" }],
 ];
 
 const HARMLESS: Readonly<Record<string, Samples>> = {

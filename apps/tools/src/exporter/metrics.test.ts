@@ -20,6 +20,7 @@ const JOBS = serviceStatus({
   operations: [{ name: "add", kind: "command", calls: 7, errors: 2, latency }],
   journalSyncs: { count: 3, sumMs: 6, buckets: [] },
   ...{ heapBytes: 700, heapLimitBytes: 800, journalBytes: 900, pendingTimers: 4, unknownCalls: 5 },
+  consumers: [{ name: "mail", nodeId: null, events: 7, bytes: 25, limitBytes: 100, oldestMs: 1, missed: 0 }],
 });
 
 /** Returns the sample lines whose names have the given prefix. */
@@ -108,6 +109,8 @@ describe("the metrics of a cluster", () => {
         'corosync_service_journal_size_bytes{service_name="jobs"} 900',
         'corosync_service_journal_sync_duration_seconds_sum{service_name="jobs"} 0.006',
         'corosync_service_pending_timers{service_name="jobs"} 4',
+        'corosync_service_consumer_backlog_events{service_name="jobs",consumer="mail"} 7',
+        'corosync_service_consumer_backlog_ratio{service_name="jobs",consumer="mail"} 0.25',
         'corosync_service_unknown_calls_total{service_name="jobs"} 5',
         'corosync_service_size_limit_bytes{service_name="jobs"} 268435456',
       ]),

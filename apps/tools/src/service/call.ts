@@ -16,11 +16,7 @@ export const call: Subcommand = (command, context) =>
     .argument("<name>", "the service")
     .argument("<operation>", "the command or query")
     .argument("[json]", "the argument, or - to read it from standard input")
-    .option(
-      "-k, --key <key>",
-      "an idempotency key: a command with this key runs only once in 10 minutes",
-      parseKey,
-    )
+    .option("-k, --key <key>", "an idempotency key: a command with this key runs only once", parseKey)
     .option("-l, --local", "answer a query from this node's state, without asking the other nodes", false)
     .action(async (name, operation, json, { key, local }) => {
       const argument = await readArgument(json, context.streams);

@@ -5,6 +5,7 @@ import { failureJson } from "../tool-failure.ts";
 import { backup } from "./backup.ts";
 import { call } from "./call.ts";
 import { CallFailure } from "./call-failure.ts";
+import { consumers } from "./consumers.ts";
 import { force } from "./force.ts";
 import { list } from "./list.ts";
 import { printValue } from "./print-value.ts";
@@ -20,6 +21,7 @@ const SUBCOMMANDS = {
   status,
   call,
   watch,
+  consumers,
   show,
   backup,
   restore,

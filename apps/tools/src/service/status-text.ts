@@ -1,5 +1,5 @@
-/** The readable reports of `list` and `status`. */
-import type { DetailedServiceStatus, OperationStatus } from "@corosync/client";
+/** The readable reports of `list`, `status` and `consumers`. */
+import type { ConsumerStatus, DetailedServiceStatus, OperationStatus } from "@corosync/client";
 import { describeNodes } from "@corosync/engine/internal";
 import { escapeControls } from "@corosync/support";
 import { duration } from "../doctor/wording.ts";
@@ -79,7 +79,28 @@ export function statusText(status: DetailedServiceStatus, { localId, names }: No
     operations.length === 0
       ? []
       : table([["OPERATION", "KIND", "CALLS", "ERRORS", "MEAN TIME"], ...operationRows]),
+    consumerTable(status.consumers),
   ]);
+}
+
+export function consumersText(serviceName: string, consumers: readonly ConsumerStatus[]): string {
+  return consumers.length === 0
+    ? `Service ${serviceName} has no consumers.\n`
+    : paragraphs([consumerTable(consumers)]);
+}
+
+function consumerTable(consumers: readonly ConsumerStatus[]): string[] {
+  const rows = consumers.map(({ name, nodeId, events, bytes, limitBytes, oldestMs, missed }) => [
+    name,
+    nodeId === null ? "none" : `on node ${nodeId}`,
+    count(events),
+    `${sizeText(bytes)} of ${sizeText(limitBytes)}`,
+    oldestMs === null ? UNKNOWN : new Date(oldestMs).toJSON(),
+    count(missed),
+  ]);
+  return rows.length === 0
+    ? []
+    : table([["CONSUMER", "SUBSCRIBER", "EVENTS", "BACKLOG", "OLDEST", "MISSED"], ...rows]);
 }
 
 function meanLatency({ latency }: OperationStatus): string {

@@ -73,6 +73,16 @@ export const SERVICE_METRICS: readonly Metric[] = [
     "Time to write a batch of entries to a service's journal and sync it to disk",
     ({ journalSyncs }) => journalSyncs,
   ),
+  metric("gauge", "consumer_backlog_events", "Events that a consumer has not acknowledged", ({ consumers }) =>
+    consumers.map(({ name, events }) => [events, { consumer: name }]),
+  ),
+  metric(
+    "gauge",
+    "consumer_backlog_ratio",
+    "Size of a consumer's unacknowledged events, as a share of the size at which events are dropped",
+    ({ consumers }) =>
+      consumers.map(({ name, bytes, limitBytes }) => [bytes / limitBytes, { consumer: name }]),
+  ),
   perOperation(
     "counter",
     "calls_total",

@@ -22,6 +22,9 @@ const JOBS = {
     heapLimitBytes: 9,
     journalBytes: 5,
     pendingTimers: 6,
+    consumers: [
+      { name: "mail", nodeId: 2, events: 7, bytes: 25, limitBytes: 100, oldestMs: null, missed: 1 },
+    ],
     operations: [],
     unknownCalls: 7,
   },

@@ -45,10 +45,16 @@ const histogram = v.object({
 });
 const problemKind = v.custom<ServiceProblem["kind"]>((kind) => typeof kind === "string");
 
+const consumerSchema = v.object({
+  name: text,
+  ...v.entriesFromList(["events", "bytes", "limitBytes", "missed"], number),
+  ...v.entriesFromList(["nodeId", "oldestMs"], v.nullable(number)),
+});
+
 const detailedSchema = v.object({
   ...serviceSchema.entries,
   ...v.entriesFromList(["id", "limitBytes", "journalBytes", "pendingTimers", "unknownCalls"], number),
-  // A node of release 0.3.0 does not report its heap.
+  // A node of release 0.3.0 reports neither its heap nor consumers.
   ...v.entriesFromList(["heapBytes", "heapLimitBytes"], v.optional(number, 0)),
   requireQuorum: v.boolean(),
   waitingFor: v.array(number),
@@ -64,6 +70,7 @@ const detailedSchema = v.object({
       latency: histogram,
     }),
   ),
+  consumers: v.optional(v.array(consumerSchema), []),
   problems: v.array(v.object({ kind: problemKind, text })),
 });
 const listSchema = v.pipe(v.string(), v.parseJson(), v.array(detailedSchema));

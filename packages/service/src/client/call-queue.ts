@@ -15,7 +15,7 @@ export interface ClientClock {
   monotonicMs(): number;
 }
 
-const SYSTEM_CLOCK: ClientClock = {
+export const SYSTEM_CLOCK: ClientClock = {
   setTimer: (ms, expired) => setTimeout(expired, ms).unref(),
   timeOfDayMs: () => Date.now(),
   monotonicMs: () => performance.now(),
@@ -30,6 +30,10 @@ interface CallRequest extends Request {
   readonly isRepeatable: boolean;
   /** For how long after the first attempt the queue repeats the command. */
   readonly retryWindowMs: number;
+  /** True if a node of an earlier release would misread the request. */
+  readonly needsNewestFormat: boolean;
+  /** Reads the result. Defaults to `deserialize`. */
+  readonly decode?: (text: string) => unknown;
   resolve(result: unknown): void;
   reject(error: unknown): void;
 }
@@ -142,8 +146,8 @@ export class CallQueue {
 
   #send(connection: ClientConnection, call: Call): void {
     if (!this.#calls.has(call)) return;
-    const { id, operation, options } = call.request;
-    const formats = options.sequence === undefined ? undefined : NEWEST_FORMAT;
+    const { id, operation, needsNewestFormat } = call.request;
+    const formats = needsNewestFormat ? NEWEST_FORMAT : undefined;
     const request = encodeCall(id, this.#textOfAttempt(call), operation, formats);
     const bytes = Math.max(CALL_BYTES, request.length);
     const responding = connection.request(request);
@@ -208,7 +212,7 @@ export class CallQueue {
       }
       this.#lastAnswerSecond = this.#seconds;
       const text = responseText(response, call.request.operation);
-      call.request.resolve(deserialize(text));
+      call.request.resolve((call.request.decode ?? deserialize)(text));
       this.#remove(call);
     } catch (error) {
       if (HAS_RUN.includes(code)) call.isRepeated = false;

@@ -3,7 +3,7 @@ import { responseHeader, type Subscription, type SubscriptionEvent, subscribe } 
 import type { TypedEvent } from "@corosync/engine/internal";
 import { EVENT_BYTES } from "@corosync/engine/internal";
 import { CsError } from "@corosync/ipc";
-import { abortable, BOOLEAN, CHECKED_LATER, checkOptions, SIGNAL, signalOf } from "@corosync/support";
+import { abortable, BOOLEAN, CHECKED_LATER, checkOptions, SIGNAL } from "@corosync/support";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type {
   ArgumentOf,
@@ -12,6 +12,7 @@ import type {
   Synchronized,
   Unavailable,
 } from "../definition/definition.ts";
+import { CONSUMER_NAME } from "../protocol/consumer-requests.ts";
 import {
   decodeText,
   KEY_CHARACTERS_MAX,
@@ -22,7 +23,8 @@ import {
 } from "../protocol/requests.ts";
 import { deserialize, serialize } from "../values/state-slices.ts";
 import { encodeCall, responseText } from "./call-codec.ts";
-import { CallQueue, type ClientClock } from "./call-queue.ts";
+import { CallQueue, type ClientClock, SYSTEM_CLOCK } from "./call-queue.ts";
+import { type ConsumerSubscription, subscribeAsConsumer } from "./consumer.ts";
 import { LossTracker } from "./loss-tracker.ts";
 
 /** Options for calling a command or query of a service. */
@@ -49,6 +51,14 @@ export interface CallOptions {
    * may then be outdated if the node has just been cut off or paused. Defaults to false.
    */
   readonly local?: boolean;
+}
+
+/** Options for subscribing to a named consumer. */
+export interface ConsumerOptions {
+  /** The consumer's name: 1 to 64 characters from A-Z, a-z, 0-9, `_`, `.`, `:` and `-`. */
+  readonly consumer: string;
+  /** Aborts only the wait for the subscription to be set up. */
+  readonly signal?: AbortSignal;
 }
 
 /**
@@ -97,6 +107,12 @@ export type DefinedClient<Operations, Schemas, Event extends TypedEvent> = {
   >;
 } & {
   /**
+   * Subscribes to a named consumer, which gets every event at least once and in order, also across restarts. The first
+   * subscription creates the consumer. From then on, the service keeps each event until the consumer has acknowledged it,
+   * up to 64 MiB. The service must have `requireQuorum`.
+   */
+  subscribe(options: ConsumerOptions): Promise<ConsumerSubscription<Event>>;
+  /**
    * Subscribes to the events that the service emits from now on. `options.signal` aborts only the wait for the
    * subscription to be set up.
    */
@@ -125,11 +141,10 @@ export function outlineOfClient(client: unknown): ClientOutline | undefined {
 
 const queues = new WeakMap<ServiceConnector, CallQueue>();
 
-/** `clock` defaults to the real clock. */
 export function createDefinedClient(
   definition: Pick<ServiceDefinition, "name" | "commands" | "queries" | "requireQuorum" | "keyLifetimeMs">,
   connector: ServiceConnector,
-  clock?: ClientClock,
+  clock: ClientClock = SYSTEM_CLOCK,
 ): object {
   const outline: ClientOutline = {
     name: definition.name,
@@ -161,6 +176,7 @@ export function createDefinedClient(
           text,
           isRepeatable,
           retryWindowMs,
+          needsNewestFormat: options.sequence !== undefined,
           signal: callOptions?.signal,
           resolve,
           reject,
@@ -172,8 +188,19 @@ export function createDefinedClient(
   const client = {
     ...methodsOf(REQUEST.command, commands),
     ...methodsOf(REQUEST.query, queries),
-    subscribe: (options?: CallOptions) =>
-      subscribeToEvents(connector, `${definition.name} subscribe`, options),
+    async subscribe(options?: Partial<ConsumerOptions>) {
+      checkOptions(options, { signal: SIGNAL, consumer: CHECKED_LATER });
+      const operation = `${definition.name} subscribe`;
+      // An unset variable must not turn a consumer into a subscription that loses events.
+      if (options === undefined || !("consumer" in options))
+        return await subscribeToEvents(connector, operation, options?.signal);
+      const consumer = checkedConsumer(options.consumer, outline, operation);
+      return await subscribeAsConsumer(
+        connector,
+        { serviceName: outline.name, consumer, clock },
+        options.signal,
+      );
+    },
   };
   return Object.defineProperty(client, OUTLINE, { value: outline });
 }
@@ -201,10 +228,20 @@ function optionsOf(
   throw invalid("keySequence must be a positive integer.");
 }
 
-async function subscribeToEvents(connector: ServiceConnector, operation: string, options?: CallOptions) {
+function checkedConsumer(name: unknown, { requireQuorum }: ClientOutline, operation: string): string {
+  if (!requireQuorum) {
+    const advice =
+      "A consumer needs a service with requireQuorum, because the events of partitions have no common order.";
+    throw new CsError("CS_ERR_NOT_SUPPORTED", operation, { advice });
+  }
+  if (typeof name === "string" && CONSUMER_NAME.pattern.test(name)) return name;
+  const advice = `consumer must be ${CONSUMER_NAME.rule}, but is ${JSON.stringify(name)}.`;
+  throw new CsError("CS_ERR_INVALID_PARAM", operation, { advice });
+}
+
+async function subscribeToEvents(connector: ServiceConnector, operation: string, signal?: AbortSignal) {
   const sizes = new WeakMap<object, number>();
   const losses = new LossTracker();
-  const signal = signalOf(options);
   return await subscribe<TypedEvent>(connector, {
     ...(signal && { signal }),
     start: async (connection, signal) => {

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { defineService } from "../define-service.ts";
-import { outlineOf, type ServiceDefinition } from "./definition.ts";
+import type { ServiceDefinition } from "./definition.ts";
+import { outlineOf } from "./outline.ts";
 
 const nothing = () => undefined;
 const least: ServiceDefinition = { name: "jobs", id: 20, initial: () => ({}), commands: { add: nothing } };

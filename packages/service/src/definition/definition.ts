@@ -3,9 +3,6 @@ import type { TypedEvent } from "@corosync/engine/internal";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { NewShapes, Upgrades } from "./upgrade-types.ts";
 
-/** The version of the state that `initial` returns. */
-export const FIRST_VERSION = 1;
-
 /**
  * The name under which `membersChanged` is listed among the operations of a release, so that the function takes effect
  * only when all nodes have it. The name contains a space, so no command can have this name and no client can call it.
@@ -38,6 +35,16 @@ export type Unreserved<Event, Type> = [Extract<Type, (typeof RESERVED_EVENT_TYPE
  */
 export type Caller = string;
 
+/** The options of `timers.set`. */
+export interface TimerOptions {
+  /**
+   * If true, the timer does not count the time in which the service is not serving, except for up to 3 s of each
+   * outage. Use it for a lease, whose holder cannot renew it during an outage. While such a timer is pending, the nodes
+   * write at least one entry a second to their disks. Defaults to false.
+   */
+  readonly pauseDuringOutage?: boolean;
+}
+
 /**
  * Sets and cancels the timers of a service. Timers are part of the replicated state, so they still fire if the node
  * that set them fails. A function that throws changes no timer. `Name` is the union of the service's command names.
@@ -52,7 +59,7 @@ export interface Timers<Name extends string = string> {
    * @throws RangeError for an invalid delay, or for a command that not all nodes have; TypeError for an invalid key or
    *   argument
    */
-  set(key: string, delayMs: number, command: Name, argument?: unknown): void;
+  set(key: string, delayMs: number, command: Name, argument?: unknown, options?: TimerOptions): void;
   /** Cancels the timer with this key. Returns false if there is no such timer. */
   cancel(key: string): boolean;
 }
@@ -203,10 +210,19 @@ export interface ServiceDefinition<
    */
   readonly version?: number;
   /**
+   * The service of the version before this one, which runs until the version changes. With this option, the functions
+   * of this definition get only states of this version, `initial` returns such a state, and `upgrades` must have a
+   * function for this version.
+   *
+   * When all nodes have run this version, set the option to null. Such a release never runs at an older version. It
+   * converts an older state or backup with `upgrades`, which needs a function for each version after that state's.
+   */
+  readonly previous?: { readonly definition: ServiceDefinition } | null;
+  /**
    * Functions that convert the state to a new version, keyed by that version. For example, `upgrades[2]` takes a state
    * of version 1 and returns a state of version 2.
    *
-   * An upgrade may change the state's shape. The other functions then get the union of all shapes, because they also
+   * An upgrade may change the state's shape. Without `previous`, the other functions then get the union of all shapes, because they also
    * run on the old state during a rolling upgrade. List such an upgrade before them, or declare its parameter types.
    */
   readonly upgrades?: Upgrades<NoInfer<First>, Results, SetupContext<NoInfer<Name | TimerName>>>;
@@ -241,7 +257,7 @@ export interface ServiceDefinition<
    */
   readonly events?: Event;
   /**
-   * Returns the initial state in the form of version 1. If the service has a higher version, its `upgrades` are then
+   * Returns the initial state. Without `previous`, that state has the form of version 1, and the `upgrades` are then
    * applied. `settings` holds the keys of the service's section in corosync.conf.
    */
   initial(settings: ServiceSettings, context: SetupContext<NoInfer<Name | TimerName>>): State;
@@ -354,6 +370,8 @@ export interface ServiceOutline {
   readonly name: string;
   readonly id: number;
   readonly version: number;
+  /** The lowest version at which the code can run, unless that is 1. */
+  readonly oldestVersion?: number;
   readonly requireQuorum: boolean;
   readonly waitsAfterLoss: boolean;
   readonly hasCallerLeft: boolean;
@@ -369,25 +387,4 @@ export interface ServiceOutline {
   readonly queries: readonly string[];
   /** The names of the commands and queries that have a schema. */
   readonly validated: readonly string[];
-}
-
-export function outlineOf(definition: ServiceDefinition): ServiceOutline {
-  const { name, id, version = FIRST_VERSION, requireQuorum = false, commands, queries } = definition;
-  const waitsAfterLoss = requireQuorum && definition.onLoss !== "continue";
-  const operations = Object.keys({ ...commands, ...definition.timerCommands, ...queries });
-  if (definition.membersChanged !== undefined) operations.push(MEMBERS_CHANGED);
-  return {
-    name,
-    id,
-    version,
-    requireQuorum,
-    waitsAfterLoss,
-    hasCallerLeft: definition.callerLeft !== undefined,
-    ...(definition.timeZone !== undefined && { timeZone: definition.timeZone }),
-    ...(definition.keyLifetimeMs !== undefined && { keyLifetimeMs: definition.keyLifetimeMs }),
-    operations,
-    commands: Object.keys(commands),
-    queries: Object.keys(queries ?? {}),
-    validated: Object.keys(definition.schemas ?? {}),
-  };
 }

@@ -21,7 +21,7 @@ export interface FileRules {
 }
 
 type FileParts = ConversionParts & {
-  readonly outline: Pick<ServiceOutline, "name" | "version" | "waitsAfterLoss">;
+  readonly outline: Pick<ServiceOutline, "name" | "version" | "oldestVersion" | "waitsAfterLoss">;
   readonly rules: FileRules;
   readonly host: Pick<ServiceHost, "map">;
   readonly tasks: Pick<TaskQueue, "run">;
@@ -240,8 +240,9 @@ export class LocalFiles {
     tasks.run({ type: "prepare", ...task }, (result) => {
       if (loading.isCancelled()) return;
       if (!("failure" in result)) loading.loaded(head, result);
-      // The node must not announce that it has no copy, because it may have the only copy of a newer version.
-      else if (version > outline.version) tasks.failMachine(this.#describeUnloadable(result.failure));
+      // The node must not announce that it has no copy, because it may have the only copy of another version.
+      else if (version > outline.version || version < (outline.oldestVersion ?? version))
+        tasks.failMachine(this.#describeUnloadable(result.failure));
       else this.#refuse(result.failure, loading.unusable);
     });
   }

@@ -5,8 +5,10 @@ import {
   MEMBERS_CHANGED,
   type ServiceDefinition,
 } from "../definition/definition.ts";
+import { definitionAt } from "../definition/releases.ts";
 import { crc32 } from "../node-library.ts";
 import { isCallerOn, NO_CALLER, nodeOfCaller } from "../protocol/caller.ts";
+import { CONSUMER_OPERATION } from "../protocol/consumer-requests.ts";
 import type { CommandEntry, Entry, RoundView } from "../protocol/entry.ts";
 import type { Culprit } from "../protocol/messages.ts";
 import { argumentOf, operationOf, type Reply, retryWindowOf } from "../protocol/requests.ts";
@@ -14,6 +16,8 @@ import type { Activity, Effects } from "../protocol/tasks.ts";
 import { mix } from "../values/hash.ts";
 import { deserialize } from "../values/state-slices.ts";
 import { beginEntry, EntryRecord } from "./changes/entry-record.ts";
+import { hasConsumers, keepEvent, releaseConsumers, runConsumerCommand } from "./consumers/consumer-calls.ts";
+import { holdersOf } from "./consumers/event-log.ts";
 import {
   argumentDigestOf,
   isFull,
@@ -36,7 +40,15 @@ import {
 } from "./outcomes.ts";
 import type { Snapshot } from "./snapshot.ts";
 import { TimerChanges } from "./timer-changes.ts";
-import { firstTimer, isPending, parkFirstTimer, type Timer, unparkTimers } from "./timer-queue.ts";
+import {
+  firstTimer,
+  isPending,
+  nextEntryMs,
+  parkTimer,
+  remainingMs,
+  type Timer,
+  unparkTimers,
+} from "./timer-queue.ts";
 import { type Agreed, runIn } from "./transaction/determinism.ts";
 import { SeededRandom } from "./transaction/seeded-random.ts";
 import { Transaction } from "./transaction/transaction.ts";
@@ -70,6 +82,8 @@ export interface Attempt {
  * protected methods are those in which the entries of older formats differ; see old-entries.ts.
  */
 export class EntryRunner {
+  /** The definition that runs at the snapshot's version. */
+  readonly definition: ServiceDefinition;
   #view: RoundView;
   #memberIds: readonly number[];
   /** The commands that timers can run: the service's `commands` and its `timerCommands`. */
@@ -84,13 +98,14 @@ export class EntryRunner {
    * @param offsetMs the agreed time minus the monotonic time. Each round sets it anew, so no snapshot holds it.
    */
   constructor(
-    readonly definition: ServiceDefinition,
+    installed: ServiceDefinition,
     readonly snapshot: Snapshot,
     view: RoundView,
     readonly running: (activity: Activity | null) => void,
     private offsetMs = 0,
   ) {
-    this.#allCommands = { ...definition.commands, ...definition.timerCommands };
+    this.definition = definitionAt(installed, snapshot.version);
+    this.#allCommands = { ...this.definition.commands, ...this.definition.timerCommands };
     this.#view = view;
     this.#memberIds = memberIdsOf(view);
   }
@@ -117,18 +132,22 @@ export class EntryRunner {
     this.#runDueTimers(step);
 
     if (entry.type === "command") this.#runCall(entry, step);
-    else if (entry.type === "callerLeft") this.#removeCaller(entry.caller, step);
-    else if (entry.type === "start") {
+    else if (entry.type === "callerLeft") {
+      releaseConsumers(snapshot, record, (holder) => holder === entry.caller);
+      this.#removeCaller(entry.caller, step);
+    } else if (entry.type === "start") {
+      releaseConsumers(snapshot, record, (holder) => this.#isAbsent(holder));
       this.#removeAbsentCallers(step);
-      effects.callers = [...snapshot.callers];
+      effects.callers = [...snapshot.callers, ...holdersOf(snapshot.eventLog).map(([, holder]) => holder)];
+      if (hasConsumers(snapshot)) effects.changesConsumers = true;
       this.#stranded = [...snapshot.timers.byKey.values()].filter(
         ({ text }) => !this.#hasCommand(operationOf(text)),
       );
       effects.missingCommands = [...new Set(this.#stranded.map(({ text }) => operationOf(text)))];
     }
     if (this.#stranded.length > 0 && !this.#hasStrandedTimers()) effects.missingCommands = [];
-    const nextTimer = firstTimer(snapshot.timers);
-    if (nextTimer !== undefined) effects.nextTimerMs = nextTimer.atMs;
+    const nextTimerMs = nextEntryMs(snapshot.timers, snapshot.nowMs);
+    if (nextTimerMs !== undefined) effects.nextTimerMs = nextTimerMs;
     if (snapshot.timers.byKey.size > 0) effects.pendingTimers = snapshot.timers.byKey.size;
     record.addTo(effects);
     return effects;
@@ -185,13 +204,24 @@ export class EntryRunner {
   }
 
   #runCall(entry: CommandEntry, step: Step): void {
-    const { snapshot, definition, running } = this;
     const name = operationOf(entry.text);
+    this.running({ type: "command", name });
+    const outcome =
+      name === CONSUMER_OPERATION && this.definition.requireQuorum
+        ? runConsumerCommand(this.snapshot, step.record, entry.text, entry.caller)
+        : this.#runOwnCommand(name, entry, step);
+    const { hash, text } = summaryOf(outcome);
+    step.record.count(hash);
+    step.effects.outcome = text;
+    if (entry.needsReply) step.effects.reply = replyOf(outcome);
+  }
+
+  #runOwnCommand(name: string, entry: CommandEntry, step: Step): Outcome {
+    const { snapshot, definition } = this;
     const key = entry.key === undefined ? null : tableKeyOf(entry.text, entry.key);
     const argumentDigest = key === null ? 0 : (entry.argumentDigest ?? argumentDigestOf(entry.text));
     const use = { argumentDigest, sequence: entry.sequence };
     snapshot.callers.add(entry.caller);
-    running({ type: "command", name });
     let outcome: Outcome | null = key === null ? null : this.#replyWithoutRunning(key, use, entry);
     if (outcome === null && Object.hasOwn(definition.timerCommands ?? {}, name))
       outcome = { kind: "unsupported", text: "Only a timer can run this command." };
@@ -203,10 +233,7 @@ export class EntryRunner {
       // The stack differs between nodes, so it is not stored.
       if (key !== null) this.remember(step.record, key, replyOf(outcome, false), use, entry.keyLifetimeMs);
     }
-    const { hash, text } = summaryOf(outcome);
-    step.record.count(hash);
-    step.effects.outcome = text;
-    if (entry.needsReply) step.effects.reply = replyOf(outcome);
+    return outcome;
   }
 
   /** Returns the reply to a command with an idempotency key, or null if the command must run. */
@@ -253,6 +280,7 @@ export class EntryRunner {
     });
     const nowMs = snapshot.nowMs + this.offsetMs;
     const emitted: Effects = {};
+    const kept: (string | undefined)[] | null = hasConsumers(snapshot) ? [] : null;
     let eventsHash = 0;
     const context: CommandContext<TypedEvent> = {
       caller,
@@ -263,7 +291,9 @@ export class EntryRunner {
       timers: timers.timers,
       emit: (event) => {
         transaction.assertOpen();
+        const count = emitted.events?.length ?? 0;
         eventsHash = mix(eventsHash, this.emit(emitted, event));
+        kept?.push(emitted.events?.[count]);
       },
     };
     const { outcome, commits } = this.attempt(transaction, { nowMs, random }, () =>
@@ -276,6 +306,8 @@ export class EntryRunner {
     record.count(transaction.commit(record.steps));
     record.count(eventsHash);
     timers.apply(record);
+    for (const text of kept ?? [])
+      keepEvent(snapshot, record, { epochId: this.#view.epochId, timeMs: nowMs }, text);
     if (effects.events !== undefined) for (const event of emitted.events ?? []) effects.events.push(event);
     else if (emitted.events !== undefined) effects.events = emitted.events;
     if (emitted.lostEvent !== undefined) effects.lostEvent = emitted.lostEvent;
@@ -287,11 +319,11 @@ export class EntryRunner {
     const { effects, record } = step;
     let hashes: Map<string, number> | null = null;
     for (let count = 0; count < TIMERS_PER_ENTRY; count++) {
-      const timer = firstTimer(timers);
-      if (timer === undefined || timer.atMs > nowMs) break;
+      const timer = firstTimer(timers, nowMs);
+      if (timer === undefined || remainingMs(timers, timer, nowMs) > 0) break;
       const name = operationOf(timer.text);
       if (!this.#canRun(name) || this.#heldCommands.includes(name)) {
-        parkFirstTimer(timers);
+        parkTimer(timers, timer);
         continue;
       }
       hashes ??= new Map();
@@ -312,10 +344,11 @@ export class EntryRunner {
   }
 
   #removeAbsentCallers(step: Step): void {
-    for (const caller of this.snapshot.callers) {
-      const isPresent = this.#view.members.some((member) => isCallerOn(caller, member));
-      if (!isPresent) this.#removeCaller(caller, step);
-    }
+    for (const caller of this.snapshot.callers) if (this.#isAbsent(caller)) this.#removeCaller(caller, step);
+  }
+
+  #isAbsent(caller: Caller): boolean {
+    return !this.#view.members.some((member) => isCallerOn(caller, member));
   }
 
   #removeCaller(caller: Caller, step: Step): void {

@@ -3,7 +3,8 @@
  * those commands again, exactly as it first ran them. A node does that once, and then replaces the journal with a
  * snapshot (journal/local-files.ts). No other code runs the service's functions to load a state.
  */
-import { FIRST_VERSION, type ServiceDefinition } from "../definition/definition.ts";
+import type { ServiceDefinition } from "../definition/definition.ts";
+import { FIRST_VERSION, oldestVersionOf } from "../definition/releases.ts";
 import type { Entry } from "../protocol/entry.ts";
 import type { Reply } from "../protocol/requests.ts";
 import type { Effects } from "../protocol/tasks.ts";
@@ -31,7 +32,7 @@ export function runOldEntries(
   progressed: () => void,
 ): void {
   const { version, operations } = copy.release;
-  if (version > (definition.version ?? FIRST_VERSION))
+  if (version > (definition.version ?? FIRST_VERSION) || version < oldestVersionOf(definition))
     throw new Error(`the journal has calls of version ${version}, which the service's code cannot run`);
   // Only a start entry needs the members' incarnations, and that entry has its own view.
   const members = copy.members.map((nodeId) => ({ nodeId, incarnation: 0 }));

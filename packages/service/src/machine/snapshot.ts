@@ -1,9 +1,10 @@
 import type { Caller } from "../definition/definition.ts";
 import { Capture, type CaptureOptions } from "../values/capture.ts";
 import { numberingOf } from "../values/guards/marks.ts";
+import { type EventLog, storedLogOf } from "./consumers/event-log.ts";
 import type { ReplyTable } from "./idempotency.ts";
 import type { KnownMembers } from "./known-members.ts";
-import type { StoredTimers, TimerQueue } from "./timer-queue.ts";
+import { type StoredTimers, storedTimersOf, type TimerQueue } from "./timer-queue.ts";
 
 /**
  * Everything that is replicated: the state that the service's author defines, and the state machine's own bookkeeping.
@@ -21,6 +22,8 @@ export interface Snapshot {
   knownMembers?: KnownMembers;
   /** The replies for idempotency keys. Undefined while there are none. */
   replies?: ReplyTable | undefined;
+  /** The consumers and their events. Undefined until the service has had a consumer. */
+  eventLog?: EventLog;
 }
 
 /** A snapshot as it is serialized. `lastNumber` is that of the state's `Numbering`, which older formats lack. */
@@ -33,25 +36,38 @@ export type StoredSnapshot = Omit<Snapshot, "timers"> & {
  * Returns the values that must be equal on all members. The order of the timers may differ, and so may the messages of
  * stored errors if the nodes run different versions of Node.
  */
-export function comparedPartOf({ state, version, nowMs, callers, timers, knownMembers }: Snapshot): object {
+export function comparedPartOf(snapshot: Snapshot): object {
+  const { state, version, nowMs, callers, timers, knownMembers, eventLog } = snapshot;
   // Only a snapshot that has not been serialized may have the same list twice.
   const members = JSON.stringify(knownMembers);
-  return { state, version, nowMs, callers, timers: Object.fromEntries(timers.byKey), members };
+  const { byKey, ...clock } = storedTimersOf(timers);
+  return {
+    state,
+    version,
+    nowMs,
+    callers,
+    timers: Object.fromEntries(byKey),
+    members,
+    ...clock,
+    ...(eventLog && { eventLog }),
+  };
 }
 
 /** Begins to serialize a snapshot as it is now. */
 export function captureOf(snapshot: Snapshot, options?: CaptureOptions): Capture {
-  const { callers, replies, timers } = snapshot;
+  const { callers, replies, timers, eventLog } = snapshot;
   const numbering = numberingOf(snapshot.state)!;
   const stored: StoredSnapshot = {
     ...snapshot,
-    timers: { byKey: timers.byKey },
+    timers: storedTimersOf(timers),
     ...(replies !== undefined && { replies: { ...replies } }),
+    ...(eventLog !== undefined && { eventLog: storedLogOf(eventLog) }),
     lastNumber: numbering.last,
   };
   const capture = new Capture(stored, numbering, options);
   if (options?.isForSize) return capture;
   // The other objects of the bookkeeping are replaced instead of being changed.
-  for (const container of [callers, timers.byKey, replies?.current ?? []]) capture.keep(container);
+  for (const container of [callers, timers.byKey, replies?.current ?? [], eventLog?.events ?? []])
+    capture.keep(container);
   return capture;
 }

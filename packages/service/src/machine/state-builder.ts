@@ -1,5 +1,6 @@
 import type { ServiceSettings } from "@corosync/engine";
-import { FIRST_VERSION, type ServiceDefinition, type SetupContext } from "../definition/definition.ts";
+import type { ServiceDefinition, SetupContext } from "../definition/definition.ts";
+import { definitionAt, FIRST_VERSION, firstVersionOf, upgradesOf } from "../definition/releases.ts";
 import { NO_CALLER } from "../protocol/caller.ts";
 import type { Activity, Prepare } from "../protocol/tasks.ts";
 import { EntryRecord } from "./changes/entry-record.ts";
@@ -9,7 +10,7 @@ import { mergeKnownMembers } from "./known-members.ts";
 import { requireSynchronous } from "./outcomes.ts";
 import type { Snapshot } from "./snapshot.ts";
 import { TimerChanges } from "./timer-changes.ts";
-import { emptyTimerQueue, setTimer } from "./timer-queue.ts";
+import { emptyTimerQueue, mergeTimers, setTimer, timerQueueOf } from "./timer-queue.ts";
 import { guardedCopyOf, plainCopyOf } from "./transaction/copy.ts";
 import { runIn } from "./transaction/determinism.ts";
 import { SeededRandom } from "./transaction/seeded-random.ts";
@@ -40,7 +41,7 @@ export function initialSnapshot(
   const state = setUp(definition, snapshot, "initial", (timers) =>
     definition.initial(settings, { now: nowMs, timers }),
   );
-  return { ...snapshot, state: guardedCopyOf(state) };
+  return { ...snapshot, version: firstVersionOf(definition), state: guardedCopyOf(state) };
 }
 
 /**
@@ -63,15 +64,13 @@ export class StateBuilder {
   upgraded(old: Snapshot): Snapshot {
     const { definition } = this;
     const { version, startMs, offsetMs = 0 } = this.task;
-    const steps = Object.entries(definition.upgrades ?? {}).filter(
-      ([to]) => Number(to) > old.version && Number(to) <= version,
-    );
+    const steps = upgradesOf(definition, old.version, version);
     if (steps.length === 0) return { ...old, version };
     const { state, timers } = plainCopyOf({ state: old.state, timers: old.timers });
     const snapshot = { ...old, state, timers, version, nowMs: Math.max(old.nowMs, startMs) };
     const world = { nowMs: snapshot.nowMs + offsetMs, random: this.#random };
     for (const [to, upgrade] of steps)
-      snapshot.state = setUp(definition, snapshot, `upgrades.${to}`, (timers) =>
+      snapshot.state = setUp(definitionAt(definition, to), snapshot, `upgrades.${to}`, (timers) =>
         runIn(world, () => upgrade(snapshot.state, { now: world.nowMs, timers })),
       );
     return { ...snapshot, state: guardedCopyOf(snapshot.state) };
@@ -87,14 +86,16 @@ export class StateBuilder {
       merged.nowMs = Math.max(merged.nowMs, nowMs);
       if (replies !== undefined) merged.replies = mergeTables(merged.replies, replies);
       for (const caller of callers) merged.callers.add(caller);
-      for (const timer of timers.byKey.values())
-        if (!merged.timers.byKey.has(timer.key)) setTimer(merged.timers, timer);
+      mergeTimers(merged.timers, timers);
     }
     const otherStates = rest.map((part) => ({ state: part.state, members: part.members }));
     const { startMs, offsetMs = 0 } = this.task;
     const world = { nowMs: Math.max(merged.nowMs, startMs) + offsetMs, random: this.#random };
     const state = runIn(world, () =>
-      this.definition.merge?.([{ state: merged.state, members }, ...otherStates]),
+      definitionAt(this.definition, this.task.version).merge?.([
+        { state: merged.state, members },
+        ...otherStates,
+      ]),
     );
     return { ...merged, state: guardedCopyOf(requireObject(state, "merge")) };
   }
@@ -119,9 +120,9 @@ export class StateBuilder {
 /** Returns the part's snapshot with its times moved, so that its timers keep their remaining times in the merged state. */
 function shifted({ snapshot, shiftMs }: ReceivedPart): Snapshot {
   if (shiftMs === 0) return snapshot;
-  const timers = emptyTimerQueue();
+  const timers = timerQueueOf({ ...snapshot.timers, byKey: new Map() });
   for (const timer of snapshot.timers.byKey.values())
-    setTimer(timers, { ...timer, atMs: Math.max(0, timer.atMs + shiftMs) });
+    setTimer(timers, timer.pauses ? timer : { ...timer, atMs: Math.max(0, timer.atMs + shiftMs) });
   return { ...snapshot, timers, nowMs: snapshot.nowMs + shiftMs };
 }
 

@@ -59,7 +59,7 @@ describe("a command", () => {
     [
       "an error with other types",
       () => {
-        throw Object.assign(new Error(), { message: 1, code: 1 });
+        throw Object.assign(new Error(), { message: 1, code: true });
       },
       { message: "", code: undefined },
     ],

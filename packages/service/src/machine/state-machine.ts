@@ -1,7 +1,9 @@
 import type { ServiceSettings } from "@corosync/engine";
 import { invariantViolated } from "@corosync/support";
-import { FIRST_VERSION, type ServiceDefinition } from "../definition/definition.ts";
+import type { ServiceDefinition } from "../definition/definition.ts";
+import { chainOf, definitionAt, FIRST_VERSION, oldestVersionOf } from "../definition/releases.ts";
 import { encodeChecksums } from "../protocol/checksums.ts";
+import { CONSUMER_OPERATION } from "../protocol/consumer-requests.ts";
 import type { RoundView } from "../protocol/entry.ts";
 import { argumentOf, describeThrown, describeWithStack, operationOf } from "../protocol/requests.ts";
 import {
@@ -20,6 +22,8 @@ import { digestOf } from "../values/digest.ts";
 import { numberingOf } from "../values/guards/marks.ts";
 import { deserialize } from "../values/state-slices.ts";
 import { Captures } from "./captures.ts";
+import { runConsumerQuery } from "./consumers/consumer-calls.ts";
+import { statusOf } from "./consumers/event-log.ts";
 import { EntryRunner } from "./entry-runner.ts";
 import { argumentDigestOf, hasKey, tableKeyOf } from "./idempotency.ts";
 import { runOldEntries } from "./old-entries.ts";
@@ -62,10 +66,11 @@ export class StateMachine {
       startMs: 0,
       seed: "",
     };
-    const snapshot = new StateBuilder(definition, trial, running).upgraded(
-      initialSnapshot(definition, settings, 0),
+    const builder = new StateBuilder(definition, trial, running);
+    const [snapshot] = chainOf(definition).map((each) =>
+      builder.upgraded(initialSnapshot(each, settings, 0)),
     );
-    this.#entries = new EntryRunner(definition, snapshot, BEFORE_FIRST_ROUND, running);
+    this.#entries = new EntryRunner(definition, snapshot!, BEFORE_FIRST_ROUND, running);
     this.#validators = new Validators(definition.schemas ?? {});
   }
 
@@ -84,6 +89,8 @@ export class StateMachine {
         return this.#validators.verdict(task.id, task.isLast);
       case "measure":
         return orFailure(() => this.#captures.measure(() => captureOf(this.snapshot, { isForSize: true })));
+      case "consumers":
+        return statusOf(this.snapshot.eventLog);
       case "write":
         return orFailure(() => this.#captures.write(task, (start) => this.#capture(start)));
       case "release":
@@ -125,11 +132,18 @@ export class StateMachine {
     // A capture would keep the old state in memory.
     if (entries.snapshot.state !== this.snapshot.state) this.#captures.releaseAll();
     this.#entries = entries;
+    this.#validators.schemas = entries.definition.schemas ?? {};
   }
 
-  #capture({ initialAtMs, path, ...options }: NonNullable<Write["begins"]>): Capture {
+  #capture({
+    initialAtMs,
+    version = FIRST_VERSION,
+    path,
+    ...options
+  }: NonNullable<Write["begins"]>): Capture {
     const { snapshot, definition, settings } = this;
-    if (initialAtMs !== undefined) return captureOf(initialSnapshot(definition, settings, initialAtMs));
+    if (initialAtMs !== undefined)
+      return captureOf(initialSnapshot(definitionAt(definition, version), settings, initialAtMs));
     if (path === undefined) return captureOf(snapshot, options);
     return new Capture(valueAt(snapshot.state, path), numberingOf(snapshot.state)!, options);
   }
@@ -143,10 +157,11 @@ export class StateMachine {
   }
 
   #query(text: string): Effects {
-    const { queries = {} } = this.definition;
+    const { queries = {} } = this.#entries.definition;
     const { state, version } = this.snapshot;
     const name = operationOf(text);
     this.running({ type: "query", name });
+    if (name === CONSUMER_OPERATION) return { reply: runConsumerQuery(this.snapshot, text) };
     if (!this.#entries.view.operations.includes(name) || !Object.hasOwn(queries, name))
       return { reply: unsupported(version) };
     try {
@@ -200,7 +215,8 @@ export class StateMachine {
     } catch (error) {
       const { message } = describeThrown(error);
       const withStack = describeWithStack(error);
-      if (isMerge) return { failure: message, withStack };
+      if (isMerge || first.snapshot.version < oldestVersionOf(this.definition))
+        return { failure: message, withStack };
       return { upgradeFailure: message, ...prepared(first.snapshot), withStack };
     }
   }

@@ -1,4 +1,5 @@
-import type { Caller, Timers } from "../definition/definition.ts";
+import { BOOLEAN, checkOptions } from "@corosync/support";
+import type { Caller, TimerOptions, Timers } from "../definition/definition.ts";
 import { digestOf } from "../values/digest.ts";
 import { hashOfPrimitive, hashOfText, mix, mixInAnyOrder } from "../values/hash.ts";
 import { serialize } from "../values/state-slices.ts";
@@ -10,7 +11,7 @@ import type { Timer } from "./timer-queue.ts";
 export class TimerChanges {
   /** The object that the function gets. */
   readonly timers: Timers = {
-    set: (key, delayMs, command, argument) => this.#set(key, delayMs, command, argument),
+    set: (key, delayMs, command, argument, options) => this.#set(key, delayMs, command, argument, options),
     cancel: (key) => this.#cancel(key),
   };
   /** The new timer for each changed key, or null if the key's timer is cancelled. */
@@ -26,7 +27,8 @@ export class TimerChanges {
   apply(record: EntryRecord): void {
     let sum = 0;
     for (const [key, timer] of this.#changes ?? []) {
-      if (timer !== null) record.keep("timer", key, timer.atMs, timer.text, timer.caller);
+      if (timer?.pauses) record.keep("timer", key, timer.atMs, timer.text, timer.caller, true);
+      else if (timer !== null) record.keep("timer", key, timer.atMs, timer.text, timer.caller);
       else if (this.snapshot.timers.byKey.has(key)) record.keep("cancel", key);
       else continue;
       sum = mixInAnyOrder(sum, mix(hashOfText(key), timer?.hash ?? 0));
@@ -34,10 +36,13 @@ export class TimerChanges {
     record.count(sum);
   }
 
-  #set(key: string, delayMs: number, command: string, argument: unknown): void {
+  #set(key: string, delayMs: number, command: string, argument: unknown, options?: TimerOptions): void {
     if (typeof key !== "string") throw new TypeError("The key of a timer must be a string");
+    checkOptions(options, { pauseDuringOutage: BOOLEAN });
+    const pauses = options?.pauseDuringOutage === true;
+    const nowMs = pauses ? (this.snapshot.timers.servingMs ?? 0) : this.snapshot.nowMs;
     // The delay is at least 1 ms, so that a timer that sets itself again is not due in the same entry.
-    const atMs = this.snapshot.nowMs + Math.max(1, Math.ceil(delayMs));
+    const atMs = nowMs + Math.max(1, Math.ceil(delayMs));
     if (!Number.isSafeInteger(atMs))
       throw new RangeError(`The delay of a timer must be finite, but is ${delayMs}`);
     if (!this.canRun(command))
@@ -45,7 +50,7 @@ export class TimerChanges {
     const text = `${command} ${serialize(argument)}`;
     const hash = mix(mix(hashOfText(command), hashOfPrimitive(atMs)), digestOf(argument).hash);
     this.#changes ??= new Map();
-    this.#changes.set(key, { key, atMs, text, caller: this.caller, hash });
+    this.#changes.set(key, { key, atMs, text, caller: this.caller, hash, ...(pauses && { pauses }) });
   }
 
   #cancel(key: string): boolean {

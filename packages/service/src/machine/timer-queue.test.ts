@@ -6,7 +6,7 @@ import {
   cancelTimer,
   emptyTimerQueue,
   firstTimer,
-  parkFirstTimer,
+  parkTimer,
   type StoredTimers,
   setTimer,
   type Timer,
@@ -35,7 +35,7 @@ function transferred(timers: TimerQueue): TimerQueue {
 
 function drain(queue: TimerQueue): Timer[] {
   const timers: Timer[] = [];
-  for (let first = firstTimer(queue); first !== undefined; first = firstTimer(queue)) {
+  for (let first = firstTimer(queue, 0); first !== undefined; first = firstTimer(queue, 0)) {
     timers.push(first);
     cancelTimer(queue, first.key);
   }
@@ -65,10 +65,10 @@ it("behaves as a sorted list, and holds at most twice as many timers as are pend
           unparkTimers(queue);
           parked.clear();
         } else if (first !== undefined && each.type === "park") {
-          parkFirstTimer(queue);
+          parkTimer(queue, first);
           parked.add(first);
         } else if (first !== undefined) expect(cancelTimer(queue, first.key)).toBe(pending.delete(first.key));
-        expect(firstTimer(queue)?.text).toBe(expectedFirst()?.text);
+        expect(firstTimer(queue, 0)?.text).toBe(expectedFirst()?.text);
         if (each.type === "set" || each.type === "cancel")
           expect(queue.heap.length).toBeLessThanOrEqual(2 * pending.size);
       }
@@ -107,7 +107,7 @@ it("sets and runs timers about as fast with 50,000 others as with none", () => {
     for (let n = 0; n < size; n++) setTimer(queue, timer(`later ${n}`, 1_000_000 + n));
     return () => {
       for (let n = 0; n < 500; n++) setTimer(queue, timer(`soon ${n}`, n));
-      for (let n = 0; n < 500; n++) cancelTimer(queue, firstTimer(queue)!.key);
+      for (let n = 0; n < 500; n++) cancelTimer(queue, firstTimer(queue, 0)!.key);
     };
   });
   expect(slowdown).toBeLessThan(15);

@@ -14,10 +14,12 @@ export class Validators {
   /** The verdicts of asynchronous schemas, by the id of their task. */
   readonly #verdicts = new Map<number, Verdict>();
 
-  constructor(readonly schemas: NonNullable<ServiceDefinition["schemas"]>) {}
+  /** @param schemas those of the definition that is running */
+  constructor(public schemas: NonNullable<ServiceDefinition["schemas"]>) {}
 
   validate(id: number, text: string): Verdict {
     const name = operationOf(text);
+    if (!Object.hasOwn(this.schemas, name)) return { text };
     const failed = (thrown: unknown): Verdict => {
       const outcome = failureOf(thrown);
       const effects: Effects = invalid([

@@ -3,10 +3,12 @@ import { requestHeader } from "@corosync/engine";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { Administration } from "../admin/administration.ts";
 import { ADMIN_REQUEST } from "../protocol/admin-requests.ts";
+import { WANTS_SIGNALS } from "../protocol/consumer-requests.ts";
 import { decodeText, MAX_BYTES, parseRequest, REQUEST, type Request } from "../protocol/requests.ts";
 import type { RingChannel } from "../rounds/ring-channel.ts";
 import type { Rounds } from "../rounds/rounds.ts";
 import { type Calls, refusalOf, SUCCESS } from "../serving/calls.ts";
+import type { ConsumerWatch } from "../serving/consumer-watch.ts";
 import type { Subscribers } from "../serving/subscribers.ts";
 import type { Availability, ServiceStatus } from "../status/service-status.ts";
 
@@ -16,6 +18,7 @@ const NO_BYTES_HELD = 0;
 interface RequestParts {
   readonly calls: Calls;
   readonly subscribers: Pick<Subscribers, "add" | "remove">;
+  readonly consumers: Pick<ConsumerWatch, "add" | "remove" | "requested">;
   readonly admin: Pick<Administration, "request" | "connectionClosed">;
   readonly rounds: Pick<Rounds, "current">;
   readonly channel: Pick<RingChannel, "view">;
@@ -29,13 +32,14 @@ export class ClientRequests {
 
   /** @throws RangeError if the request is malformed */
   handle(connection: ServerConnection, id: number, request: ByteSpan): RequestOutcome {
-    const { calls, subscribers, admin, rounds, channel, status } = this.parts;
+    const { calls, subscribers, consumers, admin, rounds, channel, status } = this.parts;
     if (request.length > MAX_BYTES) throw new RangeError(`a request of ${request.length} bytes is too long`);
     if (id === ADMIN_REQUEST) {
       admin.request(connection, textOf(request));
       return "done";
     }
     const client = calls.ensureClient(connection);
+    consumers.requested(connection);
     if (calls.isFull || client.wait !== null) return "later";
     const round = rounds.current?.state;
     const availability = this.parts.availability();
@@ -45,7 +49,7 @@ export class ClientRequests {
       client.wait = { call: calls.add(client, id, request.length), reason: textOf(request) };
       calls.answerWait(client, availability);
     } else if (id === REQUEST.subscribe) {
-      subscribers.add(connection);
+      (textOf(request) === WANTS_SIGNALS ? consumers : subscribers).add(connection);
       calls.answer(calls.add(client, id, NO_BYTES_HELD), SUCCESS);
     } else if (round?.name !== "serving" || availability.state !== "serving" || client.isDeferred) {
       // The client repeats a deferred call, but a call fails if the service has stopped.
@@ -58,10 +62,11 @@ export class ClientRequests {
   }
 
   connectionClosed(connection: ServerConnection): void {
-    const { calls, subscribers, admin, rounds } = this.parts;
+    const { calls, subscribers, consumers, admin, rounds } = this.parts;
     const client = calls.ensureClient(connection);
     calls.remove(client);
     subscribers.remove(connection);
+    consumers.remove(connection);
     admin.connectionClosed(connection);
     const round = rounds.current?.state;
     if (client.hasSentCommands && round?.name === "serving") round.serving.clientLeft(client);

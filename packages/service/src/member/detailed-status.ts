@@ -27,6 +27,7 @@ export function detailedStatus(
     journalBytes: journal.bytes,
     journalSyncs: journal.syncs.read(),
     pendingTimers: status.pendingTimers,
+    consumers: status.consumers,
     ...status.calls.read(),
     problems: status.problems,
   };

@@ -19,6 +19,7 @@ import type { Round } from "../rounds/round.ts";
 import { Rounds } from "../rounds/rounds.ts";
 import type { ServiceRules } from "../rules/service-rules.ts";
 import { Calls } from "../serving/calls.ts";
+import { ConsumerWatch } from "../serving/consumer-watch.ts";
 import type { Serving } from "../serving/serving.ts";
 import { Subscribers } from "../serving/subscribers.ts";
 import { HeapWatch } from "../status/heap-watch.ts";
@@ -46,6 +47,7 @@ export class ServiceMember {
   readonly #survey: CopySurvey;
   readonly #calls: Calls;
   readonly #subscribers: Subscribers;
+  readonly #consumers: ConsumerWatch;
   readonly #replica: LocalReplica;
   readonly #status: ServiceStatus;
   readonly #heap: HeapWatch;
@@ -73,6 +75,7 @@ export class ServiceMember {
     const calls = new Calls(() => host.afterToken(() => true));
     const self = { nodeId: host.nodeId, incarnation: low32Bits(host.random()) };
     const subscribers = new Subscribers({ outline, host, status }, (bytes) => tasks.addBacklog(bytes));
+    const consumers = new ConsumerWatch({ outline, host, tasks, status });
     const files = new LocalFiles({ outline, rules, host, tasks, replica, status });
     const culprits = new Culprits(host, () => this.rounds.requestNext());
     const channel = new RingChannel(
@@ -99,6 +102,7 @@ export class ServiceMember {
         files,
         calls,
         subscribers,
+        consumers,
         culprits,
         status,
         heap,
@@ -144,7 +148,16 @@ export class ServiceMember {
 
     this.channel = channel;
     this.rounds = rounds;
-    this.requests = new ClientRequests({ calls, subscribers, admin, rounds, channel, status, availability });
+    this.requests = new ClientRequests({
+      calls,
+      subscribers,
+      consumers,
+      admin,
+      rounds,
+      channel,
+      status,
+      availability,
+    });
     this.#participation = participation;
     this.#departure = departure;
     this.#backlog = new BacklogWatch({ host, channel, tasks }, () => participation.fallBehind());
@@ -153,6 +166,7 @@ export class ServiceMember {
     this.#survey = survey;
     this.#calls = calls;
     this.#subscribers = subscribers;
+    this.#consumers = consumers;
     this.#replica = replica;
     this.#status = status;
     this.#heap = heap;
@@ -234,7 +248,10 @@ export class ServiceMember {
     this.#participation.served();
     this.#culprits.roundStarted(culprits, copy.members);
     // If the node has just lost quorum, another round follows and notifies the subscribers.
-    if (this.#availability().state === "serving") this.#subscribers.servingStarted(copy.members);
+    if (this.#availability().state === "serving") {
+      this.#subscribers.servingStarted(copy.members);
+      this.#consumers.servingStarted();
+    }
     this.#publish();
   }
 
@@ -244,7 +261,10 @@ export class ServiceMember {
     // Do not report `unavailable` while the members synchronize. No member is serving then, so no other node can take
     // over this node's work.
     const isBrief = availability.state === "synchronizing" && !this.#departure.hasBegun;
-    if (availability.state !== "serving" && !isBrief) this.#subscribers.servingStopped(availability.reason);
+    if (availability.state !== "serving" && !isBrief) {
+      this.#subscribers.servingStopped(availability.reason);
+      this.#consumers.servingStopped();
+    }
     for (const client of this.#calls.clients.values()) this.#calls.answerWait(client, availability);
   }
 }

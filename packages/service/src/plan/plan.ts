@@ -12,7 +12,7 @@
 
 import type { Voters } from "@corosync/engine/internal";
 import { describeNodes } from "@corosync/engine/internal";
-import { FIRST_VERSION } from "../definition/definition.ts";
+import { FIRST_VERSION } from "../definition/releases.ts";
 import {
   type Copy,
   type Culprit,
@@ -115,10 +115,18 @@ function planOf(facts: RoundFacts, selection: Selection): Decision {
   const [first = initialPart(members), ...others] = chosen.map((holder) => partOf(holder, members));
   const conflict = versionConflict(members, first, others);
   if (conflict !== null) return conflict;
+  const oldestVersion = Math.max(...members.map((member) => member.oldestVersion ?? FIRST_VERSION));
+  const declared = members.map(({ release }) => release).reduce(commonRelease);
+  if (declared.version < oldestVersion) return withoutCommonVersion(members, declared.version);
+  const release = isComplete ? declared : releaseWithAbsentNodes(members, chosen, declared);
   const time = startTimeOf(members, chosen, served, voters);
   const { nowMs, offsetMs, shiftsMs } = time;
   const isRestored = !isComplete && chosen.length > 0 && chosen.every(({ copy }) => copy.isRestored);
-  const result = resultOf(facts, chosen, releaseOf(members, chosen, isComplete));
+  const result = resultOf(
+    facts,
+    chosen,
+    release.version < oldestVersion ? { ...declared, version: oldestVersion } : release,
+  );
   return {
     type: "serve",
     parts: [first, ...others],
@@ -205,19 +213,31 @@ function versionConflict(
   return null;
 }
 
+/** Excludes the members whose code cannot run at the version of the oldest code. The state keeps its version. */
+function withoutCommonVersion(members: readonly Announced[], version: number): Decision {
+  const nodeIds = idsOf(members.filter(({ oldestVersion = FIRST_VERSION }) => oldestVersion > version));
+  const outdated = idsOf(members.filter(({ release }) => release.version === version));
+  return {
+    type: "exclude",
+    nodeIds,
+    reason: `The service's code on ${describeNodes(nodeIds)} cannot run at version ${version}, which is installed on ${describeNodes(outdated)}. Upgrade all nodes, or install a release whose option previous includes that version.`,
+  };
+}
+
 /**
- * Returns the release at which the round runs: the lowest version that the members declare, and the operations that all
- * members have.
+ * Returns the release at which a round runs while a node of the cluster is absent. That node may come back with the old
+ * code, so the version does not rise and no operation is added, unless a member cannot run at that version.
  *
- * @param isComplete false if a node of the cluster is absent. That node may come back with the old code, so the version
- *   does not rise and no operation is added.
+ * @param declared the lowest version that the members declare, and the operations that all members have
  */
-function releaseOf(members: readonly Announced[], chosen: readonly Holder[], isComplete: boolean): Release {
+function releaseWithAbsentNodes(
+  members: readonly Announced[],
+  chosen: readonly Holder[],
+  declared: Release,
+): Release {
   const earlier =
     chosen.length > 0 ? chosen.map(({ copy }) => copy) : members.flatMap(({ record }) => record ?? []);
   const [current] = earlier.map(({ release }) => release).sort((a, b) => b.version - a.version);
-  const declared = members.map(({ release }) => release).reduce(commonRelease);
-  if (isComplete) return declared;
   return current === undefined ? { ...declared, version: FIRST_VERSION } : commonRelease(declared, current);
 }
 

@@ -142,6 +142,8 @@ const announcement = v.object({
   type: v.literal("announcement"),
   /** The version and the operations that the sender's code declares. */
   release,
+  /** The lowest version at which the sender's code can run, unless that is 1. */
+  oldestVersion: v.optional(u32),
   copy: v.nullable(copy),
   /** The checksums of the copy's last entries; see checksum-log.ts. The text is empty if there is no copy. */
   checksums: v.string(),

@@ -3,6 +3,7 @@
  * the state machine usually runs in another process.
  */
 
+import type { ConsumerStatus } from "@corosync/engine";
 import type { Caller } from "../definition/definition.ts";
 import type { Entry, RoundView } from "./entry.ts";
 import type { Culprit, Piece } from "./messages.ts";
@@ -23,13 +24,15 @@ export interface Effects {
   timerHashes?: TimerHashes;
   /** The events that the entry emitted, serialized. */
   events?: string[];
+  /** Set if the entry has changed the consumers or their events. A `start` entry sets it if there are consumers. */
+  changesConsumers?: true;
   /** The reason why an emitted event cannot be sent, if there was such an event. */
   lostEvent?: string;
   /** Log messages for bugs such as a TypeError, and for all exceptions of timers and callbacks. */
   mistakes?: string[];
   /** The first of `mistakes` of which no caller is told. */
   failedCallback?: string;
-  /** The monotonic time at which the state's earliest timer is due. */
+  /** The monotonic time at which the state's timers need the next entry. */
   nextTimerMs?: number;
   /** The number of timers in the state after an entry. */
   pendingTimers?: number;
@@ -40,7 +43,7 @@ export interface Effects {
    * count as a command; see history.ts.
    */
   hasRunMembersChanged?: true;
-  /** The callers that are registered in the state. Set only in the result of a `start` entry. */
+  /** The callers that are registered in the state, or that have a consumer. Set only in the result of a `start` entry. */
   callers?: Caller[];
   /**
    * The commands that pending timers need, but that not all nodes have. Set in the result of a `start` entry, and when
@@ -118,6 +121,8 @@ export interface Write {
   readonly begins?: {
     /** Serializes a new initial state instead, created at this agreed time. */
     readonly initialAtMs?: number;
+    /** The version at which that initial state will run. */
+    readonly version?: number;
     /** Serializes only this part of the author's state. */
     readonly path?: readonly string[];
     /** True if the lines begin a journal, to which all later entries are appended. */
@@ -144,6 +149,8 @@ export type Task =
   | { readonly type: "verdict"; readonly id: number; readonly isLast: boolean }
   /** Measures the next portion of the state, or begins a new measurement. */
   | { readonly type: "measure" }
+  /** Returns the status of the consumers. */
+  | { readonly type: "consumers" }
   /** Does nothing. Its result shows that the earlier tasks are done. */
   | { readonly type: "ping" }
   /**
@@ -177,6 +184,7 @@ interface Results
   extends Record<Entry["type"] | "query", Effects>,
     Record<"validate" | "verdict", Verdict>,
     Record<"ping" | "reset" | "release" | "unload" | "read" | "accept", null> {
+  consumers: readonly ConsumerStatus[];
   measure: SizeStep | Failure;
   write: { readonly line: string; readonly isLast: boolean } | Failure;
   /**

@@ -12,7 +12,10 @@ import { low32Bits } from "./ring-view.ts";
 export type Conditions = Pick<Announcement, "isQuorate" | "voters" | "isForced">;
 
 export interface AnnouncementParts {
-  readonly outline: Pick<ServiceOutline, "version" | "operations" | "hasCallerLeft" | "waitsAfterLoss">;
+  readonly outline: Pick<
+    ServiceOutline,
+    "version" | "oldestVersion" | "operations" | "hasCallerLeft" | "waitsAfterLoss"
+  >;
   readonly host: Pick<ServiceHost, "random" | "timeOfDayMs">;
   readonly replica: Pick<
     LocalReplica,
@@ -37,6 +40,7 @@ export function announcementOf(
   return {
     type: "announcement",
     release: { version: outline.version, operations: [...outline.operations] },
+    ...(outline.oldestVersion !== undefined && { oldestVersion: outline.oldestVersion }),
     copy: replica.copy,
     checksums: replica.copy === null ? "" : replica.checksums.encode(),
     ...((!replica.isLoaded || replica.hasFailedToCatchUp) && {

@@ -54,7 +54,7 @@ export class PartSender {
   constructor(
     private readonly round: RoundContext,
     private readonly parts: SenderParts,
-    private readonly plan: Pick<Plan, "parts" | "nowMs" | "passedOver">,
+    private readonly plan: Pick<Plan, "parts" | "copy" | "nowMs" | "passedOver">,
     part: Part,
     receivers: readonly Receiver[],
   ) {
@@ -64,7 +64,7 @@ export class PartSender {
       this.#start([{ to: idsOf(receivers), begins: "state", read: readerOf(lines) }]);
     if (part.backup !== undefined) sendLines(linesOf(part.backup.splice(0).map(({ text }) => text)));
     else if (copy === null)
-      readAtOnce(tasks, { initialAtMs: plan.nowMs }, (result) =>
+      readAtOnce(tasks, { initialAtMs: plan.nowMs, version: plan.copy.release.version }, (result) =>
         "failure" in result ? this.#fail(result.failure) : sendLines(result),
       );
     else {

@@ -1,6 +1,6 @@
 import type { ServiceHost } from "@corosync/engine";
 import type { ServiceOutline } from "../definition/definition.ts";
-import { FIRST_VERSION } from "../definition/definition.ts";
+import { FIRST_VERSION } from "../definition/releases.ts";
 import { hasFormat3 } from "../journal/format-3.ts";
 import type { Loaded, LocalReplica } from "../journal/local-replica.ts";
 import { loadAgain } from "../journal/reload.ts";

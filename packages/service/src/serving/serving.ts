@@ -20,6 +20,7 @@ import type { Call, Calls, Client, SentCommand } from "./calls.ts";
 import { type ClockParts, ClockWatch } from "./clock-watch.ts";
 import { type Commit, type CommitParts, START_POSITION } from "./commit.ts";
 import { type ConfirmationParts, Confirmations } from "./confirmations.ts";
+import type { ConsumerWatch } from "./consumer-watch.ts";
 import { CopyUpdater } from "./copy-updater.ts";
 import { type SizeParts, SizeWatch } from "./size-watch.ts";
 import type { Audience, Subscribers } from "./subscribers.ts";
@@ -71,6 +72,7 @@ export type ServingParts = CommitParts &
     >;
     readonly calls: Calls;
     readonly subscribers: Pick<Subscribers, "audience" | "emit" | "lose">;
+    readonly consumers: Pick<ConsumerWatch, "changed">;
     readonly status: Pick<
       ServiceStatus,
       "pendingTimers" | "setMissingCommands" | "reportMistake" | "reportFailedCallback"
@@ -343,7 +345,13 @@ export class Serving {
         this.#storeStart(stored, checksum);
         this.commit.after(position, () => this.#establish());
       }
-      if (own !== undefined || effects.events || effects.lostEvent || effects.mistakes)
+      if (
+        own !== undefined ||
+        effects.events ||
+        effects.lostEvent ||
+        effects.mistakes ||
+        effects.changesConsumers
+      )
         this.commit.after(
           position,
           () => {
@@ -374,6 +382,7 @@ export class Serving {
       );
     if (effects.events !== undefined) subscribers.emit(effects.events, audience);
     if (effects.lostEvent !== undefined) subscribers.lose(effects.lostEvent);
+    if (effects.changesConsumers) this.parts.consumers.changed();
     for (const mistake of effects.mistakes ?? []) status.reportMistake(mistake);
     if (effects.failedCallback !== undefined) status.reportFailedCallback(effects.failedCallback);
     if (call !== undefined && effects.reply !== undefined) calls.answer(call, effects.reply);

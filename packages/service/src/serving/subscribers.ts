@@ -218,7 +218,7 @@ export class Subscribers {
   }
 }
 
-function writeEvent(connection: ServerConnection, text: string): void {
+export function writeEvent(connection: ServerConnection, text: string): void {
   const bytes = encodeReply(REQUEST.subscribe, { kind: "result", text })!;
   connection.event(bytes.length).write(0, bytes.subarray());
 }

@@ -1,5 +1,6 @@
 import type { DetailedServiceStatus, OperationStatus } from "@corosync/engine";
 import type { ServiceOutline } from "../definition/definition.ts";
+import { CONSUMER_OPERATION } from "../protocol/consumer-requests.ts";
 import { operationOf, type Reply } from "../protocol/requests.ts";
 import { Histogram } from "./histogram.ts";
 
@@ -32,9 +33,14 @@ export class CallStatistics {
     this.#unknown = new OperationCounter("command", nowMs);
   }
 
-  /** @param text the text of a call, which begins with the operation's name */
-  counterOf(text: string): OperationCounter {
-    return this.#counters.get(operationOf(text)) ?? this.#unknown;
+  /**
+   * Returns null for the calls of consumers, which are not the service's own.
+   *
+   * @param text the text of a call, which begins with the operation's name
+   */
+  counterOf(text: string): OperationCounter | null {
+    const name = operationOf(text);
+    return this.#counters.get(name) ?? (name === CONSUMER_OPERATION ? null : this.#unknown);
   }
 
   read(): Pick<DetailedServiceStatus, "operations" | "unknownCalls"> {

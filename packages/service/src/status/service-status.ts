@@ -1,4 +1,4 @@
-import type { ServiceHost, ServiceProblem, ServiceStatus as Summary } from "@corosync/engine";
+import type { ConsumerStatus, ServiceHost, ServiceProblem, ServiceStatus as Summary } from "@corosync/engine";
 import type { LogLevel } from "@corosync/support";
 import { escapeControls } from "@corosync/support";
 import type { ServiceOutline } from "../definition/definition.ts";
@@ -53,6 +53,7 @@ type IncidentKind = keyof typeof INCIDENT_MS;
 export class ServiceStatus {
   readonly calls: CallStatistics;
   pendingTimers = 0;
+  consumers: readonly ConsumerStatus[] = [];
   readonly #numbers = { version: NO_VERSION_YET, bytes: NOT_MEASURED, errors: 0 };
   #availability: Availability = { state: "joining", reason: "" };
   readonly #problems = new Map<ProblemKind, string>();

@@ -11,9 +11,10 @@ import { compress, decompress } from "../../protocol/compression.ts";
 import type { Entry, StoredEntry } from "../../protocol/entry.ts";
 import type { Effects } from "../../protocol/tasks.ts";
 import { mix } from "../../values/hash.ts";
+import { changeLog, type LogChange } from "../consumers/event-log.ts";
 import { aged, remember } from "../idempotency.ts";
 import type { Snapshot } from "../snapshot.ts";
-import { cancelTimer, setTimer } from "../timer-queue.ts";
+import { advanceServingTime, cancelTimer, setTimer } from "../timer-queue.ts";
 import type { ChangeReader } from "./change-reader.ts";
 import type { Step } from "./change-writer.ts";
 
@@ -22,7 +23,8 @@ const BOOKKEEPING = 0;
 const PLAIN_CHARACTERS_MAX = 256 * 1024;
 
 type Bookkeeping =
-  | [verb: "timer", key: string, atMs: number, text: string, caller: Caller]
+  | LogChange
+  | [verb: "timer", key: string, atMs: number, text: string, caller: Caller, pauses?: true]
   | [verb: "cancel", key: string]
   | [verb: "left", caller: Caller]
   | [verb: "members", members: readonly Member[]]
@@ -33,12 +35,13 @@ export class EntryRecord {
   hash = 0;
   /** Is extended like `hash`, but its user may set it, to hash a part of the entry. */
   partHash = 0;
+  #changesConsumers = false;
 
   constructor(private readonly snapshot: Snapshot) {}
 
   /** Changes the bookkeeping, and records the change. */
   keep(...change: Bookkeeping): void {
-    applyBookkeeping(this.snapshot, change);
+    if (applyBookkeeping(this.snapshot, change)) this.#changesConsumers = true;
     this.steps.push([BOOKKEEPING, ...change] as Step);
   }
 
@@ -52,6 +55,7 @@ export class EntryRecord {
   /** Adds the hash and the steps to an entry's effects. The steps are JSON, in the form of `StoredEntry.changes`. */
   addTo(effects: Effects): void {
     effects.hash = this.hash;
+    if (this.#changesConsumers) effects.changesConsumers = true;
     if (this.steps.length === 0) return;
     const json = JSON.stringify(this.steps);
     if (json.length <= PLAIN_CHARACTERS_MAX) effects.changes = json;
@@ -66,8 +70,9 @@ export class EntryRecord {
 export function beginEntry(snapshot: Snapshot, { type, nowMs }: Pick<Entry, "type" | "nowMs">): void {
   const elapsedMs = Math.max(0, nowMs - snapshot.nowMs);
   snapshot.nowMs += elapsedMs;
-  if (type !== "start" && snapshot.replies !== undefined)
-    snapshot.replies = aged(snapshot.replies, elapsedMs);
+  if (type === "start") return;
+  advanceServingTime(snapshot.timers, elapsedMs);
+  if (snapshot.replies !== undefined) snapshot.replies = aged(snapshot.replies, elapsedMs);
 }
 
 /** Applies an entry of a journal to a snapshot that is being loaded. Returns the characters that it has decompressed. */
@@ -84,11 +89,12 @@ export function loadEntry(snapshot: Snapshot, entry: StoredEntry, reader: () => 
   return json?.length ?? 0;
 }
 
-function applyBookkeeping(snapshot: Snapshot, change: Bookkeeping): void {
+/** Returns true if the change concerns the consumers. */
+function applyBookkeeping(snapshot: Snapshot, change: Bookkeeping): boolean {
   switch (change[0]) {
     case "timer": {
-      const [, key, atMs, text, caller] = change;
-      setTimer(snapshot.timers, { key, atMs, text, caller });
+      const [, key, atMs, text, caller, pauses] = change;
+      setTimer(snapshot.timers, { key, atMs, text, caller, ...(pauses && { pauses }) });
       break;
     }
     case "cancel":
@@ -103,7 +109,14 @@ function applyBookkeeping(snapshot: Snapshot, change: Bookkeeping): void {
     case "reply":
       snapshot.replies = remember(snapshot.replies, change[1], change[2], { lifetimeMs: change[3] });
       break;
+    case "event":
+    case "holder":
+    case "acknowledged":
+    case "removed":
+      snapshot.eventLog = changeLog(snapshot.eventLog, change);
+      return true;
     default:
       throw new RangeError(`a record has the unknown verb "${change[0]}"`);
   }
+  return false;
 }
