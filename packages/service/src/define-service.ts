@@ -2,10 +2,10 @@ import type { ServiceClient, ServicePackage } from "@corosync/engine";
 import type { TypedEvent } from "@corosync/engine/internal";
 import { checkArgument, checkWellFormed, OBJECT } from "@corosync/support";
 import { createDefinedClient, type DefinedClient } from "./client/defined-client.ts";
-import type { Schemas, ServiceDefinition, Unreserved } from "./definition/definition.ts";
+import type { Schemas, ServiceDefinition, SetupContext, Unreserved } from "./definition/definition.ts";
 import { outlineOf } from "./definition/outline.ts";
 import { FIRST_VERSION } from "./definition/releases.ts";
-import type { NewShapes, StateOf } from "./definition/upgrade-types.ts";
+import type { ConversionOf, OtherShapes, StateOf } from "./definition/upgrade-types.ts";
 import { StateMachine } from "./machine/state-machine.ts";
 import { DefinedEngine } from "./member/defined-engine.ts";
 import { InlineRunner } from "./process/inline-runner.ts";
@@ -88,6 +88,9 @@ export function defineService<
   TimerName extends string = never,
   Results = unknown,
   Initial = unknown,
+  Timed = unknown,
+  Previous extends ServiceDefinition["previous"] = undefined,
+  const Version extends number = number,
 >(
   definition: ServiceDefinition<
     State,
@@ -98,9 +101,20 @@ export function defineService<
     Name,
     TimerName,
     Results,
-    StateOf<Initial>
-  > & { readonly initial: Initial; readonly events?: NoInfer<Unreserved<unknown, Event["type"]>> },
-): DefinedService<State | NewShapes<State, Results>, DefinedClient<Commands & Queries, Validators, Event>>;
+    StateOf<Initial>,
+    OtherShapes<NoInfer<Previous>, State, Results>,
+    Timed,
+    ConversionOf<Previous, Version, State, SetupContext<Name | TimerName>>
+  > & {
+    readonly initial: Initial;
+    readonly previous?: Previous;
+    readonly version?: Version;
+    readonly events?: NoInfer<Unreserved<unknown, Event["type"]>>;
+  },
+): DefinedService<
+  State | OtherShapes<Previous, State, Results>,
+  DefinedClient<Commands & Queries, Validators, Event>
+>;
 export function defineService(definition: ServiceDefinition): DefinedService<object, object> {
   checkDefinition(definition);
   return {

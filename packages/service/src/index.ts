@@ -24,6 +24,7 @@ export type {
   StatePart,
   Synchronized,
   TimerOptions,
+  TimerParameters,
   Timers,
   Unavailable,
 } from "./definition/definition.ts";

@@ -1,6 +1,6 @@
 /** The compiler checks these tests, in `npm run typecheck`. */
 import { describe, expect, expectTypeOf, it } from "vitest";
-import { type DefinedService, defineService } from "../src/index.ts";
+import { type CommandContext, type DefinedService, defineService } from "../src/index.ts";
 
 const BASE = { name: "counter", id: 20, requireQuorum: true, version: 3 };
 
@@ -17,6 +17,9 @@ interface Growing {
   count: number;
   lines?: string[];
 }
+
+const toV2 = (state: V1): V2 => ({ total: state.count });
+const toV3 = (state: V2): V3 => ({ totals: new Map([["all", state.total]]) });
 
 /** Infers the type of the state as `simulateService` does. */
 const stateOf = <State>(service: DefinedService<State, unknown>) => service.stateType as State;
@@ -100,9 +103,6 @@ describe("an upgrade that keeps the state's type", () => {
 });
 
 describe("an upgrade that changes the state's shape", () => {
-  const toV2 = (state: V1): V2 => ({ total: state.count });
-  const toV3 = (state: V2): V3 => ({ totals: new Map([["all", state.total]]) });
-
   it("gives all other functions the union of the shapes", () => {
     const service = defineService({
       ...BASE,
@@ -285,4 +285,89 @@ describe("the library's event types", () => {
       },
     });
   });
+});
+
+describe("with the option previous", () => {
+  const v1 = defineService({ ...BASE, version: 1, initial: (): V1 => ({ count: 0 }), commands: {} });
+  const v2 = defineService({
+    ...BASE,
+    version: 2,
+    previous: v1,
+    upgrades: { 2: (old) => ({ total: old.count }) },
+    initial: (settings): V2 => ({ total: settings.size }),
+    commands: { next: (state) => ++state.total },
+  });
+
+  it("the functions get only the new shape, and the upgrade gets the previous one", () => {
+    const v3 = defineService({
+      ...BASE,
+      version: 3,
+      previous: v2,
+      initial: (): V3 => ({ totals: new Map() }),
+      commands: { next: (state) => void expectTypeOf(state).toEqualTypeOf<V3>() },
+      upgrades: {
+        2: toV2,
+        3(old, { timers }) {
+          expectTypeOf(old).toEqualTypeOf<V2>();
+          // @ts-expect-error: there is no such command
+          timers.set("first", 1, "nxet");
+          return toV3(old);
+        },
+      },
+    });
+    expectTypeOf(stateOf(v3)).toEqualTypeOf<V3>();
+  });
+
+  it("the same holds if previous is null", () => {
+    const v3 = defineService({
+      ...BASE,
+      version: 3,
+      previous: null,
+      initial: (): V3 => ({ totals: new Map() }),
+      upgrades: { 2: toV2, 3: toV3 },
+      commands: { next: (state) => void expectTypeOf(state).toEqualTypeOf<V3>() },
+    });
+    expectTypeOf(stateOf(v3)).toEqualTypeOf<V3>();
+  });
+
+  it("the upgrade must accept the previous shape, and return the new one", () => {
+    const rest = { ...BASE, initial: (): V3 => ({ totals: new Map() }), commands: {} };
+    // @ts-expect-error: version 1 has no total
+    defineService({ ...rest, version: 2, previous: v1, upgrades: { 2: toV3 } });
+    // @ts-expect-error: the result has no totals
+    defineService({ ...rest, version: 2, previous: v1, upgrades: { 2: toV2 } });
+    // @ts-expect-error: the result has no totals
+    defineService({ ...rest, version: 2, previous: null, upgrades: { 2: toV2 } });
+  });
+});
+
+it("the argument of a timer has the type of its timer command", () => {
+  const helper = ({ timers }: CommandContext<never>) => timers.set("key", 1, "any name", 1);
+  const service = defineService({
+    ...BASE,
+    initial: (_settings, { timers }): V1 => {
+      timers.set("key", 1, "sweep");
+      return { count: 0 };
+    },
+    timerCommands: {
+      expire: (state, lease: { id: number }, { timers }) => timers.set("key", state.count, "expire", lease),
+      sweep: (state) => state.count++,
+    },
+    commands: {
+      take(_state, id: number, context) {
+        const { timers } = context;
+        timers.set("key", 1, "expire", { id }, { pauseDuringOutage: true });
+        timers.set("key", 1, "sweep");
+        timers.set("key", 1, "take", id);
+        helper(context);
+        // @ts-expect-error: the argument has another type
+        timers.set("key", 1, "expire", id);
+        // @ts-expect-error: the argument is missing
+        timers.set("key", 1, "expire");
+      },
+    },
+    // @ts-expect-error: the command takes no argument
+    callerLeft: (_state, caller, { timers }) => timers.set("key", 1, "sweep", caller),
+  });
+  expectTypeOf<keyof ReturnType<typeof service.createClient>>().toEqualTypeOf<"take" | "subscribe">();
 });

@@ -45,21 +45,35 @@ export interface TimerOptions {
   readonly pauseDuringOutage?: boolean;
 }
 
+/** The last parameters of `timers.set`: the command's argument, and the options. */
+export type TimerParameters<Timed, Command> = Command extends keyof Timed
+  ? undefined extends ArgumentOf<Timed[Command]>
+    ? [argument?: ArgumentOf<Timed[Command]>, options?: TimerOptions]
+    : [argument: ArgumentOf<Timed[Command]>, options?: TimerOptions]
+  : [argument?: unknown, options?: TimerOptions];
+
 /**
  * Sets and cancels the timers of a service. Timers are part of the replicated state, so they still fire if the node
- * that set them fails. A function that throws changes no timer. `Name` is the union of the service's command names.
+ * that set them fails. A function that throws changes no timer. `Name` is the union of the service's command names, and
+ * `Timed` is the type of `timerCommands`.
  */
-export interface Timers<Name extends string = string> {
+export interface Timers<Name extends string = string, Timed = unknown> {
   /**
    * Schedules `command` to run once after `delayMs` milliseconds, as if the current caller had called it with
    * `argument`. Replaces any timer that has the same `key`. The command may be one of `commands` or of `timerCommands`.
    * The command gets that caller even if the caller has left, and no schema validates its argument.
+   * The compiler checks the argument of a timer command if the definition lists `timerCommands` before `commands`.
    * If a later release lacks the command, the timer waits until all nodes have it, and the service reports a problem.
    *
    * @throws RangeError for an invalid delay, or for a command that not all nodes have; TypeError for an invalid key or
    *   argument
    */
-  set(key: string, delayMs: number, command: Name, argument?: unknown, options?: TimerOptions): void;
+  set<Command extends Name>(
+    key: string,
+    delayMs: number,
+    command: Command,
+    ...rest: TimerParameters<Timed, Command>
+  ): void;
   /** Cancels the timer with this key. Returns false if there is no such timer. */
   cancel(key: string): boolean;
 }
@@ -91,7 +105,7 @@ export interface QueryContext {
  * The context that is passed as the third argument to a command, `callerLeft` and `membersChanged`. Its values are the
  * same on all nodes.
  */
-export interface CommandContext<Event, Name extends string = string> extends QueryContext {
+export interface CommandContext<Event, Name extends string = string, Timed = unknown> extends QueryContext {
   readonly caller: Caller;
   /** The id of the node to which the caller is connected. */
   readonly nodeId: number;
@@ -103,7 +117,7 @@ export interface CommandContext<Event, Name extends string = string> extends Que
    * backwards. At a membership change it catches up with the time of day of the majority of the nodes.
    */
   readonly now: number;
-  readonly timers: Timers<Name>;
+  readonly timers: Timers<Name, Timed>;
   /**
    * Sends an event to the subscribers on all nodes, unless the running function later throws.
    *
@@ -139,8 +153,8 @@ export interface StatePart<State> {
 }
 
 /** The commands of a service, by name. Each command changes the state in place, and returns a result to its caller. */
-export type Commands<State, Event, Name extends string = string> = Readonly<
-  Record<string, (state: State, argument: never, context: CommandContext<Event, Name>) => unknown>
+export type Commands<State, Event, Name extends string = string, Timed = unknown> = Readonly<
+  Record<string, (state: State, argument: never, context: CommandContext<Event, Name, Timed>) => unknown>
 >;
 
 /** The queries of a service, by name. Each query returns a result, and fails if it writes to the state. */
@@ -183,6 +197,8 @@ export type Schemas<Operations> = {
  * @typeParam First the same as `State`, but inferred separately for the upgrades. The compiler settles a type
  *   parameter at its first use, so an upgrade that precedes `initial` would otherwise leave `State` unknown.
  * @typeParam Upgraded the shapes that the upgrades add to `State`
+ * @typeParam Timed the type of `timerCommands`, which the compiler knows only in the functions that follow them
+ * @typeParam Conversion the type of `upgrades` if the definition has the option `previous`, and otherwise `never`
  */
 export interface ServiceDefinition<
   State extends object = object,
@@ -195,6 +211,8 @@ export interface ServiceDefinition<
   Results = unknown,
   First = State,
   Upgraded = NewShapes<State, Results>,
+  Timed = unknown,
+  Conversion = never,
 > {
   /** The name of the service: 1 to 64 characters from a-z, 0-9, `_` and `-`. */
   readonly name: string;
@@ -225,7 +243,9 @@ export interface ServiceDefinition<
    * An upgrade may change the state's shape. Without `previous`, the other functions then get the union of all shapes, because they also
    * run on the old state during a rolling upgrade. List such an upgrade before them, or declare its parameter types.
    */
-  readonly upgrades?: Upgrades<NoInfer<First>, Results, SetupContext<NoInfer<Name | TimerName>>>;
+  readonly upgrades?: [Conversion] extends [never]
+    ? Upgrades<NoInfer<First>, Results, SetupContext<NoInfer<Name | TimerName>>>
+    : NoInfer<Conversion>;
   /**
    * If true, the service prefers consistency to availability. It serves only in a quorate partition that has the newest
    * state, and acknowledges a command only when a majority has the command on disk. If false, every partition
@@ -266,13 +286,16 @@ export interface ServiceDefinition<
    * throws has no effect on the state, the timers or the events. Its caller gets a `ServiceError` with the error's
    * `message`, `code` and `data`.
    */
-  readonly commands: C & Record<Name, unknown> & Commands<State | Upgraded, Event, NoInfer<Name | TimerName>>;
+  readonly commands: C &
+    Record<Name, unknown> &
+    Commands<State | Upgraded, Event, NoInfer<Name | TimerName>, NoInfer<Timed>>;
   /**
    * Commands that only timers can run. The client has no methods for these commands, and the nodes reject attempts to
    * call them. If a timer's command throws, it has no effect, the timer does not fire again, and the service reports a
    * problem.
    */
-  readonly timerCommands?: Record<TimerName, unknown> &
+  readonly timerCommands?: Timed &
+    Record<TimerName, unknown> &
     Commands<NoInfer<State | Upgraded>, NoInfer<Event>, NoInfer<Name | TimerName>>;
   /**
    * The operations that read the state, by name. A query runs only on the caller's node, after the same caller's
@@ -308,7 +331,7 @@ export interface ServiceDefinition<
   callerLeft?(
     state: State | Upgraded,
     caller: Caller,
-    context: CommandContext<Event, NoInfer<Name | TimerName>>,
+    context: CommandContext<Event, NoInfer<Name | TimerName>, NoInfer<Timed>>,
   ): void;
   /**
    * Called when the nodes that run the service have changed since the last call. It runs after `merge`, and before any
@@ -320,7 +343,7 @@ export interface ServiceDefinition<
   membersChanged?(
     state: State | Upgraded,
     change: MembersChange,
-    context: CommandContext<NoInfer<Event>, NoInfer<Name | TimerName>>,
+    context: CommandContext<NoInfer<Event>, NoInfer<Name | TimerName>, NoInfer<Timed>>,
   ): void;
 }
 

@@ -56,3 +56,25 @@ export type Upgrades<State, Results, Context> = unknown extends Results
         ? StateBefore<Version, State, Results>
         : object & { readonly then?: never };
     }>;
+
+/**
+ * The upgrades of a definition with the option `previous`, or `never` without that option. The upgrade to `Version` gets
+ * the state of `Previous`, and must return a `State`.
+ */
+export type ConversionOf<Previous, Version extends number, State, Context> = [Previous] extends [undefined]
+  ? never
+  : Readonly<Record<number, (state: UnknownState, context: Context) => object>> &
+      (number extends Version
+        ? unknown
+        : Record<
+            Version,
+            (
+              state: Previous extends { readonly stateType?: infer Old } ? Old : UnknownState,
+              context: Context,
+            ) => State
+          >);
+
+/** The shapes that the functions of a definition get, apart from `State`. */
+export type OtherShapes<Previous, State, Results> = [Previous] extends [undefined]
+  ? NewShapes<State, Results>
+  : never;

@@ -1,5 +1,5 @@
 import { BOOLEAN, checkOptions } from "@corosync/support";
-import type { Caller, TimerOptions, Timers } from "../definition/definition.ts";
+import type { Caller, TimerOptions, TimerParameters, Timers } from "../definition/definition.ts";
 import { digestOf } from "../values/digest.ts";
 import { hashOfPrimitive, hashOfText, mix, mixInAnyOrder } from "../values/hash.ts";
 import { serialize } from "../values/state-slices.ts";
@@ -11,7 +11,12 @@ import type { Timer } from "./timer-queue.ts";
 export class TimerChanges {
   /** The object that the function gets. */
   readonly timers: Timers = {
-    set: (key, delayMs, command, argument, options) => this.#set(key, delayMs, command, argument, options),
+    set: (
+      key: string,
+      delayMs: number,
+      command: string,
+      ...[argument, options]: TimerParameters<unknown, string>
+    ) => this.#set(key, delayMs, command, argument, options),
     cancel: (key) => this.#cancel(key),
   };
   /** The new timer for each changed key, or null if the key's timer is cancelled. */
