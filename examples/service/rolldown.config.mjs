@@ -1,7 +1,19 @@
-// Bundles the service with everything that it imports, so that a host needs only this one file.
+import { globSync, readFileSync, writeFileSync } from "node:fs";
+
+// Lets the types find a library as `@corosync/service` or as `corosync/service`; see `imports` in package.json.
+function redirectTypes() {
+  for (const file of globSync("dist/**/*.d.ts"))
+    writeFileSync(
+      file,
+      readFileSync(file, "utf8").replace(/(?<=(from |import\()["'])@corosync\//g, "#corosync/"),
+    );
+}
+
+// Bundles the service with everything that it imports, so that a host or a program needs only this one file.
 export default {
   input: "src/service.ts",
   platform: "node",
+  plugins: [{ name: "redirect-types", writeBundle: redirectTypes }],
   // With the source map, stacks name your files and lines.
   output: {
     file: "dist/addresses.mjs",

@@ -25,7 +25,9 @@ export async function createService(root: string, folder: string): Promise<void>
     name,
     version: "1.0.0",
     type: "module",
-    exports: "./dist/service.js",
+    // A program may have the libraries under either name. The bundle needs neither, and TypeScript tries both.
+    exports: { types: "./dist/service.d.ts", default: `./dist/${name}.mjs` },
+    imports: { "#corosync/*": { types: ["@corosync/*", "corosync/*"] } },
     files: ["dist", "!dist/*.test.*"],
     scripts: {
       build: "tsc && rolldown --config",
@@ -33,8 +35,9 @@ export async function createService(root: string, folder: string): Promise<void>
       prepack: "npm run build",
     },
     dependencies: { valibot: "^1.6.0" },
-    // A program that installs the service shares its own copy. The tarballs in `vendor` are only for development.
+    // The tarballs in `vendor` are only for development.
     peerDependencies: { "@corosync/service": `^${readManifest(join(root, "packages", "service")).version}` },
+    peerDependenciesMeta: { "@corosync/service": { optional: true } },
     devDependencies: {
       "@types/node": devDependencies["@types/node"],
       rolldown: `^${ROLLDOWN_VERSION}`,

@@ -1,10 +1,22 @@
 import { execFile } from "node:child_process";
-import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { LabProcess } from "@corosync/lab-process";
 import { afterAll, describe, expect, it } from "vitest";
+import { addLibraries } from "../src/npm-libraries.ts";
+import { writeManifest } from "../src/package-closure.ts";
+import { output } from "./installation-checks.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 const parent = mkdtempSync(join(tmpdir(), "create-service-"));
@@ -15,6 +27,40 @@ const create = (folder: string, env = {}) =>
   run(process.execPath, [join(ROOT, "tools/distribution/dist/create-service-main.js"), folder], {
     env: { ...process.env, INIT_CWD: parent, ...env },
   });
+
+const WORKER = `import { CsError } from "corosync/client";
+import { openCluster } from "corosync/embedded";
+import { service } from "my-pool";
+const cluster = await openCluster({ services: [service] });
+const pool = cluster.service(service);
+console.log(await pool.assign("a"), await pool.assign("").catch((error) => error instanceof CsError));
+// @ts-expect-error The argument is a string.
+void (() => pool.assign(7));
+await cluster.close();`;
+
+/** Adds a packed service to a project that has the libraries only in the package `corosync`, and calls it from there. */
+async function callBesideCorosync(tarball: string): Promise<string> {
+  const app = join(parent, "app");
+  const inApp = (program: string, ...args: string[]) => output(app, process.env, program, ...args);
+  mkdirSync(app);
+  writeManifest(app, { type: "module" });
+  await inApp("npm", "add", "--no-audit", "--prefer-offline", "--prefix", app, tarball);
+  const folder = join(app, "node_modules/corosync");
+  mkdirSync(join(folder, "bin"), { recursive: true });
+  writeManifest(folder, { name: "corosync", type: "module" });
+  await addLibraries(ROOT, { folder, version: "", programs: new Map(), packages: [] });
+  writeFileSync(join(app, "worker.ts"), WORKER);
+  const options = "--module nodenext --target es2025 --strict --skipLibCheck --types node --typeRoots".split(
+    " ",
+  );
+  await inApp(
+    join(ROOT, "node_modules/.bin/tsc"),
+    ...options,
+    join(ROOT, "node_modules/@types"),
+    "worker.ts",
+  );
+  return await inApp(process.execPath, "worker.js");
+}
 
 describe("npm run create-service", () => {
   it("makes a project outside the checkout, which passes its test and runs as one file on three daemons", {
@@ -27,8 +73,9 @@ describe("npm run create-service", () => {
     expect(readFileSync(join(project, "src/service.ts"), "utf8")).toContain('name: "my-pool"');
     expect((await run("npm", ["test", "--prefix", project])).stdout).toMatch(/ pass 1\n/);
 
-    const packed = await run("npm", ["pack", "--dry-run", "--json", "--ignore-scripts"], { cwd: project });
-    expect(packed.stdout).toContain('"dist/service.js"');
+    await run("npm", ["pack", "--ignore-scripts"], { cwd: project });
+    expect(await callBesideCorosync(join(project, "my-pool-1.0.0.tgz"))).toBe("192.0.2.1 true\n");
+
     // Outside the project, the file cannot import any package.
     const bundle = join(parent, "my-pool.mjs");
     copyFileSync(join(project, "dist/my-pool.mjs"), bundle);
