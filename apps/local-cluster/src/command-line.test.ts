@@ -37,6 +37,7 @@ describe("the arguments", () => {
     ["--nodes", "3x"],
     ["--seconds", "-1"],
     ["--service", "no-such-folder"],
+    ["--service", import.meta.dirname],
     ["extra", "args"],
   ])("refuse %s %s with exit code 1 and say why", (...args) => {
     const exit = vi.spyOn(process, "exit").mockImplementation((code) => {

@@ -1,7 +1,7 @@
-import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { escapeControls } from "@corosync/support";
 import { Command, InvalidArgumentError } from "commander";
+import { servicePathFault } from "./service-path.ts";
 
 export interface LocalClusterArguments {
   readonly nodes: number;
@@ -62,7 +62,8 @@ export function parseArguments(args: readonly string[], terminal: boolean): Loca
 
 function addService(arg: string, before: readonly string[]): string[] {
   const path = resolve(arg);
-  if (!existsSync(path)) throw new InvalidArgumentError(`${path} does not exist.`);
+  const fault = servicePathFault(path);
+  if (fault !== null) throw new InvalidArgumentError(fault);
   return [...before, path];
 }
 
