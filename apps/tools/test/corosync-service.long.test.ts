@@ -1,12 +1,14 @@
 import { once } from "node:events";
 import { join } from "node:path";
 import { Readable } from "node:stream";
+import { connect } from "@corosync/client";
 import { LabProcess, waitFor } from "@corosync/lab-process";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ARGUMENT_BYTES_MAX } from "../src/service/call-argument.ts";
 import { runService } from "../src/service/corosync-service.ts";
 import { daemonPair } from "./daemon-pair.ts";
 import { checkedOutput } from "./json-lines.ts";
+import { service as notes } from "./notes-service.mjs";
 
 const TOOL = join(import.meta.dirname, "../bin/corosync-service.cjs");
 const [first, second] = daemonPair(`service {\nname: ${import.meta.dirname}/notes-service.mjs\n}\n`);
@@ -65,6 +67,22 @@ describe("while the service is waiting", () => {
     await Promise.all([first.start(), second.start()]);
     expect(await ended).toMatchObject({ code: 0, stdout: "1\n" });
   });
+});
+
+it("consumers lists the consumers, and removes one that has no subscriber", async () => {
+  expect((await run("consumers", "notes")).stdout).toBe("Service notes has no consumers.\n");
+  await using cluster = await connect({ socketDirectory: second.socketDirectory });
+  const subscription = await cluster.service(notes).subscribe({ consumer: "mail" });
+  await call("announce");
+  const row = /^mail +on node 2 +1 +\d+ B of 64 MiB +20\S+Z +0$/m;
+  expect((await run("consumers", "notes")).stdout).toMatch(row);
+  await waitFor(async () => expect((await run("status", "notes")).stdout).toMatch(row));
+  expect(await jsonOf("consumers", "notes", "--remove", "mail")).toMatchObject({ error: "CS_ERR_BUSY" });
+  expect((await run("consumers", "notes", "--remove", "mial")).stderr).toContain('"mial". Consumers: mail.');
+  await subscription.close();
+  await waitFor(async () => expect((await jsonOf("consumers", "notes")).consumers[0].nodeId).toBeNull());
+  expect(await jsonOf("consumers", "notes", "--remove", "mail")).toEqual({ ok: true, removed: "mail" });
+  expect(await jsonOf("consumers", "notes")).toEqual({ consumers: [] });
 });
 
 describe("call", () => {

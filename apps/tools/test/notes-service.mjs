@@ -14,6 +14,7 @@ export const service = defineService({
       emit({ type: "added", note });
       return state.notes.push(note);
     },
+    announce: (_state, _argument, { emit }) => emit({ type: "announced" }),
     rename: () => undefined,
     remind: (_state, _argument, { timers }) => void timers.set("later", 3_600_000, "rename"),
     refuse(_state, message) {

@@ -5,6 +5,7 @@ export { type Backup, readBackup } from "./client/backup-file.ts";
 export { ConsumerCalls } from "./client/consumer-calls.ts";
 export { createDefinedClient } from "./client/defined-client.ts";
 export { outlineOf } from "./definition/outline.ts";
+export { firstVersionOf } from "./definition/releases.ts";
 export { JournalParser } from "./journal/journal-format.ts";
 export { comparedPartOf } from "./machine/snapshot.ts";
 export { StateMachine } from "./machine/state-machine.ts";

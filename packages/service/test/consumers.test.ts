@@ -314,6 +314,23 @@ it("removes a consumer only while it has no subscriber, and then keeps no events
   expect(next.ids).not.toEqual(reader.ids);
 });
 
+it("subscribes although its node is cut off before the answer", async () => {
+  const ring = BankRing.of();
+  ring.flows = false;
+  const subscribing = Reader.of(ring.teller(3));
+  await turns();
+  await turns();
+  ring.step();
+  ring.form(3);
+  ring.form(1, 2);
+  await turns();
+  ring.flows = true;
+  ring.form(1, 2, 3);
+  const reader = await subscribing;
+  await add(ring, "a");
+  expect(await reader.lines()).toEqual(["a"]);
+});
+
 describe("a subscription is refused", () => {
   it.each([[""], ["a b"], ["x".repeat(65)], [undefined], [7]])("for the name %j", async (consumer) => {
     await expect(

@@ -38,6 +38,10 @@ export const consumers: Subcommand = (command, context) =>
             `The consumer ${remove} has a subscriber. Stop that program first.`,
             "CS_ERR_BUSY",
           );
-        streams.stdout(options.json ? jsonLine({ ok: true }) : `The consumer ${remove} has been removed.\n`);
+        streams.stdout(
+          options.json
+            ? jsonLine({ ok: true, removed: remove })
+            : `The consumer ${remove} has been removed.\n`,
+        );
       }),
     );

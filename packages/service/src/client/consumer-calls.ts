@@ -46,14 +46,16 @@ export class ConsumerCalls {
   #call<Result>(id: number, request: ConsumerCommand | ConsumerQuery, signal?: AbortSignal): Promise<Result> {
     // A reading has only committed events, and a signal follows if the reading is outdated.
     const isReading = request.type === "read";
+    // Joining twice is harmless. The key is not stored, and only makes the node ask for a repetition.
+    const isRepeatable = request.type === "join";
     return new Promise((resolve, reject) =>
       this.#queue.add({
         id,
         operation: this.operation,
-        options: isReading ? { local: true } : {},
+        options: isReading ? { local: true } : isRepeatable ? { key: "join" } : {},
         text: `${CONSUMER_OPERATION} ${serialize(request)}`,
-        isRepeatable: false,
-        retryWindowMs: 0,
+        isRepeatable,
+        retryWindowMs: Number.POSITIVE_INFINITY,
         needsNewestFormat: true,
         ...(isReading && { decode: parseReading }),
         signal,

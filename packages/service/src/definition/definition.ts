@@ -46,7 +46,11 @@ export interface TimerOptions {
 }
 
 /** The last parameters of `timers.set`: the command's argument, and the options. */
-export type TimerParameters<Timed, Command> = Command extends keyof Timed
+export type TimerParameters<Timed, Command> = Command extends (
+  string extends keyof Timed
+    ? never
+    : keyof Timed
+)
   ? undefined extends ArgumentOf<Timed[Command]>
     ? [argument?: ArgumentOf<Timed[Command]>, options?: TimerOptions]
     : [argument: ArgumentOf<Timed[Command]>, options?: TimerOptions]

@@ -46,7 +46,7 @@ export class ServiceChecker {
    * @param fail ends the run. `functions` names what the node has just run, and may be empty.
    */
   constructor(
-    readonly checkState: (state: object, members: readonly number[]) => void,
+    readonly checkState: (state: object, members: readonly number[], version: number) => void,
     readonly differed: (difference: Violation) => void,
     readonly fail: (error: unknown, nodeId: number, functions: string) => void,
   ) {}
@@ -119,7 +119,7 @@ export class ServiceChecker {
     if (first === undefined) {
       this.#runs.set(position, { text: this.#noteProduced(machine), effects });
       this.latest = machine.snapshot;
-      this.checkState(machine.snapshot.state, members);
+      this.checkState(machine.snapshot.state, members, machine.snapshot.version);
       return true;
     }
     const isSameHash = hash === first.effects.hash;

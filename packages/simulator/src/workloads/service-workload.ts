@@ -10,6 +10,7 @@ import {
   type Activity,
   createDefinedClient,
   DefinedEngine,
+  firstVersionOf,
   InlineRunner,
   LOSS_NOTICE,
   type Machine,
@@ -59,7 +60,7 @@ export interface ServiceSimulation<State, Client, Told = undefined> {
   told?(): Told;
   /**
    * Checks an invariant of the service's state, and throws if the state is invalid. Called after each change of the
-   * state or of the nodes that share it.
+   * state or of the nodes that share it, except while a `previous` definition is running.
    *
    * @param state a copy of the state
    * @param members the ids of the nodes that share this state, in ascending order
@@ -150,10 +151,11 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     this.#installed = options.upgradeFrom ?? service;
     this.#history = { told: options.told?.() as Told };
     this.#checker = new ServiceChecker(
-      (state, members) => {
+      (state, members, version) => {
         if (members.length === this.#cluster.ids.length)
           this.servedAtMs ??= this.#cluster.context.scheduler.nowMs;
-        options.check?.(plainCopyOf(state) as State, members);
+        if (version >= firstVersionOf(service.definition))
+          options.check?.(plainCopyOf(state) as State, members);
       },
       (difference) => this.nodesDiffered(difference),
       (error, nodeId, functions) => {
