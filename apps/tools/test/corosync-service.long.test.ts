@@ -23,6 +23,7 @@ function start(args: string[], stdin: string | Buffer = "") {
     stdin: () => Readable.from([Buffer.from(stdin)]),
     drained: async () => undefined,
     beginChange: () => undefined,
+    isTerminal: () => false,
   }).then((code) => ({ code, ...output, stdout: checkedOutput("corosync-service", args, output.stdout) }));
   return { output, ended };
 }
@@ -166,6 +167,25 @@ it("list and status show the members, the timers and the operations", async () =
   expect(stdout).toMatch(/^refuse +command +1 +1 +[\d.]+ m?s$/m);
   expect(await jsonOf("status", "notes")).toMatchObject({ state: "serving", pendingTimers: 1 });
   expect(await jsonOf("list")).toMatchObject({ services: [{ name: "notes" }] });
+});
+
+it("log finds a command, restore returns to the state before it, and a follower is told", async () => {
+  await using follower = spawn("log", "notes", "--follow");
+  await follower.log.waitForText('add("first") -> ok 1');
+  const before = await jsonOf("show", "notes");
+  await call("add", '"bad"');
+  await follower.log.waitForText('add("bad")');
+  const { stdout } = await run("log", "notes", "--command", "add", "--json");
+  const { position, argument } = JSON.parse(stdout.trimEnd().split("\n").at(-1)!);
+  expect(argument).toBe("bad");
+  expect((await run("restore", "notes", "--until", position)).stderr).toContain("add --force");
+  expect(await run("restore", "notes", "--until", position, "--force")).toMatchObject({ code: 0 });
+  expect(await jsonOf("show", "notes")).toEqual(before);
+  expect((await run("restore", "notes", "--until", position)).stderr).toContain(`no entry ${position}`);
+  await call("add", '"good"');
+  await follower.log.waitForText('add("good")');
+  await follower.errors.waitForText("may have been taken back");
+  expect(follower.log.text.match(/add\("first"\)/g)).toHaveLength(1);
 });
 
 it("watch prints events across a restart of the daemon, which leaves a command's outcome unknown", async () => {

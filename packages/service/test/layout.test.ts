@@ -194,6 +194,7 @@ it("keeps the layout of the administrative requests", () => {
       restored: admin.restoredSchema,
       forecast: admin.forecastSchema,
       timeReset: admin.timeResetSchema,
+      journals: admin.journalsSchema,
     }),
   ]);
 });

@@ -358,6 +358,8 @@ it.each([
     { type: "write", text: "a" },
     { type: "restore", version: 1, timeMs: 0, hasTimers: false, replacesData: true, isDryRun: true },
     { type: "force", forecastId: null },
+    { type: "journals", isLocal: false },
+    { type: "readJournal", file: 0, offset: 0, length: 1 },
     { type: "export", path: null, isLocal: false },
     { type: "export", path: ["lines"], isLocal: true },
   ]) {

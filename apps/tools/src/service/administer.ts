@@ -1,4 +1,4 @@
-/** What `show`, `backup`, `restore`, `force` and `reset-time` share: their client, and the rules for waiting. */
+/** What `show`, `log`, `backup`, `restore`, `force` and `reset-time` share: their client, and the rules for waiting. */
 import { setTimeout } from "node:timers/promises";
 import { CsError } from "@corosync/client";
 import { AdminClient } from "@corosync/service/internal";
@@ -13,8 +13,8 @@ const CLEAR_LINE = "\r\u001b[K";
 
 export interface Administered extends LocalService {
   readonly admin: AdminClient;
-  /** Calls `request` until the node is ready for it, for at most `--timeout`. */
-  whenReady<Result>(request: () => Promise<Result>): Promise<Result>;
+  /** Calls `request` until the node is ready for it, for at most `--timeout` unless `isEndless` is true. */
+  whenReady<Result>(request: () => Promise<Result>, isEndless?: boolean): Promise<Result>;
   /** Returns a function that shows the progress of a transfer, if standard error is a terminal. */
   progress(action: string): (done: number, total: number) => void;
 }
@@ -23,11 +23,11 @@ export interface Administered extends LocalService {
  * Calls `use` with the administrative client of a service. A large state may take longer than `--timeout`, so the work
  * itself is limited only by the node, which must answer a request for its status within each timeout.
  */
-export function administer(
+export function administer<Result>(
   context: Context,
   name: string,
-  use: (service: Administered) => Promise<void>,
-): Promise<void> {
+  use: (service: Administered) => Promise<Result>,
+): Promise<Result> {
   return withService(context, name, async (service) => {
     const admin = service.cluster.service({
       ipcName: name,
@@ -37,11 +37,13 @@ export function administer(
     const administered: Administered = {
       ...service,
       admin,
-      whenReady: (request) => whenReady(context, name, request),
+      whenReady: (request, isEndless = false) => whenReady(context, name, request, isEndless),
       progress: (action) => progressOf(context, action),
     };
     try {
-      await Promise.race([use(administered), watchNode(context, service, ended.signal)]);
+      const result = use(administered);
+      await Promise.race([result, watchNode(context, service, ended.signal)]);
+      return await result;
     } catch (error) {
       throw error instanceof CsError ? new ToolFailure(explanationOf(error), error.code) : error;
     } finally {
@@ -59,8 +61,9 @@ async function whenReady<Result>(
   context: Context,
   name: string,
   request: () => Promise<Result>,
+  isEndless: boolean,
 ): Promise<Result> {
-  const deadline = timeoutSignal(context);
+  const deadline = isEndless ? null : timeoutSignal(context);
   const patience = AbortSignal.timeout(PATIENCE_MS);
   let shown: string | null = null;
   context.streams.waitFor(`service ${name}`);
@@ -70,7 +73,7 @@ async function whenReady<Result>(
     } catch (error) {
       if (!(error instanceof CsError) || error.code !== "CS_ERR_TRY_AGAIN") throw error;
       const reason = explanationOf(error);
-      if (deadline.aborted)
+      if (deadline?.aborted)
         throw new ToolFailure(`Timed out after ${context.options.timeout} s. ${reason}`, "CS_ERR_TIMEOUT");
       if (patience.aborted && reason !== shown) {
         shown = reason;

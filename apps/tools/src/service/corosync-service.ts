@@ -8,6 +8,7 @@ import { CallFailure } from "./call-failure.ts";
 import { consumers } from "./consumers.ts";
 import { force } from "./force.ts";
 import { list } from "./list.ts";
+import { log } from "./log.ts";
 import { printValue } from "./print-value.ts";
 import { resetTime } from "./reset-time.ts";
 import { restore } from "./restore.ts";
@@ -23,6 +24,7 @@ const SUBCOMMANDS = {
   watch,
   consumers,
   show,
+  log,
   backup,
   restore,
   force,

@@ -1,30 +1,46 @@
-import { createReadStream } from "node:fs";
-import { basename } from "node:path";
+import { InvalidArgumentError } from "@commander-js/extra-typings";
 import { CsError } from "@corosync/client";
-import { type Backup, readBackup } from "@corosync/service/internal";
+import {
+  type Backup,
+  isPosition,
+  readBackup,
+  readBackupUntil,
+  readNodeBackupUntil,
+} from "@corosync/service/internal";
 import { shellOperand } from "@corosync/support";
 import { jsonLine, ToolFailure } from "../tool-failure.ts";
 import { administer, explanationOf, isoTime } from "./administer.ts";
+import { chunksOfFile, nameOfFile, serviceOfJournal } from "./journal-file.ts";
 import { type Context, EXIT, note, type Subcommand } from "./subcommand.ts";
-
-const READ_BYTES = 1024 * 1024;
 
 /** `corosync-service restore NAME [FILE]` */
 export const restore: Subcommand = (command, context) =>
   command
     .description("Replaces the state on all nodes with a backup. Each node keeps the state that it replaces.")
     .argument("<name>", "the service")
-    .argument("[file]", "a backup or a node's journal, or - for standard input", "-")
+    .argument(
+      "[file]",
+      "a backup or a node's journal, or - for standard input (default: -, or with --until this node's journals)",
+    )
+    .option("-u, --until <position>", "restore the state just before this entry of the log", parsePosition)
     .option("-f, --force", "restore even if the service has data", false)
     .option("-n, --dry-run", "only check the file, and say what it holds", false)
-    .action(async (name, file, { force, dryRun }) => {
+    .action(async (name, file, { force, dryRun, until }) => {
       const { streams, options } = context;
-      const backup = await readChecked(context, name, file);
+      const backup =
+        file === undefined && until !== undefined
+          ? await readFromNode(context, name, until)
+          : await readChecked(context, name, file ?? "-", until);
       const { release, timeMs } = backup.head.copy;
       const summary = { ok: true, service: name, version: release.version, time: isoTime(timeMs) };
-      const described = `service ${name}, version ${summary.version}, last changed at ${summary.time}`;
+      const cut = until === undefined ? "" : ` before entry ${until}`;
+      const described = `service ${name}${cut}, version ${summary.version}, last changed at ${summary.time}`;
       if (dryRun)
-        return streams.stdout(options.json ? jsonLine(summary) : `The file is intact: ${described}.\n`);
+        return streams.stdout(
+          options.json
+            ? jsonLine(summary)
+            : `${until === undefined ? "The file is intact" : "The journal has this state"}: ${described}.\n`,
+        );
 
       let isSent = false;
       await administer(context, name, async ({ admin, whenReady, progress }) => {
@@ -60,20 +76,48 @@ function adviseForce(described: string): (error: unknown) => never {
   };
 }
 
-async function readChecked(context: Context, name: string, file: string): Promise<Backup> {
+function parsePosition(text: string): string {
+  if (isPosition(text)) return text;
+  throw new InvalidArgumentError('Give a position as "corosync-service log" prints it, such as 9f3a01c2:57.');
+}
+
+/** The entry need not be committed, because the administrator has chosen it. So the service need not be serving. */
+async function readFromNode(context: Context, name: string, position: string): Promise<Backup> {
+  const refuse = (cause: string) =>
+    new ToolFailure(
+      `Cannot restore from this node's journals: ${cause}. Nothing was changed.`,
+      "CS_ERR_INVALID_PARAM",
+    );
+  return await administer(context, name, async ({ admin, whenReady }) => {
+    const journals = await whenReady(() => admin.journals({ isLocal: true }));
+    context.streams.waitFor("the node's journals");
+    const backup = await readNodeBackupUntil(admin, journals, position).catch((error: Error) => {
+      throw error instanceof CsError ? error : refuse(error.message);
+    });
+    if (backup !== null) return backup;
+    throw refuse(
+      `they have no entry ${position}. Try another node, or name a file in the state directory that ends in .journal.previous or .unused-ID`,
+    );
+  });
+}
+
+async function readChecked(context: Context, name: string, file: string, until?: string): Promise<Backup> {
   const { streams } = context;
   const refuse = (cause: string, exitCode: number = EXIT.failed) =>
     new ToolFailure(
-      `Cannot restore from ${file === "-" ? "standard input" : file}: ${cause}. Nothing was changed.`,
+      `Cannot restore from ${nameOfFile(file)}: ${cause}. Nothing was changed.`,
       "CS_ERR_INVALID_PARAM",
       exitCode,
     );
   if (file === "-" && streams.isTerminal(0)) throw refuse("it is a terminal. Name a file", EXIT.usage);
   streams.waitFor("the check of the file");
-  const input = file === "-" ? streams.stdin() : createReadStream(file, { highWaterMark: READ_BYTES });
-  const backup = await readBackup(input).catch((error: Error) => {
-    throw refuse(error.message + adviceFor(error.message, name, file));
-  });
+  const input = chunksOfFile(context, file);
+  const backup = await (until === undefined ? readBackup(input) : readBackupUntil(input, until)).catch(
+    (error: Error) => {
+      throw refuse(error.message + adviceFor(error.message, name, file));
+    },
+  );
+  if (backup === null) throw refuse(`the file has no entry ${until}`);
   if (backup.service !== undefined && backup.service !== name)
     throw refuse(`the file is a backup of the service "${backup.service}"`);
   if (backup.service === undefined && serviceOfJournal(file) !== name)
@@ -95,9 +139,4 @@ function adviceFor(message: string, name: string, file: string): string {
   const intactBytes = /damaged after byte (\d+)/.exec(message)?.[1];
   if (intactBytes === undefined || serviceOfJournal(file) !== name) return "";
   return `. To restore the journal without its later commands, copy it with "head -c ${intactBytes}" to a file of the same name`;
-}
-
-/** Returns the service's name in a file name such as `service_jobs_2@shop.journal.unused-1a2b`. */
-function serviceOfJournal(file: string): string | undefined {
-  return /^service_([^@.]+)_\d+(?:[@.]|$)/.exec(basename(file))?.[1];
 }

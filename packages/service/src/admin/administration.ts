@@ -31,6 +31,7 @@ import type { HeapWatch } from "../status/heap-watch.ts";
 import type { Availability } from "../status/service-status.ts";
 import type { CopySurvey } from "./copy-survey.ts";
 import { decideForced, forecastOf } from "./forecast.ts";
+import { describeJournals, readJournal } from "./journal-requests.ts";
 import { HAS_DATA, Restoration, type RestoreParts } from "./restoration.ts";
 import { type ExportParts, type ExportSource, StateExport } from "./state-export.ts";
 
@@ -42,7 +43,7 @@ const BUSY: AdminReply = {
 };
 const FORBIDDEN: AdminReply = {
   kind: "forbidden",
-  text: "Only root and the node's own user may show, back up, restore or force a service, or reset its time.",
+  text: "Only root and the node's own user may show, back up, restore or force a service, read its log, or reset its time.",
 };
 const RESTARTED: AdminReply = {
   kind: "notYet",
@@ -142,6 +143,8 @@ export class Administration {
     if (!this.parts.host.isAdministrator(connection.credentials)) respond(FORBIDDEN);
     else if (request.type === "export") this.#export(connection, session, request, respond);
     else if (request.type === "read") this.#read(session, respond);
+    else if (request.type === "journals") this.#journals(session, request.isLocal, respond);
+    else if (request.type === "readJournal") readJournal(this.parts.replica.journal, request, respond);
     else if (request.type === "resetTime") this.#resetTime(session, request.isDryRun, respond);
     else if (request.type === "write") respond(this.#write(session, request.text));
     else if (request.type === "force") respond(this.#force(request.forecastId));
@@ -201,6 +204,15 @@ export class Administration {
     if (path === null && (heap.isNearlyFull || !isInMemory) && !replica.journal.isBlocked) return "journal";
     if (!isInMemory) return null;
     return path === null ? "snapshot" : { path };
+  }
+
+  #journals(session: Session, isLocal: boolean, respond: Respond): void {
+    const { tasks, replica, rounds } = this.parts;
+    const state = rounds.current?.state;
+    const availability = this.parts.availability();
+    if (isLocal) describeJournals(tasks, replica.journal, null, respond);
+    else if (availability.state !== "serving" || state?.name !== "serving") respond(notYet(availability));
+    else session.interrupt = describeJournals(tasks, replica.journal, state.serving, respond);
   }
 
   #resetTime(session: Session, isDryRun: boolean, respond: Respond): void {

@@ -12,6 +12,8 @@ import {
   type Forecast,
   forecastSchema,
   formatOf,
+  type Journals,
+  journalsSchema,
   type Restored,
   restoredSchema,
   type TimeReset,
@@ -86,6 +88,16 @@ export class AdminClient {
       progress?.(done, total);
     }
     return await this.#askFor(restoredSchema, { ...request, isDryRun: false });
+  }
+
+  /** Says how far the node's journals can be read. Unless `isLocal` is set, all entries up to there are committed. */
+  journals({ isLocal = false } = {}): Promise<Journals> {
+    return this.#askFor(journalsSchema, { type: "journals", isLocal });
+  }
+
+  /** Returns up to `length` bytes of a file that `journals` has named, or none if the node no longer has the file. */
+  async readJournal(file: number, offset: number, length: number): Promise<Uint8Array> {
+    return Uint8Array.fromBase64(await this.#ask({ type: "readJournal", file, offset, length }));
   }
 
   forecast(): Promise<Forecast> {

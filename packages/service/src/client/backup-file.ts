@@ -19,7 +19,7 @@ const SNAPSHOT_START = '{"copy":{';
 const RECORD_START = /^\d+ \d*\n\{"format":(\d+),/;
 const nameSchema = v.pipe(v.string(), v.parseJson(), v.object({ service: v.optional(v.string()) }));
 
-type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 export interface Backup {
   /** The service's name. It is undefined in a node's journal, whose file name has it instead. */
@@ -69,7 +69,7 @@ export async function readBackup(chunks: Chunks): Promise<Backup> {
 }
 
 /** A node ignores an incomplete last write of its own journal. Here it is more likely that a copy was cut off. */
-function checkIsComplete(parser: JournalParser): void {
+export function checkIsComplete(parser: JournalParser): void {
   if (parser.lastBatch === null || parser.hasRemains)
     throw new Error(`the file is incomplete or damaged after byte ${parser.end.bytes}`);
 }
@@ -80,7 +80,7 @@ function describe(parser: JournalParser): Omit<Backup, "lines"> {
 }
 
 /** Yields the bytes of a file once they have begun like a journal. */
-async function* withCheckedStart(chunks: Chunks): AsyncGenerator<Uint8Array> {
+export async function* withCheckedStart(chunks: Chunks): AsyncGenerator<Uint8Array> {
   let start: Uint8Array | null = new Uint8Array();
   for await (const chunk of chunks) {
     if (start === null) yield chunk;

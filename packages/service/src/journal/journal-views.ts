@@ -1,4 +1,5 @@
 import type { JournalFile } from "@corosync/engine";
+import type { Journals } from "../protocol/admin-requests.ts";
 import type { Sizes } from "../protocol/sizes.ts";
 import type { DiskOperation } from "./disk-queue.ts";
 import type { JournalEnd, Point } from "./journal-format.ts";
@@ -52,6 +53,40 @@ export class JournalViews {
       opened(new JournalView(parts, this.#previous === null ? [current] : [current, this.#previous]));
     });
     return handle;
+  }
+
+  /** Describes the files as far as they have been written. Null if there is no journal yet. */
+  get extents(): Journals | null {
+    const { bytes, firstBatch } = this.journal.end;
+    const previous = this.#previous;
+    if (firstBatch === null) return null;
+    return {
+      present: { file: this.#file, bytes, firstBatch },
+      previous: previous && {
+        file: previous.file,
+        bytes: previous.end.bytes,
+        firstBatch: previous.end.firstBatch!,
+        continuation: previous.continuation!,
+      },
+    };
+  }
+
+  /** Reads at most one portion of a file, unchecked and without a view. Passes no bytes if the file is gone. */
+  readBytes(file: number, offset: number, length: number, take: (bytes: Uint8Array | Error) => void): void {
+    const { journal } = this;
+    const range = [offset, Math.min(length, journal.sizes.portionBytes)] as const;
+    journal.enqueue((done) => {
+      const finish = (bytes: Uint8Array | Error) => {
+        const isMissing = bytes instanceof Error || bytes.length === 0;
+        const error =
+          isMissing && this.#explain(file, bytes instanceof Error ? bytes : new Error("its end is missing"));
+        take(error instanceof GoneError ? new Uint8Array() : error || bytes);
+        done(null);
+      };
+      if (file === this.#file) journal.file.read(...range, finish);
+      else if (file === this.#previous?.file) this.#previous.read(...range, finish);
+      else finish(new Uint8Array());
+    });
   }
 
   /** Only one function can wait. */

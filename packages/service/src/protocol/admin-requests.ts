@@ -36,11 +36,20 @@ export const adminRequestSchema = v.variant("type", [
   v.object({ type: v.literal("force"), forecastId: v.nullable(v.string()) }),
   // Sets the agreed time back to the nodes' clocks. The answer is a `TimeReset`.
   v.object({ type: v.literal("resetTime"), isDryRun: v.boolean() }),
+  // The answer is a `Journals`. Unless `isLocal` is set, it waits until the entries in those journals are committed.
+  v.object({ type: v.literal("journals"), isLocal: v.boolean() }),
+  // The answer is up to `length` bytes of a journal in base64. It is empty if the node no longer has that file.
+  v.object({
+    type: v.literal("readJournal"),
+    file: count,
+    offset: count,
+    length: v.pipe(count, v.minValue(1)),
+  }),
 ]);
 
 /** Returns the oldest format that has the request, so that as many nodes as possible understand the request. */
 export function formatOf(request: AdminRequest): number {
-  return request.type === "resetTime" || "offsetMs" in request ? 2 : 1;
+  return ["resetTime", "journals", "readJournal"].includes(request.type) || "offsetMs" in request ? 2 : 1;
 }
 
 export const exportedSchema = v.object({
@@ -71,6 +80,17 @@ export const timeResetSchema = v.object({
   aheadMs: count,
 });
 
+const point = v.object({ bytes: count, checksum: count });
+/** `file` tells a journal from all others that the node has had since its start. Its snapshot ends at `firstBatch`. */
+const extent = { file: count, bytes: count, firstBatch: point };
+
+export const journalsSchema = v.object({
+  present: v.object(extent),
+  /** `continuation` is the point in the present journal that follows the last entry of the previous one. */
+  previous: v.nullable(v.object({ ...extent, continuation: point })),
+});
+
+export type Journals = v.InferOutput<typeof journalsSchema>;
 export type TimeReset = v.InferOutput<typeof timeResetSchema>;
 export type AdminRequest = v.InferOutput<typeof adminRequestSchema>;
 export type RestoreRequest = Extract<AdminRequest, { type: "restore" }>;
@@ -101,6 +121,6 @@ export interface AdminReply {
 /** Answers one request. Only the first call has an effect. */
 export type Respond = (reply: AdminReply) => void;
 
-export function resultOf(value: Exported | Restored | Forecast | TimeReset): AdminReply {
+export function resultOf(value: Exported | Restored | Forecast | TimeReset | Journals): AdminReply {
   return { kind: "result", text: JSON.stringify(value) };
 }

@@ -45,6 +45,8 @@ export interface StoredEntry {
   readonly text?: string | undefined;
   readonly key?: string | undefined;
   readonly outcome?: string | undefined;
+  /** The commands that due timers have run in this entry, before any command of a caller. */
+  readonly timers?: readonly string[] | undefined;
   /** The running checksum after this entry. */
   readonly checksum: number;
   /** The steps of the entry's record, or those steps as compressed JSON; see machine/changes. */
@@ -54,10 +56,28 @@ export interface StoredEntry {
 /** Returns a `StoredEntry` as JSON. @param changes the JSON of its changes, which this thread need not parse */
 export function formatEntry(
   entry: Entry,
-  { outcome, changes }: { readonly outcome?: string; readonly changes?: string },
+  {
+    outcome,
+    changes,
+    timerHashes,
+  }: {
+    readonly outcome?: string;
+    readonly changes?: string;
+    readonly timerHashes?: readonly (readonly [string, number])[];
+  },
   checksum: number,
 ): string {
   const { type, nowMs, caller, text, key } = entry as Entry & Partial<Omit<CommandEntry, "type">>;
-  const json = JSON.stringify({ type, nowMs, caller, text, key, outcome, checksum } satisfies StoredEntry);
+  const timers = timerHashes?.map(([command]) => command);
+  const json = JSON.stringify({
+    type,
+    nowMs,
+    caller,
+    text,
+    key,
+    outcome,
+    timers,
+    checksum,
+  } satisfies StoredEntry);
   return changes === undefined ? json : `${json.slice(0, -1)},"changes":${changes}}`;
 }
