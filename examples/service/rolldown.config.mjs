@@ -13,7 +13,14 @@ function redirectTypes() {
 export default {
   input: "src/service.ts",
   platform: "node",
-  plugins: [{ name: "redirect-types", writeBundle: redirectTypes }],
+  plugins: [
+    { name: "redirect-types", writeBundle: redirectTypes },
+    // A map of the libraries would double the file's size.
+    {
+      name: "map-only-own-code",
+      transform: (code, file) => (file.includes("node_modules") ? { code, map: { mappings: "" } } : null),
+    },
+  ],
   // With the source map, stacks name your files and lines.
   output: {
     file: "dist/addresses.mjs",
