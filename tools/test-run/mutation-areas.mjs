@@ -124,7 +124,7 @@ export const AREAS = {
     files: [
       "packages/service/src/machine/{state-machine,entry-runner,state-builder,outcomes,captures,snapshot}.ts",
       "packages/service/src/machine/{piece-reader,old-entries}.ts",
-      "packages/service/src/definition/definition.ts",
+      "packages/service/src/definition/outline.ts",
       "packages/service/src/protocol/{caller,invalid-argument,transfer-lines}.ts",
       "packages/service/src/machine/{timer-queue,timer-changes,idempotency,validators}.ts",
     ],

@@ -20,11 +20,9 @@ export type {
   Schemas,
   ServiceDefinition,
   SetupContext,
-  StateLost,
   StatePart,
-  Synchronized,
   TimerOptions,
   TimerParameters,
   Timers,
-  Unavailable,
 } from "./definition/definition.ts";
+export type { StateLost, Synchronized, Unavailable } from "./definition/library-events.ts";

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { ConsumerSubscription, Delivery } from "../src/index.ts";
+import { JournalFollower, type LoggedEntry, readNodeBackupUntil } from "../src/internal.ts";
 import { BACKLOG_BYTES_MAX, CONSUMERS_MAX } from "../src/protocol/consumer-requests.ts";
 import { backUp } from "./backup-steps.ts";
 import { BankRing, bank, outcomeOf, type Teller, turns, unite } from "./bank-ring.ts";
@@ -240,6 +241,21 @@ describe("after a restore", () => {
     reader.acknowledge(2);
     await reader.subscription.close();
     expect((await statusOf(ring)).consumers).toMatchObject([{ events: 4 }]);
+  });
+
+  it("to a position of the journal, the earlier events keep their ids", async () => {
+    const ring = BankRing.of();
+    const reader = await Reader.of(ring.teller(2));
+    await add(ring, "kept", "bad");
+    await reader.lines();
+    const admin = ring.admin(1);
+    const journals = await admin.journals();
+    const log = (await Array.fromAsync(new JournalFollower(admin).read(journals))).flat() as LoggedEntry[];
+    const bad = log.find(({ text }) => text?.includes("bad"))!;
+    await restore(ring, (await readNodeBackupUntil(admin, journals, bad.position))!);
+    await add(ring, "new");
+    expect(await reader.lines()).toEqual(["kept", "bad", "kept", "new"]);
+    expect(new Set(reader.ids).size).toBe(3);
   });
 
   it("a subscriber whose consumer is not in the backup is told so, and creates it again", async () => {

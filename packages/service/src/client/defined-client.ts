@@ -5,13 +5,8 @@ import { EVENT_BYTES } from "@corosync/engine/internal";
 import { CsError } from "@corosync/ipc";
 import { abortable, BOOLEAN, CHECKED_LATER, checkOptions, SIGNAL } from "@corosync/support";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import type {
-  ArgumentOf,
-  ServiceDefinition,
-  StateLost,
-  Synchronized,
-  Unavailable,
-} from "../definition/definition.ts";
+import type { ArgumentOf, ServiceDefinition } from "../definition/definition.ts";
+import type { StateLost, Synchronized, Unavailable } from "../definition/library-events.ts";
 import { CONSUMER_NAME } from "../protocol/consumer-requests.ts";
 import {
   decodeText,

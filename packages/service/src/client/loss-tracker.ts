@@ -1,4 +1,4 @@
-import type { StateLost } from "../definition/definition.ts";
+import type { StateLost } from "../definition/library-events.ts";
 import type { LossReport } from "../protocol/requests.ts";
 
 /** Decides which of a node's loss reports concern one subscription, across its connections. */

@@ -187,14 +187,16 @@ export type Schemas<Operations> = {
  * Describes a replicated service; the argument of `defineService`.
  *
  * All functions in the definition, except for the schemas, must be synchronous. Except for `initial`, the queries and
- * the schemas, they run on every node and must have the same effect everywhere. In such a function, `Date` gives the
- * agreed time, and `Math.random` and the random functions of `crypto` give the same values on all nodes. `setTimeout`,
- * `fetch` and similar functions throw. The function should not depend on module-level variables that change, files or
- * the environment. The nodes compare its effects, and a node on which they differ takes the state of the others.
+ * the schemas, they run on every node and must have the same effect everywhere. In such a function, `Date` and
+ * `Temporal.Now` give the agreed time, and `Math.random` and the random functions of `crypto` give the same values on
+ * all nodes. `setTimeout`, `fetch` and similar functions throw. The function should not depend on module-level
+ * variables that change, files or the environment. The nodes compare its effects, and a node on which they differ takes
+ * the state of the others.
  *
  * The state, arguments, results and events may contain JSON values, and also `Map`, `Set`, `Date`, `RegExp`, `URL`,
- * `Buffer`, typed arrays, `bigint`, `undefined` and cyclic references. They must not contain functions, getters,
- * symbols or instances of other classes. A new value that a command stores is copied when the command returns.
+ * `Buffer`, typed arrays, the values of `Temporal`, `bigint`, `undefined` and cyclic references. They must not contain
+ * functions, getters, symbols or instances of other classes. A new value that a command stores is copied when the
+ * command returns.
  *
  * @typeParam State the type that `initial` returns
  * @typeParam Results the types that the upgrades return, by version
@@ -349,44 +351,6 @@ export interface ServiceDefinition<
     change: MembersChange,
     context: CommandContext<NoInfer<Event>, NoInfer<Name | TimerName>, NoInfer<Timed>>,
   ): void;
-}
-
-/**
- * The event that a subscriber gets when the service is serving on its node again, after a membership change or an
- * `unavailable` event. The state may have changed without events, and `callerLeft` may have run for this program. So
- * query the state again, and repeat any commands with which the program registered itself.
- */
-export interface Synchronized {
-  readonly type: "synchronized";
-  /** The ids of the nodes that are currently running the service together, in ascending order. */
-  readonly members: readonly number[];
-}
-
-/**
- * The event that a subscriber gets when the service stops serving on its node, while other nodes may continue without
- * that node. Stop any work that the service has assigned to this program or node until a `synchronized` event arrives.
- *
- * A membership change causes this event only if the node loses quorum, has to wait, or has to fetch the state from
- * other nodes. The event is also sent if the node cannot form a new ring, if the service's process fails or falls
- * behind, and before the node stops cleanly. A program that subscribes or reconnects while the service is not serving
- * gets the event immediately. A node that dies sends no event: the subscriber then gets `disconnected` if the client
- * has the option `reconnect`, and otherwise the subscription ends with an error.
- */
-export interface Unavailable {
-  readonly type: "unavailable";
-  /** Why the service is not serving, in one or more sentences. No further event is sent if the reason changes later. */
-  readonly reason: string;
-}
-
-/**
- * The event that a subscriber gets when the service continues with a state that may lack acknowledged commands. This
- * event arrives before `synchronized`. If the subscriber was disconnected at the time of the loss, the event arrives
- * after `reconnected`.
- */
-export interface StateLost {
-  readonly type: "stateLost";
-  /** Why the state was lost. The same text appears in the node's log. */
-  readonly reason: string;
 }
 
 /**

@@ -11,7 +11,7 @@ import { isCallerOn, NO_CALLER, nodeOfCaller } from "../protocol/caller.ts";
 import { CONSUMER_OPERATION } from "../protocol/consumer-requests.ts";
 import type { CommandEntry, Entry, RoundView } from "../protocol/entry.ts";
 import type { Culprit } from "../protocol/messages.ts";
-import { argumentOf, operationOf, type Reply, retryWindowOf } from "../protocol/requests.ts";
+import { argumentOf, operationOf, type Reply } from "../protocol/requests.ts";
 import type { Activity, Effects } from "../protocol/tasks.ts";
 import { mix } from "../values/hash.ts";
 import { deserialize } from "../values/state-slices.ts";
@@ -20,11 +20,9 @@ import { hasConsumers, keepEvent, releaseConsumers, runConsumerCommand } from ".
 import { holdersOf } from "./consumers/event-log.ts";
 import {
   argumentDigestOf,
-  isFull,
   type KeyUse,
-  recall,
+  replyWithoutRunning,
   storedReplyOf,
-  TABLE_FULL,
   tableKeyOf,
 } from "./idempotency.ts";
 import { changeOf } from "./known-members.ts";
@@ -58,11 +56,6 @@ import { Transaction } from "./transaction/transaction.ts";
  * the next entry.
  */
 const TIMERS_PER_ENTRY = 1000;
-
-const RETRY_TOO_LATE: Reply = {
-  kind: "outcomeUnknown",
-  text: "The command may have been applied. It was not repeated, because its idempotency key may have expired. If the call was recent, check the clock of this host.",
-};
 
 /** The entry that is being applied. */
 interface Step {
@@ -222,7 +215,7 @@ export class EntryRunner {
     const argumentDigest = key === null ? 0 : (entry.argumentDigest ?? argumentDigestOf(entry.text));
     const use = { argumentDigest, sequence: entry.sequence };
     snapshot.callers.add(entry.caller);
-    let outcome: Outcome | null = key === null ? null : this.#replyWithoutRunning(key, use, entry);
+    let outcome: Outcome | null = key === null ? null : replyWithoutRunning(snapshot, key, use, entry);
     if (outcome === null && Object.hasOwn(definition.timerCommands ?? {}, name))
       outcome = { kind: "unsupported", text: "Only a timer can run this command." };
     else if (outcome === null && !this.#canRun(name)) outcome = unsupported(snapshot.version);
@@ -234,17 +227,6 @@ export class EntryRunner {
       if (key !== null) this.remember(step.record, key, replyOf(outcome, false), use, entry.keyLifetimeMs);
     }
     return outcome;
-  }
-
-  /** Returns the reply to a command with an idempotency key, or null if the command must run. */
-  #replyWithoutRunning(key: string, use: KeyUse, { firstSentMs, keyLifetimeMs }: CommandEntry): Reply | null {
-    const { replies, nowMs } = this.snapshot;
-    const known = recall(replies, key, use);
-    if (known !== null) return known;
-    // The client checks this too, but its clock may have stood still while its machine was paused.
-    if (firstSentMs !== undefined && nowMs - firstSentMs > retryWindowOf(keyLifetimeMs))
-      return RETRY_TOO_LATE;
-    return isFull(replies) ? TABLE_FULL : null;
   }
 
   /** Returns true if all nodes have the command. */

@@ -15,6 +15,8 @@ import {
   KEY_LIFETIME_MS,
   operationOf,
   type Reply,
+  type RequestOptions,
+  retryWindowOf,
   type ThrownError,
 } from "../protocol/requests.ts";
 import { digestOf } from "../values/digest.ts";
@@ -38,6 +40,11 @@ const OTHER_ARGUMENT: Reply = invalid([
 const SUPERSEDED: Reply = {
   kind: "outcomeUnknown",
   text: "The command may have been applied. It was not repeated, because its idempotency key has since been used with a higher sequence number.",
+};
+
+const RETRY_TOO_LATE: Reply = {
+  kind: "outcomeUnknown",
+  text: "The command may have been applied. It was not repeated, because its idempotency key may have expired. If the call was recent, check the clock of this host.",
 };
 
 export const TABLE_FULL: Reply = {
@@ -114,6 +121,20 @@ export function recall(table: ReplyTable | undefined, key: string, use: KeyUse):
   const { digest, sequence, ...reply } = found;
   if (sequence > (use.sequence ?? 0)) return SUPERSEDED;
   return digest === undefined || Number(digest) === use.argumentDigest ? reply : OTHER_ARGUMENT;
+}
+
+/** Returns the reply to a command with an idempotency key, or null if the command must run. */
+export function replyWithoutRunning(
+  { replies, nowMs }: { readonly replies?: ReplyTable | undefined; readonly nowMs: number },
+  key: string,
+  use: KeyUse,
+  { firstSentMs, keyLifetimeMs }: RequestOptions,
+): Reply | null {
+  const known = recall(replies, key, use);
+  if (known !== null) return known;
+  // The client checks this too, but its clock may have stood still while its machine was paused.
+  if (firstSentMs !== undefined && nowMs - firstSentMs > retryWindowOf(keyLifetimeMs)) return RETRY_TOO_LATE;
+  return isFull(replies) ? TABLE_FULL : null;
 }
 
 export function isFull(table: ReplyTable | undefined): boolean {

@@ -1,6 +1,7 @@
 import type { ServiceHost } from "@corosync/engine";
 import type { ServerConnection } from "@corosync/ipc";
-import type { ServiceOutline, Synchronized, Unavailable } from "../definition/definition.ts";
+import type { ServiceOutline } from "../definition/definition.ts";
+import type { Synchronized, Unavailable } from "../definition/library-events.ts";
 import { type Copy, compareEpochs } from "../protocol/messages.ts";
 import {
   ENTRY_EVENT_BYTES_MAX,
