@@ -174,6 +174,7 @@ describe("a result in plain JSON", () => {
     new Gateways({ commands: { custom: () => result } }).post("custom", "");
 
   it.each([
+    [Temporal.PlainDate.from("2027-01-02"), "2027-01-02"],
     [new Map([[1, new Set(["a"])]]), [[1, ["a"]]]],
     [
       [2n ** 70n, Number.NaN, -Infinity, /a/g],

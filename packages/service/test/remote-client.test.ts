@@ -8,7 +8,7 @@ import {
   TooLargeError,
 } from "../src/index.ts";
 import { createRemoteClient } from "../src/remote/index.ts";
-import { decodeArgument, encodeValue } from "../src/remote/wire.ts";
+import { encodeValue } from "../src/remote/wire.ts";
 import { outcomeOf, schemaOf, turns, unite, watch } from "./bank-ring.ts";
 import { Gateways, ROUTES, type Route, useVirtualTime } from "./gateways.ts";
 
@@ -29,11 +29,13 @@ describe("values", () => {
     expect(echoed.twice[0]).toBe(echoed.twice[1]);
   });
 
-  it("of Temporal are encoded, and of a view only its own bytes", () => {
-    const [date] = decodeArgument(
-      JSON.parse(encodeValue([Temporal.PlainDate.from("2027-01-02")])),
-    ) as unknown[];
-    expect(date).toBeInstanceOf(Temporal.PlainDate);
+  it("of Temporal arrive too", async () => {
+    const time = Temporal.ZonedDateTime.from("2027-01-02T03:04:05.000000006[Europe/Berlin]");
+    const echoed = await new Gateways().client().echo(time);
+    expect(echoed instanceof Temporal.ZonedDateTime && echoed.equals(time)).toBe(true);
+  });
+
+  it("that are views are sent without the rest of their buffer", () => {
     expect(encodeValue(new Uint8Array(1000).subarray(0, 1)).length).toBeLessThan(100);
   });
 
