@@ -11,7 +11,7 @@ type Handler = (request: Request) => Promise<Response>;
 /** What the network does with a request. `deliver` passes a copy of it to the gateway, which sees no disconnect. */
 export type Route = (deliver: () => Promise<Response>, request: Request) => Promise<Response>;
 
-export const fetchError = (cause: object) => new TypeError("fetch failed", { cause });
+const fetchError = (cause: object) => new TypeError("fetch failed", { cause });
 
 export const ROUTES = {
   works: (deliver) => deliver(),

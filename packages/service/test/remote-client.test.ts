@@ -237,6 +237,17 @@ describe("a call that gets no answer", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
+  it("makes no attempt that the timeout would cut off", async () => {
+    const pass = useVirtualTime();
+    const gateways = new Gateways();
+    gateways.routes.fill(ROUTES.refuses);
+    const call = watch(gateways.client().add("a"));
+    await pass(28_600, 10);
+    gateways.routes.fill(ROUTES.hangs);
+    await pass(1400, 2);
+    expect(call.outcome).toBeInstanceOf(NotAppliedError);
+  });
+
   it("waits for its signal instead of the timeout", async () => {
     const pass = useVirtualTime();
     const gateways = new Gateways();

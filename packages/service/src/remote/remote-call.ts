@@ -25,6 +25,11 @@ export type Send = (gateway: number, ageMs: number | undefined, signal: AbortSig
 /** When all gateways have failed, the pause before the next attempt doubles between these values. */
 const PAUSE_MS_MIN = 50;
 const PAUSE_MS_MAX = 1000;
+/**
+ * The share of the timeout after which a call that has certainly not run is not tried again. An attempt that the timeout
+ * cuts off would make the outcome unknown.
+ */
+const RETRY_SHARE = 0.95;
 
 /**
  * Makes the attempts of one call, at most one at a time for each gateway. A slow attempt is not cancelled when the next
@@ -41,6 +46,7 @@ export class RemoteCall {
   /** True if an attempt has ended with an unknown outcome. */
   #wasInterrupted = false;
   #firstSent = { timeOfDayMs: 0, monotonicMs: 0 };
+  #retryUntilMs = Number.POSITIVE_INFINITY;
   #hasEnded = false;
   #attemptTimer: ReturnType<typeof setTimeout> | undefined;
 
@@ -54,6 +60,7 @@ export class RemoteCall {
   /** The call ends with an answer, or else by the signal. Without a signal, it ends after `timeoutMs`. */
   async run(sender: Promise<Send>, signal: AbortSignal | undefined): Promise<unknown> {
     const deadline = signal ? undefined : setTimeout(() => this.#timeOut(), this.gateways.timeoutMs);
+    if (!signal) this.#retryUntilMs = performance.now() + RETRY_SHARE * this.gateways.timeoutMs;
     const forgetSignal = whenAborted(signal, () => this.#giveUp(signal?.reason));
     sender.then(
       (send) => {
@@ -82,6 +89,7 @@ export class RemoteCall {
     const { count, failoverMs } = this.gateways;
     if (this.#hasEnded || this.#pending.size === count) return;
     if (this.#mayHaveRun && this.operation.repeatable === "never") return;
+    if (!this.#mayHaveRun && this.#failures > 0 && performance.now() > this.#retryUntilMs) return;
     while (this.#pending.has(this.#next)) this.#next = (this.#next + 1) % count;
     const gateway = this.#next;
     this.#next = (gateway + 1) % count;
