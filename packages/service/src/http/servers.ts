@@ -14,8 +14,13 @@ const BODY_WAS_READ =
  *
  * @example
  * ```ts
+ * import { connect } from "@corosync/client";
  * import { createHttpHandler } from "@corosync/service/http";
+ * import { service } from "jobs";
  *
+ * declare function userOfToken(token: string | null): Promise<string | undefined>;
+ *
+ * const cluster = await connect({ reconnect: true });
  * export const POST = createHttpHandler(cluster.service(service), {
  *   operations: ["add", "free"],
  *   authorize: (request) => userOfToken(request.headers.get("authorization")),

@@ -69,7 +69,7 @@ const NOT_OPERATIONS = ["then", "toJSON"];
  * @example
  * ```ts
  * import { createRemoteClient } from "@corosync/service/remote";
- * import type { service } from "./jobs.js";
+ * import type { service } from "jobs";
  *
  * const jobs = createRemoteClient<typeof service>({ urls: ["https://a.example/jobs", "https://b.example/jobs"] });
  * await jobs.add("backup");
