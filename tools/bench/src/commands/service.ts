@@ -4,13 +4,21 @@ import { createLab, integer, type Lab, list, oneOf } from "@corosync/lab";
 import { benchCommand, inTurns, secondsOption } from "../bench-command.ts";
 import { ratesIn } from "../client-command.ts";
 import { KINDS, measureLargeState } from "../defined-service/large-state.ts";
-import { measureHttpCallers, measureWaitingCallers } from "../defined-service/waiting-callers.ts";
+import {
+  measureConsumer,
+  measureHttpCallers,
+  measureWaitingCallers,
+} from "../defined-service/waiting-callers.ts";
 import { isInstalled } from "../peer-servers.ts";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
 
 const built = (file: string) => resolve(import.meta.dirname, "../../dist", file);
 const ROOT = resolve(import.meta.dirname, "../../../..");
-const PARTS = ["commands", "waiting", "http", "state", "large-state"] as const;
+const PARTS = ["commands", "waiting", "http", "consumer", "state", "large-state"] as const;
+const BESIDE_ETCD = [
+  { part: "http", title: "calls a second over HTTP", measure: measureHttpCallers },
+  { part: "consumer", title: "events a second", measure: measureConsumer },
+] as const;
 const CLIENTS = [
   { column: "commands", program: built("defined-service/command-bench.js") },
   { column: "messages of a group", program: built("cpg-bench.js") },
@@ -32,7 +40,10 @@ export const serviceCommand = benchCommand(
   .option("--state-nodes <counts>", "numbers of nodes that hold the large state", list(integer(1, 3)), [1, 3])
   .addOption(secondsOption())
   .option("--parts <parts>", "what to measure", list(oneOf(...PARTS)), [...PARTS])
-  .option("--beside <checkout>", "also measure all parts except commands and http with this built checkout")
+  .option(
+    "--beside <checkout>",
+    "also measure the parts waiting, state and large-state with this built checkout",
+  )
   .action(async ({ parts, beside, ...options }) => {
     if (parts.includes("commands")) await compareWithGroup(options);
     const checkouts = new Map([["ours", ROOT]]);
@@ -45,11 +56,12 @@ export const serviceCommand = benchCommand(
         rates.push(...(await measureWaitingCallers(source, column, options.seconds)));
       console.log(formatTable(sampleCells("calls a second", rates, "first"), options.markdown));
     }
-    if (parts.includes("http")) {
+    for (const { part, title, measure } of BESIDE_ETCD) {
+      if (!parts.includes(part)) continue;
       const rates: Sample[] = [];
       for (const source of inTurns(options.rounds, isInstalled("etcd") ? [ROOT, "etcd"] : [ROOT]))
-        rates.push(...(await measureHttpCallers(source, options.seconds)));
-      console.log(formatTable(sampleCells("calls a second over HTTP", rates, "first"), options.markdown));
+        rates.push(...(await measure(source, options.seconds)));
+      console.log(formatTable(sampleCells(title, rates, "first"), options.markdown));
     }
     if (parts.includes("state")) {
       const costs = [...inTurns(options.rounds, [...checkouts])].flatMap(measureState);

@@ -18,6 +18,13 @@ export const service = defineService({
   id: 20,
   requireQuorum: true,
   initial: () => new Map<string, Order>(),
-  commands: { put: (orders, order: Order) => orders.set(order.id, order).size },
+  events: {} as { type: "placed"; order: Order },
+  commands: {
+    put: (orders, order: Order) => orders.set(order.id, order).size,
+    place(orders, order: Order, { emit }) {
+      emit({ type: "placed", order });
+      return orders.set(order.id, order).size;
+    },
+  },
   queries: { get: (orders, id: string) => orders.get(id) },
 });

@@ -69,6 +69,25 @@ export async function measureHttpCallers(source: string, seconds: number): Promi
 }
 
 /**
+ * Measures callers that wait until a consumer, or etcd's watch, has the event of their write. Each host takes a turn.
+ * @param source this checkout, or "etcd"
+ */
+export async function measureConsumer(source: string, seconds: number): Promise<Sample[]> {
+  await using lab = await createLab(3);
+  await startServers(lab, source);
+  const server = source === "etcd" ? "etcd" : "ours";
+  const column = source === "etcd" ? "etcd's watch (JSON over HTTP)" : "our consumer";
+  const samples: Sample[] = [];
+  for (const host of lab.hosts) {
+    const caller = host.spawn([process.execPath, built("consumer-caller.js"), server]);
+    await rateOf(caller, "set 64", WARM_UP_SECONDS / 2);
+    samples.push({ row: "64 callers", column, value: await rateOf(caller, "set 64", seconds) });
+    samples.push({ row: "one caller", column, value: await rateOf(caller, "set 1", seconds) });
+  }
+  return samples;
+}
+
+/**
  * Measures callers that await each call. Each host takes a turn, because its place in the ring matters, as does
  * whether it has etcd's leader.
  * @param source the built checkout whose daemons run, or "etcd"

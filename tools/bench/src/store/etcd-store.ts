@@ -72,8 +72,8 @@ export class EtcdStore implements Operations {
     return this.#post("kv/deleterange", range(prefix));
   }
 
-  async watch(key: string) {
-    const input = await this.#send("watch", { create_request: { key: base64(key) } });
+  async watch(key: string, { isPrefix = false } = {}) {
+    const input = await this.#send("watch", { create_request: isPrefix ? range(key) : { key: base64(key) } });
     const changes = (async function* () {
       using _ = { [Symbol.dispose]: () => input.on("error", () => undefined).destroy() };
       for await (const line of createInterface({ input })) yield JSON.parse(line);
