@@ -6,7 +6,7 @@ import { backUp } from "./backup-steps.ts";
 import { BankRing, bank, outcomeOf, type Teller, turns, unite } from "./bank-ring.ts";
 
 type Added = { type: "added"; line: unknown };
-const ACKNOWLEDGE_MS = 50;
+const ACKNOWLEDGE_MS = 250;
 
 /** A program that reads all deliveries, and acknowledges none by itself. */
 class Reader {
@@ -121,6 +121,14 @@ it("sends many acknowledgements in one entry, and then drops their events", asyn
   expect(after.unknownCalls).toBe(0);
 });
 
+it("delivers a backlog that needs several readings", async () => {
+  const ring = BankRing.of();
+  const lines = [..."abc"].map((letter) => letter.repeat(200_000));
+  await create(ring);
+  await add(ring, ...lines);
+  expect((await (await Reader.of(ring.teller(2))).lines()).join() === lines.join()).toBe(true);
+});
+
 it("gives each consumer all events, and leaves plain subscribers as they are", async () => {
   const ring = BankRing.of();
   const plain = await ring.events(1);
@@ -169,6 +177,15 @@ describe("a second subscriber", () => {
       ["a", "b"],
       ["a", "b", "c"],
     ]);
+  });
+
+  it("takes over if the first one has closed while its node was not serving", async () => {
+    const { ring, first, second } = await twoSubscribers();
+    for (const nodeId of ring.nodeIds) ring.form(nodeId);
+    await first.subscription.close();
+    await turns();
+    ring.form(1, 2, 3);
+    expect(await second.lines()).toEqual(["a", "b"]);
   });
 
   it("does not take over at a membership change that the first one survives", async () => {

@@ -11,6 +11,17 @@ const refusal = (status: number, message = "") => ({
 });
 const keyed = (key: string, caller = "ann") => ({ "idempotency-key": key, authorization: caller });
 
+it("answers a repeated key with the first error, and still hides a bug", async () => {
+  const custom = (_state: unknown, isBug: boolean) => {
+    throw new (isBug ? TypeError : Error)("details");
+  };
+  const gateways = new Gateways({ commands: { custom } });
+  for (const _ of [1, 2]) {
+    expect(await gateways.post("custom", "false", keyed("a"))).toEqual(refusal(422, "details"));
+    expect(await gateways.post("custom", "true", keyed("b"))).toEqual(refusal(500, "internal error"));
+  }
+});
+
 describe("a request", () => {
   it("calls a command or a query, with or without an argument", async () => {
     const gateways = new Gateways();

@@ -27,7 +27,7 @@ export interface DeliveredEvent<Event> {
   readonly event: Event;
   /**
    * Tells the service that this event and all earlier ones have been handled, so that it need not deliver them again. The
-   * acknowledgement is sent within 50 ms, or when the subscription is closed.
+   * acknowledgement is sent within 250 ms, or when the subscription is closed.
    */
   acknowledge(): void;
 }
@@ -44,6 +44,7 @@ export interface MissedEvents {
   readonly toMs: number | null;
 }
 
+/** What the subscriber of a consumer receives. */
 export type Delivery<Event> = DeliveredEvent<Event> | MissedEvents;
 
 /**
@@ -59,7 +60,7 @@ export interface ConsumerSubscription<Event> extends AsyncIterable<Delivery<Even
 }
 
 /** The acknowledgements within this time share one entry. */
-const ACKNOWLEDGE_DELAY_MS = 50;
+const ACKNOWLEDGE_DELAY_MS = 250;
 /** How long `close` waits for the last acknowledgement. */
 const CLOSE_LIMIT_MS = 5000;
 /** The errors that end with a reconnect, or when the service serves again. */
@@ -213,11 +214,16 @@ class OpenConsumer implements ConsumerSubscription<TypedEvent>, SessionHandler {
     link.hasNews = false;
     try {
       const afterId = this.#delivered?.id ?? null;
-      const { holder, gap, events } = await link.calls.read(consumer, link.caller ?? "", afterId, UNLIMITED);
+      const { holder, gap, hasMore, events } = await link.calls.read(
+        consumer,
+        link.caller ?? "",
+        afterId,
+        UNLIMITED,
+      );
       const mustJoin = link.caller === null || holder === "nobody" || holder === "missing";
       this.#hasLostConsumer ||= holder === "missing";
       if (mustJoin) link.caller = await link.calls.join(consumer, UNLIMITED);
-      if (mustJoin || events.length > 0) link.hasNews = true;
+      if (mustJoin || hasMore) link.hasNews = true;
       const reason = `The service has dropped ${gap?.count} events, because the consumer's backlog was full.`;
       if (gap !== undefined) unread.push({ type: "missed", reason, ...gap });
       for (const event of events) unread.push(event);

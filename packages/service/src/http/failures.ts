@@ -70,13 +70,16 @@ export function failureOfCall(error: unknown, isQuery: boolean): Failure {
 const STACK_OF_BUG = /^((Type|Range|Reference|Syntax|URI)Error\b|\w+ \[ERR_)/;
 
 function failureOfThrown({ message, code, data, cause: stack }: ServiceError): Failure {
-  const hasStack = typeof stack === "string";
-  if ((hasStack && STACK_OF_BUG.test(stack)) || message.includes("(The error's data cannot be sent."))
+  if (
+    (typeof stack === "string" && STACK_OF_BUG.test(stack)) ||
+    message.includes("(The error's data cannot be sent.")
+  )
     return BUG;
-  // The stored reply of an idempotency key has no stack. Then only a code or data shows that the error was deliberate.
-  const isDeliberate =
-    hasStack || data !== undefined || (code !== undefined && !`${code}`.startsWith("ERR_"));
-  return new Failure(422, "ServiceError", isDeliberate ? message : "The call has failed.", { code, data });
+  // The stored reply of an idempotency key has only the start of the stack. A value that is no Error has none.
+  return new Failure(422, "ServiceError", stack === undefined ? "The call has failed." : message, {
+    code,
+    data,
+  });
 }
 
 function failureOfInvalid(cause: unknown): Failure {

@@ -11,7 +11,7 @@ import { isCallerOn, NO_CALLER, nodeOfCaller } from "../protocol/caller.ts";
 import { CONSUMER_OPERATION } from "../protocol/consumer-requests.ts";
 import type { CommandEntry, Entry, RoundView } from "../protocol/entry.ts";
 import type { Culprit } from "../protocol/messages.ts";
-import { argumentOf, operationOf, type Reply } from "../protocol/requests.ts";
+import { argumentOf, operationOf } from "../protocol/requests.ts";
 import type { Activity, Effects } from "../protocol/tasks.ts";
 import { mix } from "../values/hash.ts";
 import { deserialize } from "../values/state-slices.ts";
@@ -132,7 +132,7 @@ export class EntryRunner {
       releaseConsumers(snapshot, record, (holder) => this.#isAbsent(holder));
       this.#removeAbsentCallers(step);
       effects.callers = [...snapshot.callers, ...holdersOf(snapshot.eventLog).map(([, holder]) => holder)];
-      if (hasConsumers(snapshot)) effects.changesConsumers = true;
+      if (hasConsumers(snapshot)) effects.consumerChange = "news";
       this.#stranded = [...snapshot.timers.byKey.values()].filter(
         ({ text }) => !this.#hasCommand(operationOf(text)),
       );
@@ -173,7 +173,15 @@ export class EntryRunner {
     return emit(effects, event);
   }
 
-  protected remember(record: EntryRecord, key: string, reply: Reply, use: KeyUse, lifetimeMs?: number): void {
+  protected remember(
+    record: EntryRecord,
+    key: string,
+    outcome: Outcome,
+    use: KeyUse,
+    lifetimeMs?: number,
+  ): void {
+    // The frames of a stack differ between nodes. Its start names the error's class, which tells a bug from a refusal.
+    const reply = replyOf(outcome, (stack) => stack?.split(/[:\n]/, 1)[0]);
     const stored = storedReplyOf(reply, use);
     if (lifetimeMs === undefined) record.keep("reply", key, stored);
     else record.keep("reply", key, stored, lifetimeMs);
@@ -223,8 +231,7 @@ export class EntryRunner {
       outcome = this.#command(entry.text, entry.caller, step);
       if ("error" in outcome && outcome.isBug)
         noteMistake(step.effects, `The command ${name}`, outcome.error);
-      // The stack differs between nodes, so it is not stored.
-      if (key !== null) this.remember(step.record, key, replyOf(outcome, false), use, entry.keyLifetimeMs);
+      if (key !== null) this.remember(step.record, key, outcome, use, entry.keyLifetimeMs);
     }
     return outcome;
   }

@@ -1,6 +1,7 @@
 import { createContext, Script } from "node:vm";
 import type { ServiceSettings } from "@corosync/engine";
 import type { ServiceDefinition } from "../definition/definition.ts";
+import { CONSUMER_OPERATION } from "../protocol/consumer-requests.ts";
 import { invalid } from "../protocol/invalid-argument.ts";
 import { BATCH_MS, timeoutMsOf } from "../protocol/process-messages.ts";
 import { operationOf } from "../protocol/requests.ts";
@@ -22,8 +23,9 @@ function runWithTimeout(machine: StateMachine, timeoutMs: number, work: () => vo
   }
 }
 
+/** A consumer's query runs none of the author's code, and so needs no time limit. */
 function isRead(task: Task | undefined): boolean {
-  return task?.type === "query" || task?.type === "validate";
+  return task?.type === "query" ? operationOf(task.text) !== CONSUMER_OPERATION : task?.type === "validate";
 }
 
 /**

@@ -6,12 +6,11 @@
 import type { ServiceDefinition } from "../definition/definition.ts";
 import { FIRST_VERSION, oldestVersionOf } from "../definition/releases.ts";
 import type { Entry } from "../protocol/entry.ts";
-import type { Reply } from "../protocol/requests.ts";
 import type { Effects } from "../protocol/tasks.ts";
 import type { Batch } from "../protocol/transfer-lines.ts";
 import { type Attempt, EntryRunner } from "./entry-runner.ts";
 import { remember, storedReplyOf } from "./idempotency.ts";
-import { failureOf } from "./outcomes.ts";
+import { failureOf, type Outcome, replyOf } from "./outcomes.ts";
 import type { Snapshot } from "./snapshot.ts";
 import { type Agreed, runIn } from "./transaction/determinism.ts";
 import { Transaction } from "./transaction/transaction.ts";
@@ -74,8 +73,11 @@ class OldEntryRunner extends EntryRunner {
   }
 
   /** The entry has the argument only as its schema has left it, and an error counted with the length of its text. */
-  protected override remember(_record: unknown, key: string, reply: Reply): void {
-    const stored = storedReplyOf(reply, { argumentDigest: null });
+  protected override remember(_record: unknown, key: string, outcome: Outcome): void {
+    const stored = storedReplyOf(
+      replyOf(outcome, () => undefined),
+      { argumentDigest: null },
+    );
     this.snapshot.replies = remember(this.snapshot.replies, key, stored, { replyBytes: stored.length });
   }
 

@@ -56,12 +56,13 @@ export function unsupported(version: number): Reply {
   return { kind: "unsupported", text: `${cause} Upgrade all nodes before the programs that call it.` };
 }
 
-export function replyOf(outcome: Outcome, hasStack = true): Reply {
+/** @param shorten returns the part of an error's stack that the reply has */
+export function replyOf(outcome: Outcome, shorten = (stack?: string) => stack): Reply {
   if ("kind" in outcome) return outcome;
   if ("error" in outcome)
     return {
       kind: "thrown",
-      text: serialize(hasStack ? outcome.error : { ...outcome.error, stack: undefined }),
+      text: serialize({ ...outcome.error, stack: shorten(outcome.error.stack) }),
     };
   try {
     return { kind: "result", text: serializeBounded(outcome.result, "result") };

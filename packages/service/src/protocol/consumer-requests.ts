@@ -51,6 +51,8 @@ export interface Reading {
   /** Who has the consumer's events. `missing` means that the consumer does not exist. */
   readonly holder: "caller" | "other" | "nobody" | "missing";
   readonly gap?: Gap | undefined;
+  /** Set if the log has further events, of which no signal may tell. */
+  readonly hasMore?: true;
   /** The results of `formatEvent`. */
   readonly events: readonly string[];
 }

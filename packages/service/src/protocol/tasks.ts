@@ -24,8 +24,11 @@ export interface Effects {
   timerHashes?: TimerHashes;
   /** The events that the entry emitted, serialized. */
   events?: string[];
-  /** Set if the entry has changed the consumers or their events. A `start` entry sets it if there are consumers. */
-  changesConsumers?: true;
+  /**
+   * Set if the entry has changed the consumers or their events. `progress` means only acknowledgements, which concern no
+   * subscriber. A `start` entry sets it if there are consumers.
+   */
+  consumerChange?: "news" | "progress";
   /** The reason why an emitted event cannot be sent, if there was such an event. */
   lostEvent?: string;
   /** Log messages for bugs such as a TypeError, and for all exceptions of timers and callbacks. */

@@ -44,8 +44,8 @@ export class ConsumerWatch {
   }
 
   /** Called when an entry that has changed the consumers or their events is committed. */
-  changed(): void {
-    this.#wake();
+  changed(hasNews: boolean): void {
+    if (hasNews) this.#wake();
     this.#cancelStatus ??= this.parts.host.setTimer(STATUS_DELAY_MS, () => {
       this.#cancelStatus = null;
       if (this.#isServing) this.parts.tasks.run({ type: "consumers" }, (list) => this.#publish(list));
@@ -55,7 +55,7 @@ export class ConsumerWatch {
   /** The round may have another state, so every subscriber reads again. */
   servingStarted(): void {
     this.#isServing = true;
-    if (this.parts.status.consumers.length > 0) this.changed();
+    if (this.parts.status.consumers.length > 0) this.changed(true);
     else this.#wake();
   }
 

@@ -350,7 +350,7 @@ export class Serving {
         effects.events ||
         effects.lostEvent ||
         effects.mistakes ||
-        effects.changesConsumers
+        effects.consumerChange
       )
         this.commit.after(
           position,
@@ -382,7 +382,7 @@ export class Serving {
       );
     if (effects.events !== undefined) subscribers.emit(effects.events, audience);
     if (effects.lostEvent !== undefined) subscribers.lose(effects.lostEvent);
-    if (effects.changesConsumers) this.parts.consumers.changed();
+    if (effects.consumerChange) this.parts.consumers.changed(effects.consumerChange === "news");
     for (const mistake of effects.mistakes ?? []) status.reportMistake(mistake);
     if (effects.failedCallback !== undefined) status.reportFailedCallback(effects.failedCallback);
     if (call !== undefined && effects.reply !== undefined) calls.answer(call, effects.reply);

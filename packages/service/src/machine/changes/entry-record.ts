@@ -35,13 +35,14 @@ export class EntryRecord {
   hash = 0;
   /** Is extended like `hash`, but its user may set it, to hash a part of the entry. */
   partHash = 0;
-  #changesConsumers = false;
+  #consumerChange: Effects["consumerChange"];
 
   constructor(private readonly snapshot: Snapshot) {}
 
   /** Changes the bookkeeping, and records the change. */
   keep(...change: Bookkeeping): void {
-    if (applyBookkeeping(this.snapshot, change)) this.#changesConsumers = true;
+    if (applyBookkeeping(this.snapshot, change) && this.#consumerChange !== "news")
+      this.#consumerChange = change[0] === "acknowledged" ? "progress" : "news";
     this.steps.push([BOOKKEEPING, ...change] as Step);
   }
 
@@ -55,7 +56,7 @@ export class EntryRecord {
   /** Adds the hash and the steps to an entry's effects. The steps are JSON, in the form of `StoredEntry.changes`. */
   addTo(effects: Effects): void {
     effects.hash = this.hash;
-    if (this.#changesConsumers) effects.changesConsumers = true;
+    if (this.#consumerChange !== undefined) effects.consumerChange ??= this.#consumerChange;
     if (this.steps.length === 0) return;
     const json = JSON.stringify(this.steps);
     if (json.length <= PLAIN_CHARACTERS_MAX) effects.changes = json;

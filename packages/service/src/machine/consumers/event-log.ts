@@ -109,13 +109,15 @@ export function readEvents(
     return { holder: consumer.holder === null ? "nobody" : "other", events: [] };
   const after = afterId === null ? null : pendingNumberOf(log, name, afterId);
   const events: string[] = [];
-  for (let number = (after ?? consumer.position) + 1, bytes = 0; number <= log.last; number++) {
+  let number = (after ?? consumer.position) + 1;
+  for (let bytes = 0; number <= log.last; number++) {
     const kept = log.events.get(number)!;
     bytes += eventBytesOf(kept);
     if (bytes > READING_BYTES_MAX && events.length > 0) break;
     events.push(kept);
   }
-  return { holder: "caller", ...(after === null && consumer.gap !== null && { gap: consumer.gap }), events };
+  const gap = after === null ? (consumer.gap ?? undefined) : undefined;
+  return { holder: "caller", gap, ...(number <= log.last && { hasMore: true }), events };
 }
 
 /** Returns the name and the subscriber of each consumer that has one. */
