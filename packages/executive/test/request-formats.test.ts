@@ -27,7 +27,7 @@ async function refusalsOf(engine: ServiceEngine, formats: readonly number[]) {
   });
 }
 
-it("a defined service accepts only requests of format 4, although its nodes use a newer format", async () => {
+it("a defined service accepts only requests of formats 4 and 5, although its nodes use a newer format", async () => {
   const { definition } = defineService({
     name: "jobs",
     id: 20,
@@ -37,8 +37,8 @@ it("a defined service accepts only requests of format 4, although its nodes use 
   });
   const runner = new InlineRunner(() => new StateMachine(definition, new Map()));
   const engine = new DefinedEngine(outlineOf(definition), runner);
-  expect(engine.formats.oldest).toBeGreaterThan(4);
-  expect(await refusalsOf(engine, [2, 3, 4, 5])).toEqual([[4, 4], [4, 4], null, [4, 4]]);
+  expect(engine.formats.oldest).toBeGreaterThan(5);
+  expect(await refusalsOf(engine, [2, 3, 4, 5, 6])).toEqual([[4, 5], [4, 5], null, null, [4, 5]]);
 });
 
 it("the requests of an engine without requestFormats have the format of its messages", async () => {

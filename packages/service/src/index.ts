@@ -15,6 +15,7 @@ export type {
   CommandContext,
   Commands,
   MembersChange,
+  PendingTimer,
   Queries,
   QueryContext,
   Schemas,

@@ -36,8 +36,7 @@ class Reader {
   }
 
   acknowledge(index = -1): void {
-    const delivery = this.deliveries.at(index)!;
-    if (delivery.type === "event") delivery.acknowledge();
+    this.deliveries.at(index)!.acknowledge();
   }
 }
 
@@ -239,6 +238,20 @@ it("begins a further loop after the last acknowledged event, and refuses two loo
   expect(await new Reader(subscription).ended).toBeInstanceOf(TypeError);
 });
 
+it("takes an acknowledgement from an earlier loop", async () => {
+  const ring = BankRing.of();
+  const subscription = await ring.teller(2).subscribe({ consumer: "receipts" });
+  await add(ring, "a", "b");
+  const earlier: Delivery<Added>[] = [];
+  for await (const delivery of subscription) if (earlier.push(delivery) === 2) break;
+  const reader = new Reader(subscription);
+  await reader.lines();
+  reader.acknowledge(0);
+  earlier[1]!.acknowledge();
+  await subscription.close();
+  expect((await statusOf(ring)).consumers).toMatchObject([{ events: 0 }]);
+});
+
 describe("after a restore", () => {
   const restore = async (ring: BankRing, backup: Awaited<ReturnType<typeof backUp>>) =>
     await ring.during(ring.admin(1).restore(backup, { replacesData: true }));
@@ -329,6 +342,9 @@ it.each([
   await ring.teller(1).custom();
   await add(ring, "next");
   expect(await reader.lines()).toEqual([{ missed: 1 }, "next"]);
+  reader.acknowledge(0);
+  await reader.subscription.close();
+  expect(await (await Reader.of(ring.teller(2))).lines()).toEqual(["next"]);
 });
 
 it("removes a consumer only while it has no subscriber, and then keeps no events", async () => {

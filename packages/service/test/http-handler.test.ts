@@ -286,8 +286,12 @@ describe("an error", () => {
 
 describe("the timeout", () => {
   it.each([
-    ["a body that stalls", {}, () => new ReadableStream()],
-    ["an authorize that hangs", { authorize: () => Promise.withResolvers<string>().promise }, () => "1"],
+    ["a body that stalls", {}, (): RequestInit["body"] => new ReadableStream()],
+    [
+      "an authorize that hangs",
+      { authorize: () => Promise.withResolvers<string>().promise },
+      (): RequestInit["body"] => "1",
+    ],
   ])("ends %s", async (_name, options, body) => {
     const pass = useVirtualTime();
     const call = watch(new Gateways({}, options).post("add", body()));

@@ -2,7 +2,9 @@ import { describe, expect, it } from "vitest";
 import { OutcomeUnknownError } from "../src/index.ts";
 import { mergeTables, recall, remember, storedReplyOf } from "../src/machine/idempotency.ts";
 import { KEY_LIFETIME_MS } from "../src/protocol/requests.ts";
+import { TYPED_JSON } from "../src/remote/wire.ts";
 import { BankRing, bank, onAllNodes, outcomeOf, schemaOf } from "./bank-ring.ts";
+import { Gateways } from "./gateways.ts";
 
 const KEY = { idempotencyKey: "a" };
 const numbered = (keySequence: number) => ({ ...KEY, keySequence });
@@ -81,6 +83,17 @@ describe("keyLifetimeMs", () => {
     await ring.teller(2).add("new", { idempotencyKey: "b" });
     await serve(ring, 9, 10_000);
     expect(await ring.teller(2).add("old", KEY)).toBe(1);
+  });
+
+  it("limits the repetitions through a gateway whose own release has a longer lifetime", async () => {
+    const gateways = new Gateways();
+    gateways.ring.crashAll(bank({ keyLifetimeMs: 1000 }));
+    gateways.handlers[0] = gateways.handlerOf(gateways.ring.teller(1));
+    const body = JSON.stringify({ key: "a", ageMs: 5000, argument: ["line"] });
+    expect(await gateways.post("add", body, { "content-type": TYPED_JSON })).toMatchObject({
+      error: { outcome: "unknown" },
+    });
+    expect(await gateways.lines()).toEqual([]);
   });
 
   it.each([999, 1000.5, "1000"])("cannot be %j", (keyLifetimeMs) => {

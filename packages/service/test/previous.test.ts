@@ -79,6 +79,30 @@ it("stays with the previous definition if the upgrade throws", async () => {
   expect(await ring.teller(1).add()).toBe("count 2");
 });
 
+it("lets an upgrade give the pending timers new arguments, with their remaining times", async () => {
+  const old = defineService({
+    ...v1.definition,
+    timerCommands: { expire: () => undefined },
+    commands: {
+      add: (_state, _none, { timers }) => timers.set("lease", 5000, "expire", 7, { pauseDuringOutage: true }),
+    },
+  });
+  const convert = (_state, { timers, pendingTimers }) => {
+    for (const { key, remainingMs, command, argument, pauseDuringOutage } of pendingTimers())
+      timers.set(key, remainingMs, command, { amount: argument }, { pauseDuringOutage });
+    return { total: 0 };
+  };
+  const timerCommands = { expire: (state, { amount }) => Object.assign(state, { total: amount }) };
+  const ring = ringOf(old);
+  await ring.teller(1).add();
+  ring.run(2000);
+  ring.crashAll(defineService({ ...V2, previous: old, upgrades: { 2: convert }, timerCommands }));
+  ring.run(2999);
+  expect(await ring.teller(1).all()).toMatchObject({ total: 0 });
+  ring.run(1);
+  expect(await ring.teller(1).all()).toMatchObject({ total: 7 });
+});
+
 it("merges with the definition of the running version", async () => {
   const merging = { requireQuorum: false };
   const old = defineService({ ...v1.definition, ...merging, merge: () => ({ count: 50 }) });

@@ -33,6 +33,8 @@ describe("values", () => {
     const time = Temporal.ZonedDateTime.from("2027-01-02T03:04:05.000000006[Europe/Berlin]");
     const echoed = await new Gateways().client().echo(time);
     expect(echoed instanceof Temporal.ZonedDateTime && echoed.equals(time)).toBe(true);
+    const duration = await new Gateways().client().echo(Temporal.Duration.from({ milliseconds: 1500 }));
+    expect(duration instanceof Temporal.Duration && duration.milliseconds).toBe(1500);
   });
 
   it("that are views are sent without the rest of their buffer", () => {

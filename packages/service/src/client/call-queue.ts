@@ -182,7 +182,7 @@ export class CallQueue {
     // The time of day may be set back, and the monotonic clock stands still while the host is suspended.
     const ageMs = Math.max(now.timeOfDayMs - firstSent.timeOfDayMs, now.monotonicMs - firstSent.monotonicMs);
     if (ageMs <= call.request.retryWindowMs)
-      return formatRequest({ options: { ...options, firstSentMs: firstSent.timeOfDayMs }, text });
+      return formatRequest({ options: { firstSentMs: firstSent.timeOfDayMs, ...options }, text });
     const advice =
       "The command may have been applied. It was not repeated, because its idempotency key may expire.";
     throw new OutcomeUnknownError(operation, advice);

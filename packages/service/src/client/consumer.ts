@@ -32,7 +32,7 @@ export interface DeliveredEvent<Event> {
   acknowledge(): void;
 }
 
-/** Takes the place of events that a consumer can no longer get. Acknowledging a later event covers it too. */
+/** Takes the place of events that a consumer can no longer get. */
 export interface MissedEvents {
   readonly type: "missed";
   /** What has happened, as a sentence for a log. */
@@ -42,6 +42,8 @@ export interface MissedEvents {
   /** When the first and the last of the events were emitted, in ms since 1970. Null if `count` is null. */
   readonly fromMs: number | null;
   readonly toMs: number | null;
+  /** Acknowledges an event that cannot be sent, and all earlier ones. Dropped events need no acknowledgement. */
+  acknowledge(): void;
 }
 
 /** What the subscriber of a consumer receives. */
@@ -73,6 +75,7 @@ const LOST_CONSUMER: MissedEvents = {
   reason:
     "The service no longer had the consumer, because it was removed, or because the state was restored or lost.",
   ...{ count: null, fromMs: null, toMs: null },
+  acknowledge: () => undefined,
 };
 
 /** One connection of the subscription. */
@@ -85,7 +88,7 @@ interface Link {
 
 interface Position {
   readonly id: string;
-  /** The number of events that this subscription has delivered so far, including this one. */
+  /** Numbers the events of this subscription. An event keeps its number if a further loop delivers it again. */
   readonly count: number;
 }
 
@@ -114,7 +117,6 @@ class OpenConsumer implements ConsumerSubscription<TypedEvent>, SessionHandler {
   /** The events that have been read but not delivered. They are dropped when another subscriber may take over. */
   #unread = new Fifo<string | MissedEvents>();
   #hasLostConsumer = false;
-  #count = 0;
   #delivered: Position | null = null;
   /** The last event that the program has acknowledged, and the last one whose acknowledgement the service has stored. */
   #acknowledged: Position | null = null;
@@ -225,7 +227,7 @@ class OpenConsumer implements ConsumerSubscription<TypedEvent>, SessionHandler {
       if (mustJoin) link.caller = await link.calls.join(consumer, UNLIMITED);
       if (mustJoin || hasMore) link.hasNews = true;
       const reason = `The service has dropped ${gap?.count} events, because the consumer's backlog was full.`;
-      if (gap !== undefined) unread.push({ type: "missed", reason, ...gap });
+      if (gap !== undefined) unread.push({ type: "missed", reason, ...gap, acknowledge: () => undefined });
       for (const event of events) unread.push(event);
     } catch (error) {
       this.#failed(error);
@@ -234,16 +236,16 @@ class OpenConsumer implements ConsumerSubscription<TypedEvent>, SessionHandler {
 
   #deliver(kept: string): Delivery<TypedEvent> {
     const { id, timeMs, text } = parseEvent(kept);
-    const position = { id, count: ++this.#count };
+    const position = { id, count: (this.#delivered?.count ?? 0) + 1 };
     this.#delivered = position;
-    if (text === "") {
-      const reason = "An event cannot be sent, because it is too large or cannot be serialized.";
-      return { type: "missed", reason, count: 1, fromMs: timeMs, toMs: timeMs };
-    }
     const acknowledge = () => {
       if (position.count > (this.#acknowledged?.count ?? 0)) this.#acknowledged = position;
       this.#acknowledgeSoon();
     };
+    if (text === "") {
+      const reason = "An event cannot be sent, because it is too large or cannot be serialized.";
+      return { type: "missed", reason, count: 1, fromMs: timeMs, toMs: timeMs, acknowledge };
+    }
     return { type: "event", id, event: deserialize(text) as TypedEvent, acknowledge };
   }
 

@@ -129,6 +129,13 @@ export interface ClientOutline {
 /** The symbol is registered, because a bundled service has its own copy of this module. */
 const OUTLINE = Symbol.for("corosync.service.outline");
 
+/**
+ * A call option for a gateway, if an attempt through another gateway may have run: the time since that attempt, in ms. The
+ * node then does not run the command if its key may have expired.
+ */
+export const REPEATED_AFTER_MS: unique symbol = Symbol.for("corosync.service.repeatedAfterMs");
+export type InternalCallOptions = CallOptions & { readonly [REPEATED_AFTER_MS]?: number | undefined };
+
 /** Returns undefined if the value is not the client of a defined service. */
 export function outlineOfClient(client: unknown): ClientOutline | undefined {
   return (client as { readonly [OUTLINE]?: ClientOutline } | null | undefined)?.[OUTLINE];
@@ -153,7 +160,7 @@ export function createDefinedClient(
   queues.set(connector, queue);
   const method = (id: number, name: string) => {
     const operation = `${definition.name} ${name}`;
-    return (argument: unknown, callOptions?: CallOptions) =>
+    return (argument: unknown, callOptions?: InternalCallOptions) =>
       new Promise((resolve, reject) => {
         checkOptions(callOptions, {
           signal: SIGNAL,
@@ -163,6 +170,8 @@ export function createDefinedClient(
         });
         const text = callText(name, argument, operation);
         const options = optionsOf(id, callOptions ?? {}, operation);
+        const ageMs = callOptions?.[REPEATED_AFTER_MS];
+        if (ageMs !== undefined) options.firstSentMs = Math.floor(clock.timeOfDayMs() - ageMs);
         const isRepeatable = requireQuorum && options.key !== undefined;
         queue.add({
           id,

@@ -94,6 +94,20 @@ export interface SetupContext<Name extends string = string> {
    * the `nodeId` 0.
    */
   readonly timers: Timers<Name>;
+  /**
+   * Returns the state's timers, in the order of their keys. A timer keeps its argument across an upgrade, so an upgrade
+   * that changes a command's argument must set that command's timers again.
+   */
+  pendingTimers(): PendingTimer[];
+}
+
+/** A timer that has been set, and has not run yet. */
+export interface PendingTimer extends Required<TimerOptions> {
+  readonly key: string;
+  readonly remainingMs: number;
+  readonly command: string;
+  readonly argument: unknown;
+  readonly caller: Caller;
 }
 
 /** The context that is passed as the third argument to a query. */

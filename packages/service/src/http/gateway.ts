@@ -1,6 +1,11 @@
 import { hash } from "node:crypto";
 import { abortable, checkOptions, FUNCTION, POSITIVE, STRINGS } from "@corosync/support";
-import { type CallOptions, type ClientOutline, outlineOfClient } from "../client/defined-client.ts";
+import {
+  type ClientOutline,
+  type InternalCallOptions,
+  outlineOfClient,
+  REPEATED_AFTER_MS,
+} from "../client/defined-client.ts";
 import { DELAY_MS, encodeValue, mediaTypeOf, type Repeatability, TYPED_JSON } from "../remote/wire.ts";
 import { Failure, failureOfCall, GATEWAY_FAULT, NOT_REPEATED, UNAVAILABLE, UNSENDABLE } from "./failures.ts";
 import type { HttpOptions } from "./options.ts";
@@ -26,7 +31,7 @@ interface AuthorizedCall extends ReceivedCall {
   readonly caller: string;
 }
 
-type Methods = Record<string, (argument: unknown, options: CallOptions) => Promise<unknown>>;
+type Methods = Record<string, (argument: unknown, options: InternalCallOptions) => Promise<unknown>>;
 
 const PLAIN_JSON = "application/json";
 const LOG_INTERVAL_MS = 1000;
@@ -137,7 +142,13 @@ export class Gateway<Name extends string> {
     const timer = isRepeatable ? setTimeout(() => controller.abort(), leftMs) : undefined;
     try {
       const idempotencyKey = scopedKey(call.caller, isSlot, key);
-      return await method(argument, { signal, idempotencyKey, ...(sequence && { keySequence: sequence }) });
+      return await method(argument, {
+        signal,
+        idempotencyKey,
+        ...(sequence && { keySequence: sequence }),
+        // The node checks the age too, because this program may have another release of the service.
+        [REPEATED_AFTER_MS]: ageMs === undefined ? undefined : ageMs + waitedMs,
+      });
     } finally {
       clearTimeout(timer);
     }

@@ -9,7 +9,7 @@ import { mergeTables } from "./idempotency.ts";
 import { mergeKnownMembers } from "./known-members.ts";
 import { requireSynchronous } from "./outcomes.ts";
 import type { Snapshot } from "./snapshot.ts";
-import { TimerChanges } from "./timer-changes.ts";
+import { pendingTimersOf, TimerChanges } from "./timer-changes.ts";
 import { emptyTimerQueue, mergeTimers, setTimer, timerQueueOf } from "./timer-queue.ts";
 import { guardedCopyOf, plainCopyOf } from "./transaction/copy.ts";
 import { runIn } from "./transaction/determinism.ts";
@@ -38,8 +38,8 @@ export function initialSnapshot(
   nowMs: number,
 ): Snapshot {
   const snapshot = emptySnapshot(nowMs);
-  const state = setUp(definition, snapshot, "initial", (timers) =>
-    definition.initial(settings, { now: nowMs, timers }),
+  const state = setUp(definition, snapshot, "initial", (context) =>
+    definition.initial(settings, { now: nowMs, ...context }),
   );
   return { ...snapshot, version: firstVersionOf(definition), state: guardedCopyOf(state) };
 }
@@ -70,8 +70,8 @@ export class StateBuilder {
     const snapshot = { ...old, state, timers, version, nowMs: Math.max(old.nowMs, startMs) };
     const world = { nowMs: snapshot.nowMs + offsetMs, random: this.#random };
     for (const [to, upgrade] of steps)
-      snapshot.state = setUp(definitionAt(definition, to), snapshot, `upgrades.${to}`, (timers) =>
-        runIn(world, () => upgrade(snapshot.state, { now: world.nowMs, timers })),
+      snapshot.state = setUp(definitionAt(definition, to), snapshot, `upgrades.${to}`, (context) =>
+        runIn(world, () => upgrade(snapshot.state, { now: world.nowMs, ...context })),
       );
     return { ...snapshot, state: guardedCopyOf(snapshot.state) };
   }
@@ -131,11 +131,14 @@ function setUp(
   { commands, timerCommands }: ServiceDefinition,
   snapshot: Snapshot,
   name: string,
-  work: (timers: SetupContext["timers"]) => unknown,
+  work: (context: Omit<SetupContext, "now">) => unknown,
 ): object {
   const allCommands = { ...commands, ...timerCommands };
   const changes = new TimerChanges(snapshot, NO_CALLER, (command) => Object.hasOwn(allCommands, command));
-  const state = requireObject(work(changes.timers), name);
+  const state = requireObject(
+    work({ timers: changes.timers, pendingTimers: () => pendingTimersOf(snapshot) }),
+    name,
+  );
   changes.apply(new EntryRecord(snapshot));
   return state;
 }

@@ -1,11 +1,32 @@
 import { BOOLEAN, checkOptions } from "@corosync/support";
-import type { Caller, TimerOptions, TimerParameters, Timers } from "../definition/definition.ts";
+import type {
+  Caller,
+  PendingTimer,
+  TimerOptions,
+  TimerParameters,
+  Timers,
+} from "../definition/definition.ts";
+import { argumentOf, operationOf } from "../protocol/requests.ts";
 import { digestOf } from "../values/digest.ts";
 import { hashOfPrimitive, hashOfText, mix, mixInAnyOrder } from "../values/hash.ts";
-import { serialize } from "../values/state-slices.ts";
+import { deserialize, serialize } from "../values/state-slices.ts";
 import type { EntryRecord } from "./changes/entry-record.ts";
 import type { Snapshot } from "./snapshot.ts";
-import type { Timer } from "./timer-queue.ts";
+import { remainingMs, type Timer } from "./timer-queue.ts";
+
+/** The order of a map's timers may differ between nodes, so the list is sorted. */
+export function pendingTimersOf({ timers, nowMs }: Pick<Snapshot, "nowMs" | "timers">): PendingTimer[] {
+  return [...timers.byKey.values()]
+    .sort((a, b) => (a.key < b.key ? -1 : 1))
+    .map((timer) => ({
+      key: timer.key,
+      remainingMs: Math.max(0, remainingMs(timers, timer, nowMs)),
+      command: operationOf(timer.text),
+      argument: deserialize(argumentOf(timer.text)),
+      caller: timer.caller,
+      pauseDuringOutage: timer.pauses === true,
+    }));
+}
 
 /** Collects the timers that one function sets and cancels, so that a function that throws changes no timer. */
 export class TimerChanges {

@@ -1,6 +1,7 @@
 /** The bodies that a remote client and a gateway exchange. Each is a JSON object whose values of the service are in devalue's form. */
 import { expecting } from "@corosync/support";
 import { stringify, unflatten } from "devalue";
+import { isTemporal, parseTemporal, stringifyTemporal } from "../values/temporal.ts";
 
 export const TYPED_JSON = "application/vnd.corosync.call+json";
 
@@ -59,6 +60,7 @@ export function mediaTypeOf(headers: Headers): string {
   return (headers.get("content-type") ?? "").split(";", 1)[0]!.trim().toLowerCase();
 }
 
+const TEMPORAL_CHARACTERS_MAX = 256;
 const VIEW_NAME = /^(Buffer|DataView|(Big)?(Int|Uint|Float)\d+(Clamped)?Array)$/;
 /** A bundler would add a polyfill for the plain name `Buffer`. */
 const globals = globalThis as unknown as Record<string, (new (bytes: ArrayBuffer) => unknown) | undefined> & {
@@ -72,6 +74,9 @@ const REDUCERS = {
     const name = globals.Buffer?.isBuffer(value) ? "Buffer" : Reflect.get(value, Symbol.toStringTag);
     return [name, new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice().buffer];
   },
+  // devalue would write a value's own string, which can lose a part of the value.
+  Time: (value: unknown) =>
+    typeof value === "object" && value !== null && isTemporal(value) && stringifyTemporal(value),
   // devalue refuses the key `__proto__`, which a service's state may have.
   Entries: (value: unknown) =>
     typeof value === "object" && value !== null && Object.hasOwn(value, "__proto__") && Object.entries(value),
@@ -86,6 +91,12 @@ function View([name, bytes]: [unknown, unknown]): unknown {
     : new globals[name]!(bytes);
 }
 
+function Time(text: unknown): object {
+  if (typeof text !== "string" || text.length > TEMPORAL_CHARACTERS_MAX)
+    throw new TypeError("The value of Temporal is malformed.");
+  return parseTemporal(text);
+}
+
 /** Returns JSON text. @throws if the value contains a function, a symbol or an instance of an unknown class */
 export function encodeValue(value: unknown): string {
   return stringify(value, REDUCERS);
@@ -93,10 +104,10 @@ export function encodeValue(value: unknown): string {
 
 /** Takes the parsed text of `encodeValue`. @throws if it is malformed, or has the key `__proto__` */
 export function decodeArgument(flat: unknown): unknown {
-  return unflatten(flat as unknown[], { View });
+  return unflatten(flat as unknown[], { View, Time });
 }
 
 /** Takes the parsed text of `encodeValue`. @throws if this runtime lacks a class, such as those of Temporal */
 export function decodeResult(flat: unknown): unknown {
-  return unflatten(flat as unknown[], { View, Entries: Object.fromEntries });
+  return unflatten(flat as unknown[], { View, Time, Entries: Object.fromEntries });
 }
